@@ -6,20 +6,12 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
-import { bundleIdb } from './shared/idb.ts';
-import { bundleMsgpack } from './shared/msgpack.ts';
+import { bundleCodecAndStorage, redirectImport } from './shared/bundled-dependencies.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
 import { bundleSimplePeer } from './shared/simple-peer.ts';
 
 const output = 'dist/lib';
 const pageFile = 'dist/flotilla.js';
-
-/** Makes a compiled module import a file beside it instead of a package. */
-function redirectImport(module: string, packageName: string, fileName: string): void {
-  const code = readFileSync(module, 'utf8');
-  if (!code.includes(`'${packageName}'`)) throw new Error(`${module} does not import ${packageName} any more`);
-  writeFileSync(module, code.replace(`'${packageName}'`, `'./${fileName}'`));
-}
 
 async function compileLibrary(): Promise<void> {
   await promisify(execFile)(process.execPath, ['node_modules/typescript7/bin/tsc', '-p', 'tsconfig.build.json']);
@@ -29,16 +21,7 @@ async function compileLibrary(): Promise<void> {
   redirectImport(`${webrtc}/simple-peer-connection.js`, 'simple-peer', 'simple-peer.js');
   await bundleSimplePeer(webrtc, 'simple-peer.js');
 
-  // As a dependency, @msgpack/msgpack would bring its streaming decoders into every page.
-  const encoding = `${output}/src/encoding`;
-  redirectImport(`${encoding}/msgpack.js`, '@msgpack/msgpack', 'msgpack-codec.js');
-  await bundleMsgpack(encoding, 'msgpack-codec.js');
-
-  // As a dependency, idb would bring its cursor iterators and shortcuts into every page.
-  const storage = `${output}/src/storage`;
-  for (const module of ['indexeddb', 'indexeddb-connection'])
-    redirectImport(`${storage}/${module}.js`, 'idb', 'idb.js');
-  await bundleIdb(storage, 'idb.js');
+  await bundleCodecAndStorage(output, 'js');
 
   // As a dependency, @noble/ed25519 would be missing from the import maps of existing pages.
   const identity = `${output}/src/identity`;

@@ -1,11 +1,16 @@
 /**
- * The first step of `npm run check:size`: builds the bundled dependencies as the package ships them. `size-limit`
- * measures these files in place of the originals.
+ * The first step of `npm run check:size`: writes the sources to `dist/size` for `size-limit` to measure, with the
+ * bundled dependencies as the package ships them.
  */
-import { bundleIdb } from './shared/idb.ts';
-import { bundleMsgpack } from './shared/msgpack.ts';
+import { cpSync, rmSync } from 'node:fs';
+import { bundleCodecAndStorage } from './shared/bundled-dependencies.ts';
 import { bundleSimplePeer } from './shared/simple-peer.ts';
 
-await bundleSimplePeer('dist/size', 'simple-peer.js');
-await bundleMsgpack('dist/size', 'msgpack.js');
-await bundleIdb('dist/size', 'idb.js');
+const output = 'dist/size';
+
+rmSync(output, { recursive: true, force: true });
+for (const path of ['src', 'signaling-server/protocol.ts', 'signaling-server/version.ts']) {
+  cpSync(path, `${output}/${path}`, { recursive: true });
+}
+await bundleSimplePeer(output, 'simple-peer.js');
+await bundleCodecAndStorage(output, 'ts');

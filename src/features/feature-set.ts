@@ -16,6 +16,7 @@ import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
 import type { LoadRecovery } from './recovery/recovery-steps.ts';
 import { DeferredRooms, type LoadRooms } from './rooms/deferred-rooms.ts';
+import type { chooseAddress } from './server/server-address.ts';
 import { ServerHosting } from './server/server-hosting.ts';
 import { followServerMoves } from './server/server-move.ts';
 import { type LoadOrphans, TabFailover } from './tabs/tab-failover.ts';
@@ -26,6 +27,7 @@ export interface OptionalCode {
   readonly orphans: LoadOrphans;
   readonly recovery: LoadRecovery;
   readonly rooms: LoadRooms;
+  readonly addresses: () => Promise<{ readonly chooseAddress: typeof chooseAddress }>;
 }
 
 type CreateAccessControl = (context: FeatureContext, generation: () => Generation) => AccessControlFeature;
@@ -93,6 +95,13 @@ export const featuresWith = (code: OptionalCode): Features => ({
     return { keys: await firstKeys(group, random) };
   },
   applyInvite: applyInviteKey,
+  async chooseAddress(stored, invite, given) {
+    const { signaling = null } = stored ?? invite ?? {};
+    if ([invite?.signaling, given.address].every((other) => (other ?? signaling) === signaling)) return { signaling };
+    // A page that is offline still opens the group, and chooses the address the next time.
+    const loaded = await code.addresses().catch(() => null);
+    return loaded?.chooseAddress(stored, invite, given) ?? { signaling };
+  },
   async load(opening) {
     const createAccessControl = await loadAccessControl(opening);
     return {

@@ -7,6 +7,7 @@ import * as outbox from '../host/tab-outbox.ts';
 import { featuresWith } from './feature-set.ts';
 import { steps } from './recovery/recovery-steps.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
+import { chooseAddress } from './server/server-address.ts';
 import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
 
 export const features: Features = featuresWith({
@@ -14,4 +15,5 @@ export const features: Features = featuresWith({
   orphans: () => Promise.resolve({ OrphanedOutboxes }),
   recovery: () => Promise.resolve(steps),
   rooms: () => Promise.resolve({ GroupRooms }),
+  addresses: () => Promise.resolve({ chooseAddress }),
 });

@@ -8,4 +8,5 @@ export const pageFeatures: Features = featuresWith({
   orphans: () => import('./tabs/orphaned-outboxes.ts').catch(notLoaded),
   recovery: () => import('./recovery/recovery-steps.ts').then(({ steps }) => steps, notLoaded),
   rooms: () => import('./rooms/group-rooms.ts').catch(notLoaded),
+  addresses: () => import('./server/server-address.ts'),
 });

@@ -50,12 +50,24 @@ export interface InviteEffect {
   readonly change: GroupChange;
 }
 
+/** The address in the options of a call. */
+export interface GivenAddress {
+  /** The signaling address; null if the call has none. */
+  readonly address: string | null;
+  /** Whether the call opens a room. A room also follows an address if either side has no key to compare. */
+  readonly isRoom: boolean;
+}
+
+export type Address = Pick<GroupRecord, 'signaling' | 'formerAddresses'>;
+
 /** All features, as a host uses them. */
 export interface Features {
   /** Returns the fields that features add to the record of a group that is being created. */
   prepareNewGroup(machine: AnyMachine, group: GroupId, random: RandomBytes): Promise<GroupChange>;
   /** @param stored the host's record of the invite's group, or null if it has none */
   applyInvite(invite: Invite, stored: GroupRecord | null): InviteEffect;
+  /** Returns the address fields of a group's record, given its stored record or its invite, or both. */
+  chooseAddress(stored: GroupRecord | null, invite: Invite | null, given: GivenAddress): Promise<Address>;
   load(opening: OpeningGroup): Promise<LoadedFeatures>;
   readonly loadOutbox: LoadOutbox;
 }

@@ -11,11 +11,11 @@ import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import { newGroupId, storeNewMember } from '../storage/new-member.ts';
 import { insecureAddressProblem, noWebRtc } from '../transport/transport.ts';
+import type { GivenAddress } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
 import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
-import { chooseAddress, type GivenAddress } from './server-address.ts';
 import { deleteMember, newReplicaId } from './stored-member.ts';
 
 /** The application's part of a call that opens a group. */
@@ -64,7 +64,7 @@ export class GroupOpener {
       // Wait for queued changes: the member may be moving to another generation.
       const stored = await this.#changing.run(() => database.group(group));
       const { discardsMember, change } = this.#groups.features.applyInvite(invite, stored);
-      const address = chooseAddress(stored, invite, request.given);
+      const address = await this.#groups.features.chooseAddress(stored, invite, request.given);
       if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
       if (stored === null || discardsMember) {
         const record = { ...fields, ...change, ...address, group, access, machine: request.machine.name };
@@ -82,8 +82,11 @@ export class GroupOpener {
 
   /** Opens a stored group. `change` is stored first, unless the group is already open. */
   open(request: OpenRequest, record: GroupRecord, change: GroupChange = {}): Promise<AnyGroup> {
-    return this.#openOnce(request, record.group, () =>
-      this.#storeChange(record, { ...chooseAddress(record, null, request.given), ...change }),
+    return this.#openOnce(request, record.group, async () =>
+      this.#storeChange(record, {
+        ...(await this.#groups.features.chooseAddress(record, null, request.given)),
+        ...change,
+      }),
     );
   }
 
@@ -96,7 +99,8 @@ export class GroupOpener {
     if (!shared.retain()) return null;
     try {
       const stored = given.address === null ? null : await this.#platform.database.group(shared.id);
-      if (stored !== null) await this.#storeChange(stored, chooseAddress(stored, null, given));
+      if (stored !== null)
+        await this.#storeChange(stored, await this.#groups.features.chooseAddress(stored, null, given));
       await this.#groups.get(shared.id)?.mergeOptions(machine, options);
       return shared;
     } catch (error) {

@@ -1,22 +1,13 @@
 /**
  * Decides at which address a group's server is reached, when the stored record, an invite and the options disagree. A
  * server is identified by its key, so an address with the same key is the same server after a move. The address
- * matters for confidentiality: a page sends the group's secret to the key in it. Called by `GroupOpener`.
+ * matters for confidentiality: a page sends the group's secret to the key in it. A page loads this file on demand.
  */
-import { crc32c } from '../encoding/crc32c.ts';
-import { accessKindOf } from '../identity/derived-keys.ts';
-import { type Invite, serverKeyOf } from '../identity/invite.ts';
-import type { GroupRecord } from '../storage/database.ts';
-
-/** The address in the options of a call. */
-export interface GivenAddress {
-  /** The signaling address; null if the call has none. */
-  readonly address: string | null;
-  /** Whether the call opens a room. A room also follows an address if either side has no key to compare. */
-  readonly isRoom: boolean;
-}
-
-type Address = Pick<GroupRecord, 'signaling' | 'formerAddresses'>;
+import { crc32c } from '../../encoding/crc32c.ts';
+import type { Address, GivenAddress } from '../../host/feature-context.ts';
+import { accessKindOf } from '../../identity/derived-keys.ts';
+import { type Invite, serverKeyOf } from '../../identity/invite.ts';
+import type { GroupRecord } from '../../storage/database.ts';
 
 const maxFormerAddresses = 16;
 
