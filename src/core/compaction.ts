@@ -2,7 +2,7 @@
 import type { Progress } from './progress.ts';
 import type { RaftState } from './raft-state.ts';
 import type { Subscriber } from './role-state.ts';
-import { entryBytes, type Index, type Snapshot } from './types.ts';
+import { entryBytes, type Index, type NodeId, type Snapshot } from './types.ts';
 
 /**
  * Schedules a snapshot that the driver has stored to become the newest with the next write. Returns false, and discards
@@ -23,11 +23,11 @@ export function snapshotTaken(replica: RaftState, snapshot: Snapshot): boolean {
  * would evict it, and a slow transfer might never finish.
  */
 export function isSendingOlderSnapshot(replica: RaftState, newest: Snapshot): boolean {
-  return receiversOf(replica).some(({ transfer }) => transfer !== null && transfer.snapshot.index < newest.index);
+  return receiversOf(replica).some(([, { transfer }]) => transfer !== null && transfer.snapshot.index < newest.index);
 }
 
-function receiversOf({ role, subscribers }: RaftState): (Progress | Subscriber)[] {
-  return [...(role.name === 'leader' ? role.progress.values() : []), ...subscribers.values()];
+function receiversOf({ role, subscribers }: RaftState): [NodeId, Progress | Subscriber][] {
+  return [...(role.name === 'leader' ? role.progress : []), ...subscribers];
 }
 
 /**
@@ -47,7 +47,7 @@ export function compact(replica: RaftState, index: Index, keepsTail: boolean): I
   const { log, rules, snapshot } = replica;
   if (snapshot === null) return log.startIndex;
   const tail = keepsTail ? tailStart(replica, snapshot.index) : snapshot.index;
-  const to = Math.min(index, tail, neededByTransfers(replica));
+  const to = Math.min(index, tail, neededByTransfers(replica, snapshot));
   const term = log.termAt(to);
   if (term === undefined || to <= log.startIndex) return log.startIndex;
   if (!rules.mayCompact({ index: to, applied: log.applied, snapshotIndex: snapshot.index })) return log.startIndex;
@@ -75,15 +75,20 @@ function tailStart({ log, options }: RaftState, end: Index): Index {
 }
 
 /**
- * Returns the index after which entries are retained for the replicas that are receiving a snapshot, or catching up
- * from one. Without those entries, they would need one snapshot after another while the group is busy.
+ * Returns the index after which entries are retained for other replicas. One that is receiving a snapshot, or catching
+ * up from it, would otherwise need one snapshot after another while the group is busy. One that is downloading entries
+ * may finish if that takes fewer bytes than starting again with `snapshot`.
  */
-function neededByTransfers(replica: RaftState): Index {
+function neededByTransfers(replica: RaftState, snapshot: Snapshot): Index {
+  const { log, links } = replica;
   let needed = Number.POSITIVE_INFINITY;
-  for (const receiver of receiversOf(replica)) {
+  for (const [id, receiver] of receiversOf(replica)) {
     const index = 'match' in receiver ? receiver.match : receiver.commit;
-    if (receiver.lastTransfer !== null)
+    if (receiver.lastTransfer !== null) {
       needed = Math.min(needed, Math.max(receiver.lastTransfer.snapshot.index, index));
+    } else if (index >= log.startIndex && links.isDelivering(id)) {
+      if (log.bytesBetween(index, snapshot.index) <= snapshot.bytes) needed = Math.min(needed, index);
+    }
   }
   return needed;
 }

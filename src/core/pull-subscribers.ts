@@ -1,7 +1,7 @@
 /**
  * The source's side of chained replication: a replica in any role serves committed entries to other replicas, its
  * subscribers. Each subscriber has one long-poll `Fetch` pending, so it sets the pace, and entries committed between
- * two requests are batched. A subscriber delays compaction only for a snapshot transfer (F6). `pull-replication.ts`
+ * two requests are batched. A subscriber delays compaction only during a download (F6). `pull-replication.ts`
  * implements the subscriber's side.
  */
 import type { RaftState } from './raft-state.ts';
@@ -28,6 +28,14 @@ export function handleFetch(replica: RaftState, message: Fetch): void {
   // and a response would not either.
   if (role.name === 'leader' && role.progress.has(from)) return;
   const known = subscribers.get(from);
+  // The subscriber has repeated its request, but the link is still delivering the response.
+  if (
+    known?.isWaiting === false &&
+    commit < known.sentIndex &&
+    known.transfer === null &&
+    replica.links.isDelivering(from)
+  )
+    return;
   const refusal = known === undefined ? refusalOf(replica, message) : null;
   if (refusal !== null) {
     replica.sendWhenTermDurable({ kind: 'FetchRefused', from: replica.id, to: from, term: replica.term, ...refusal });
@@ -59,6 +67,7 @@ function newSubscriber(commit: Index, maxVainBytes: number): Subscriber {
   return {
     commit,
     highestCommit: commit,
+    sentIndex: 0,
     question: 0,
     isWaiting: true,
     ticksSinceRequest: 0,
@@ -128,6 +137,7 @@ function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   }
   const entries = budget.isSpent() ? [] : log.slice(prevIndex + 1, log.commit, options.maxMessageBytes);
   for (const entry of entries) budget.sent(entryBytes(entry));
+  subscriber.sentIndex = prevIndex + entries.length;
   const contact = advertiseContact(replica);
   replica.sendWhenTermDurable({
     kind: 'CommittedEntries',

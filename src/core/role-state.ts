@@ -127,6 +127,8 @@ export interface Subscriber extends SnapshotReceiver {
    * `budget` (R23).
    */
   highestCommit: Index;
+  /** The index of the last entry in the last response. */
+  sentIndex: Index;
   /** The request id of the subscriber's last `Fetch`. `isWaiting` is true until that request gets a response. */
   question: number;
   isWaiting: boolean;

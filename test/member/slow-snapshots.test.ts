@@ -178,6 +178,21 @@ test('S8 a learner gets the state although the log grows faster than its link', 
   expect(sentTo(group, 'g').ids).toBe(1);
 });
 
+test('S8 a learner that has downloaded most of the log gets the rest of it, and not a new snapshot', () => {
+  const group: Group = new World(texts, ['a'], { ...options, snapshots: { entries: 1e9, bytes: 1e9 } });
+  group.elect();
+  for (let i = 0; i < 20; i++) group.propose('a', 'x'.repeat(stateBytes / 20));
+  group.clock.pass(1000);
+  group.join('g');
+  group.limit('a', 'g', kilobits(512));
+  addLearner(group);
+  until(group, () => group.member('g').state.count >= 8, 'part of the log');
+  group.member('a').takeSnapshot();
+  until(group, () => hasState(group), 'the state');
+  expect(group.process('a').disk.state?.start.index).toBeGreaterThan(5);
+  expect(sentTo(group, 'g').bytes).toBe(0);
+});
+
 test('a former sync source does not resend its chunks', () => {
   const group = filled(['a', 'b']);
   group.join('g');
@@ -191,12 +206,15 @@ test('a former sync source does not resend its chunks', () => {
   expect(offsets).toEqual([...new Set(offsets)]);
 });
 
-test('an observer receives a large command once', () => {
+test.each([false, true])('an observer receives a large command once (it repeats its request: %s)', (repeats) => {
   const group = filled();
   group.join('g');
   until(group, () => hasState(group), 'the state');
   group.limit('a', 'g', kilobits(128));
   group.propose('a', 'z'.repeat(200_000));
+  group.clock.pass(2000);
+  const request = group.sent.findLast(({ kind }) => kind === 'Fetch');
+  if (repeats && request !== undefined) group.member('a').receive(request);
   until(group, () => group.member('g').state.count === 21, 'the command');
   group.clock.pass(5000);
   const responses = group.sent.filter((sent) => sent.kind === 'CommittedEntries' && sent.entries.length > 0);

@@ -172,6 +172,7 @@ export class BoundsChecker {
     }
     if (snapshot.index - startIndex <= trailingEntries && bytes <= trailingBytes) return;
     if (startIndex >= Math.min(firstBeingSent(run), this.#firstCatchingUp(run))) return;
+    if (bytes <= snapshot.bytes && isDownloadingEntries(run, snapshot.index)) return;
     this.#fail('L6', `${id} keeps ${snapshot.index - startIndex} entries, ${bytes} bytes, that its snapshot covers`);
   }
 
@@ -227,6 +228,16 @@ export class BoundsChecker {
       this.#fail('L6', `${id} reads ${home.bytesBeingRead} bytes of snapshots at once, but ${allowed} are allowed`);
     }
   }
+}
+
+/** Returns whether a replica needs all of the retained entries up to `end` (S8). */
+function isDownloadingEntries({ raft }: MemberRun, end: Index): boolean {
+  const { progress, subscribers } = raft.status();
+  const reached = [
+    ...[...progress.values()].map(({ match }) => match),
+    ...[...subscribers.values()].map(({ commit }) => commit),
+  ];
+  return raft.startIndex < end && reached.includes(raft.startIndex);
 }
 
 /** The size in bytes of the chunks in which a snapshot is read into the machine. */

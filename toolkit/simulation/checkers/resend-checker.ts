@@ -60,6 +60,13 @@ export class ResendChecker implements TransmissionWatcher {
         return message.entries
           .filter(({ data }) => isLarge(data))
           .map(({ index }) => `entry ${index} in ${message.kind} of term ${message.term}`);
+      case 'InstallSnapshot':
+      case 'CommittedSnapshot':
+      case 'SnapshotCopy': {
+        const { kind, snapshot, offset, data } = message;
+        const term = 'term' in message ? message.term : 0;
+        return isLarge(data) ? [`byte ${offset} of snapshot ${snapshot.id} in ${kind} of term ${term}`] : [];
+      }
       case 'Propose': {
         const { session, sequence, proposer, payloads } = message;
         const term = this.#termOf(proposer) ?? 0;
