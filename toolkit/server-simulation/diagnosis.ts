@@ -2,6 +2,7 @@
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { Page } from './page.ts';
 import type { Stage } from './stage.ts';
+import { watchCauses } from './true-cause.ts';
 
 const lookMs = 1000;
 /** Longer than an election and the timeouts of links, after which the status must have changed. */
@@ -15,6 +16,7 @@ function namesCause(status: GroupStatus): boolean {
 
 export function watchDiagnoses(stage: Stage): void {
   const { scheduler, report, server, pages } = stage;
+  watchCauses(stage);
   /** The oldest pending command of each page, and how many looks in a row found no cause for it. */
   const unexplained = new WeakMap<Page, { readonly id: number; readonly looks: number }>();
   scheduler.director.every(lookMs, () => {
