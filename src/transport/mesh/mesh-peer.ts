@@ -189,11 +189,12 @@ export class MeshPeer {
   problemIn(group: GroupId): ConnectionProblem | undefined {
     if (this.link?.shares(group) === true) return this.link.isStalled ? 'server-unreachable' : undefined;
     const path = this.paths.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
-    if (path === undefined) return undefined;
+    // Hosts without a common transport only meet in a group with a server, through which they communicate.
+    if (path === undefined || this.#selectTransport(path) === null) return undefined;
     const attempt = this.#attempt;
     const failure = this.#failure?.reason;
     if (attempt?.awaitsUser === true) return 'permission-prompt';
-    if (failure === undefined && this.#selectTransport(path) !== null) {
+    if (failure === undefined) {
       // After a link has closed, the signaling server may still list a host that has crashed.
       const isResponding = this.links.length > 0 || (attempt !== null && attempt.stage !== 'signaling');
       return this.#failures === 0 || isResponding ? 'peers-connecting' : undefined;
