@@ -351,6 +351,21 @@ export class Raft {
   }
 
   /**
+   * Reports that the log of a member that was just added is expected to end at `lastIndex`. A leader then probes there
+   * instead of at the end of its own log, so that the first append already carries the missing entries. A wrong report
+   * only costs further probes. Ignored while a probe is pending, and once the member has acknowledged an entry.
+   * @internal
+   */
+  reportLastIndex(id: NodeId, lastIndex: Index): void {
+    this.#run(({ role, log }) => {
+      const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
+      if (progress?.state !== 'probe' || progress.match > 0 || progress.paused) return;
+      progress.becomeProbe(Math.min(lastIndex, log.lastIndex) + 1);
+      progress.dirty = progress.mustProbe = true;
+    });
+  }
+
+  /**
    * Reports that the link to a replica was lost, with any messages in flight. A leader probes that member before
    * streaming again (R13, N4), and in a two-voter group may start to commit alone (W1). If `id` is the sync source, it
    * is dropped.

@@ -34,6 +34,8 @@ export interface LearnerAdmissionInit extends Pick<PeerDeps, 'raft' | 'peers'> {
 export class LearnerAdmission {
   readonly #init: LearnerAdmissionInit;
   readonly #waiting: Map<NodeId, LearnerKind> = new Map();
+  /** The hosts that this leader has proposed to add, until the change is applied. */
+  readonly #proposed: Set<NodeId> = new Set();
   /** The offline learners that the next change evicts to free slots for the waiting hosts. */
   readonly #evicting: Set<NodeId> = new Set();
   /**
@@ -125,6 +127,7 @@ export class LearnerAdmission {
    * Proposes a change that adds the waiting hosts. If the core rejects it, the hosts keep waiting for the next call.
    */
   propose(): void {
+    this.#startReplication();
     if (this.#waiting.size === 0) return;
     const { raft } = this.#init;
     const { configuration } = raft;
@@ -135,6 +138,7 @@ export class LearnerAdmission {
         // A marked learner may have reconnected and become a voter while another change was in progress.
         for (const id of this.#evicting) if (configuration.learners.includes(id)) steps.push({ kind: 'remove', id });
         if (!raft.proposeMembership(steps, { isEviction: true }).accepted) return;
+        for (const { kind, id } of steps) if (kind !== 'remove') this.#proposed.add(id);
       }
     }
     for (const id of this.#lastSeen.keys()) {
@@ -142,5 +146,18 @@ export class LearnerAdmission {
     }
     this.#waiting.clear();
     this.#evicting.clear();
+  }
+
+  /**
+   * Starts replication to each newly added member where its log ends, which saves the round trip of a failed probe. A
+   * host that has sent no report yet has only just connected, and is assumed to be empty.
+   */
+  #startReplication(): void {
+    const { raft, peers } = this.#init;
+    for (const id of this.#proposed) {
+      if (raft.role === 'leader' && memberKind(raft.configuration, id) === null) continue;
+      this.#proposed.delete(id);
+      raft.reportLastIndex(id, peers.reportOf(id)?.lastIndex ?? 0);
+    }
   }
 }
