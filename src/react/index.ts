@@ -212,7 +212,7 @@ export function usePresence(definition?: PresenceDefinition<unknown>): PresenceV
 
 /** The result of `useOpenGroup`, discriminated by `status`. */
 export type OpenGroup<State, Command, Result, Value> =
-  /** `waiting` gives the reason for the wait and `cause` its machine-readable form, if the hook was called with `options`. */
+  /** If the hook was called with `options`, `waiting` and `cause` give the reason for the wait. */
   | { readonly status: 'opening'; readonly waiting?: Waiting; readonly cause?: Cause }
   | { readonly status: 'open'; readonly group: Group<State, Command, Result, Value> }
   | { readonly status: 'failed'; readonly error: unknown };
