@@ -9,10 +9,12 @@ import type { PreCandidate } from './role-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import { skipsElectionTick } from './slow-heartbeats.ts';
+import { tickLeaderLink } from './slow-members.ts';
 import { countOtherVote, mayElectAlone, otherVoterOfPair } from './two-voters.ts';
 import type { NodeId, RequestPreVoteResponse, RequestVoteResponse, Term } from './types.ts';
 
 export function tickElection(replica: RaftState): void {
+  tickLeaderLink(replica);
   if (skipsElectionTick(replica)) return;
   replica.ticksSinceContact++;
   // W6: a server (`leavesVote` is false) that may lead alone campaigns without waiting for its election timeout.

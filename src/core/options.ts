@@ -147,7 +147,7 @@ const minRoundTripsPerTimeout = 4;
  * The upper limit of the minimum election timeout, as a multiple of `electionTicks`, so that a wrong round-trip
  * measurement cannot leave a group without a leader for long.
  */
-const maxTimeoutFactor = 10;
+export const maxTimeoutFactor = 10;
 
 /**
  * Returns the minimum election timeout in ticks for a round-trip time: between `electionTicks` and ten times that

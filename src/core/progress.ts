@@ -38,6 +38,11 @@ export class Progress {
    * Whether the member has responded since the last CheckQuorum. A member that was just added also counts as active.
    */
   recentlyActive: boolean;
+  /** The ticks since the member last responded (E23). */
+  silentTicks = 0;
+  /** The ticks for which the link has been delivering the entry at `awaited`. Counted only for rule W7. */
+  backlogTicks = 0;
+  awaited: Index = 0;
   /** True if the member's link has closed and it has not responded since. */
   isDisconnected = false;
   /** Whether there may be something to send to the member. `sendAppends` checks and clears this flag. */
@@ -76,6 +81,7 @@ export class Progress {
   /** Records that the member has responded, which marks it as active and connected. */
   markActive(): void {
     this.recentlyActive = true;
+    this.silentTicks = 0;
     this.isDisconnected = false;
   }
 

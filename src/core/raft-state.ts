@@ -85,6 +85,8 @@ export class RaftState {
    * leader.
    */
   ticksSinceContact = 0;
+  /** The tick of the last message from the leader. Bytes of an incomplete message do not count (E23). */
+  lastContactAt = 0;
   /**
    * The current randomized election timeout in ticks (E6). The replica campaigns when `ticksSinceContact` reaches it.
    */

@@ -9,6 +9,7 @@ import type { Progress } from './progress.ts';
 import { roundTripTo } from './heartbeats.ts';
 import type { Leader } from './role-state.ts';
 import type { RaftState } from './raft-state.ts';
+import { tickMemberLink } from './slow-members.ts';
 import { abortTransfer, beginTransfer, requestParts, tickTransfer } from './snapshot-sender.ts';
 import { sendTimeoutNow } from './leadership-transfer.ts';
 import { electionTicksFor } from './options.ts';
@@ -34,6 +35,7 @@ export function tickMembers(replica: RaftState, leader: Leader): void {
     progress.catchUp?.tick(progress.match, replica.log.lastIndex, catchUpTimeoutTicks);
     progress.budget.tick();
     tickTransfer(replica, progress, id);
+    tickMemberLink(replica, leader, id, progress);
   }
 }
 
@@ -75,6 +77,9 @@ export function sendAppends(replica: RaftState, leader: Leader): void {
   for (const [to, progress] of leader.progress) {
     if (!progress.dirty || to === replica.id) continue;
     progress.dirty = false;
+    // Probes for lost appends would only pile up behind the appends that the link is still delivering.
+    if (progress.mustProbe && progress.state === 'replicate' && replica.links.isDelivering(to))
+      progress.mustProbe = false;
     const purpose = purposeOf(replica, progress);
     progress.mustProbe = false;
     let sent = sendAppend(replica, to, progress, purpose, batch);

@@ -1,5 +1,5 @@
 /**
- * Flexible quorums for groups of two voters (rules W1 to W6 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
+ * Flexible quorums for groups of two voters (rules W1 to W7 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
  * "Flexible Paxos", 2016).
  *
  * A majority of two is both, so with plain Raft, closing either browser would stop the group. Instead, an election
@@ -77,8 +77,11 @@ export function decidesAlone(
 ): boolean {
   const other = otherVoterOfPair(replica);
   if (other === null) return false;
+  const progress = leader.progress.get(other);
+  // W7: a voter whose link is too slow counts as unresponsive.
+  const isOtherSlow = (progress?.backlogTicks ?? 0) >= replica.electionTicks;
   return rules.mayDecideAlone({
-    isOtherSilent: assumeOtherSilent || (leader.isOtherSilent && leader.progress.get(other)?.recentlyActive !== true),
+    isOtherSilent: assumeOtherSilent || isOtherSlow || (leader.isOtherSilent && progress?.recentlyActive !== true),
     commit: replica.log.commit,
     sealIndex: leader.sealIndex,
   });

@@ -10,7 +10,7 @@ import type { SomeReplica } from './replica.ts';
 export interface CallOptions {
   /**
    * Timeout in milliseconds, counted from the call; `Infinity` disables it. Default: 10,000, which starts counting only
-   * once the group has admitted this member.
+   * once the group has admitted this member, and pauses while a command waits for a large transfer on a slow link.
    */
   readonly timeoutMs?: number;
   /** Aborts the call, which then rejects with ABORTED. */
@@ -39,6 +39,7 @@ interface WaitingCall {
   readonly timeoutMs: number | undefined;
   /** When the timeout started, on the monotonic clock. Null while a default timeout waits for this member to join. */
   since: number | null;
+  readonly isPaused: (() => boolean) | undefined;
   readonly expire: (waitedMs: number) => void;
 }
 
@@ -56,6 +57,7 @@ export class Calls {
   readonly #waiting = new Set<WaitingCall>();
   readonly #conditions = new Set<WaitingCondition>();
   #stopPolling: (() => void) | null = null;
+  #polledAt = 0;
 
   /** @param replica returns the current replica, which can be replaced while the group is open */
   constructor(clock: Clock, replica: () => SomeReplica<'refusal'>) {
@@ -66,10 +68,11 @@ export class Calls {
   /**
    * Starts the timeout and abort handling for a new call.
    * @param cancel called at most once, on timeout or abort, and never after the call has completed
+   * @param isPaused returns whether the call is progressing, so that the default timeout does not count this time
    * @returns a function that must be called when the call completes
    * @throws RaftError ABORTED if the signal is already aborted; the call must not be started
    */
-  watch({ timeoutMs, signal }: CallOptions, cancel: (why: Cancellation) => void): () => void {
+  watch({ timeoutMs, signal }: CallOptions, cancel: (why: Cancellation) => void, isPaused?: () => boolean): () => void {
     throwIfAborted(signal);
     const onAbort = (): void => {
       end();
@@ -78,6 +81,7 @@ export class Calls {
     const waiting: WaitingCall = {
       timeoutMs,
       since: timeoutMs === undefined && !this.#replica().hasJoined ? null : this.#clock.now(),
+      isPaused: timeoutMs === undefined ? isPaused : undefined,
       expire: (waitedMs) => {
         end();
         cancel({ code: 'TIMEOUT', reason: `timed out after ${waitedMs} ms` });
@@ -133,9 +137,11 @@ export class Calls {
     const now = this.#clock.now();
     for (const one of [...this.#waiting]) {
       if (one.since === null && this.#replica().hasJoined) one.since = now;
+      if (one.since !== null && one.isPaused?.() === true) one.since = Math.min(now, one.since + now - this.#polledAt);
       const limit = one.timeoutMs ?? defaultTimeoutMs;
       if (one.since !== null && now - one.since >= limit) one.expire(limit);
     }
+    this.#polledAt = now;
     // The timer is stopped here, not when a call completes, because another call usually follows immediately.
     if (this.#waiting.size > 0) return;
     this.#stopPolling?.();

@@ -174,7 +174,7 @@ export class Proposing<Command, Result> {
     };
     try {
       const options = validateOptions(given);
-      callEnded = calls.watch(options, cancel);
+      callEnded = calls.watch(options, cancel, () => this.#init.replica().member.awaitsTransfer);
       proposal = make(settle, settled, options);
       changed();
     } catch (cause) {

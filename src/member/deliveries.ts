@@ -15,6 +15,8 @@ export class Deliveries implements Transport, LinkActivity {
    * link itself may never drain.
    */
   readonly #marks = new Map<NodeId, number>();
+  /** For each peer, its link's `receivedBytes` at the last call of `isTransferring`. */
+  readonly #received = new Map<NodeId, number>();
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -40,8 +42,17 @@ export class Deliveries implements Transport, LinkActivity {
     return this.progress(from)?.isReceiving === true;
   }
 
+  isTransferring(peer: NodeId): boolean {
+    const progress = this.progress(peer);
+    if (progress === null) return false;
+    const before = this.#received.get(peer) ?? Infinity;
+    this.#received.set(peer, progress.receivedBytes);
+    return progress.receivedBytes > before && (progress.isReceiving || progress.pendingBytes > 0);
+  }
+
   /** Forgets the messages to `peer`, whose link has closed. */
   disconnected(peer: NodeId): void {
     this.#marks.delete(peer);
+    this.#received.delete(peer);
   }
 }

@@ -14,7 +14,7 @@ import type { GroupClock } from './group-clock.ts';
 import { OmittedPayloads } from './omitted-payloads.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
-import type { ProposalBatch } from './proposal-queue.ts';
+import { maxResentBytes, type ProposalBatch } from './proposal-queue.ts';
 import { ProposalRetries } from './proposal-retries.ts';
 import { VersionGuard } from './version-guard.ts';
 import type { CommandSigning } from './member-policy.ts';
@@ -59,6 +59,8 @@ export interface ForwardingInit<Result> {
    * yet and this member is not connected to a majority of the voters.
    */
   readonly versionLimit: () => number;
+  /** Returns whether large commands must wait until the log has been compacted. See `Snapshots.isOutrun`. */
+  readonly isLogFull: () => boolean;
   /**
    * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
    * failed.
@@ -132,6 +134,17 @@ export class Forwarding<Result> {
         this.#retries.ticksToWait = 1;
       }
     }
+  }
+
+  /** Whether this member's commands wait for a link that is transferring large messages. */
+  get awaitsTransfer(): boolean {
+    const { id, raft, proposals, transport } = this.#init;
+    const { upstream, configuration } = raft;
+    if (upstream === null || !proposals.isAwaitingOutcome) return false;
+    return (upstream === id ? configuration.voters : [upstream]).some((peer) => {
+      const progress = transport.progress?.(peer);
+      return progress && (progress.pendingBytes > 0 || progress.isReceiving);
+    });
   }
 
   #sign(batch: ProposalBatch): readonly Uint8Array[] {
@@ -208,6 +221,8 @@ export class Forwarding<Result> {
     // their versions are known.
     if (versionLimit === 0) return 'busy';
     const fresh = payloads.slice(known);
+    if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
+      return 'busy';
     if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
       if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
       return 'busy';

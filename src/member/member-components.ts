@@ -193,6 +193,7 @@ export function createComponents<State, Command, Result>(
     signing,
     maxCommandBytes: limits.maxCommandBytes,
     versionLimit: () => peers.versionLimit,
+    isLogFull: () => snapshots.isOutrun,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
   });
   const parts: Omit<DriverDeps<State, Command, Result>, 'peerServices'> = {

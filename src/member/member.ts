@@ -127,6 +127,11 @@ export class Member<State, Command, Result> {
     return this.#components.proposals.list;
   }
 
+  /** Whether this member's commands wait for a link that is transferring large messages. */
+  get awaitsTransfer(): boolean {
+    return this.#components.forwarding.awaitsTransfer;
+  }
+
   /** The proposals that were restored from the outbox at startup. */
   get restored(): readonly RestoredProposal<Result>[] {
     return this.#components.proposals.restored;

@@ -27,7 +27,7 @@ import type { AttachedPolicy } from './member-policy.ts';
 
 interface PeerServicesDeps extends PeerDeps {
   readonly clock: Pick<Clock, 'now'>;
-  readonly snapshots: Pick<Snapshots, 'copies'>;
+  readonly snapshots: Pick<Snapshots, 'copies' | 'isOutrun'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;

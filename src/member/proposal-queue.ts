@@ -22,7 +22,7 @@ export interface ProposalBatch {
 const maxInFlight = 4096;
 
 /** Commands in flight are resent on a mere suspicion of loss only up to this many bytes, about the cost of a probe. */
-const maxResentBytes = 1024;
+export const maxResentBytes = 1024;
 
 /** The limits that the outbox puts on sending. See `outbox-sync.ts`. */
 interface SendLimits {

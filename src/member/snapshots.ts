@@ -188,6 +188,15 @@ export class Snapshots {
     return Math.floor(isReceived ? 90 + 10 * read : 100 * read) / 100;
   }
 
+  /**
+   * Whether the log has reached its size limit while the snapshot that will compact it is still being copied. A leader
+   * then refuses large commands, so that their writers wait and leave the link to the snapshot (R27).
+   */
+  get isOutrun(): boolean {
+    const { raft, maxLogBytes } = this.#init;
+    return this.#bytesSinceSnapshot > maxLogBytes + (raft.snapshot?.bytes ?? 0) && this.copies.isArriving;
+  }
+
   /** See `MemberStatus.download`. Returns the same object until the progress changes. */
   get download(): Download | null {
     const incoming = this.#init.raft.incomingSnapshot;

@@ -15,6 +15,7 @@ const timeoutsUntilStall = 3;
 interface StallWatchInit extends PeerDeps {
   readonly storage: Pick<Storage, 'problem'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;
+  readonly snapshots: { readonly isOutrun: boolean };
   readonly electionTicks: number;
 }
 
@@ -65,7 +66,9 @@ export class StallWatch {
     const { raft, electionTicks } = this.#init;
     const { role, commit, durableIndex, lastIndex } = raft;
     const limit = timeoutsUntilStall * electionTicks;
-    const isWaiting = role === 'leader' && (commit < lastIndex || this.#init.policy.membership.hasRemovedVoter);
+    const { policy, snapshots } = this.#init;
+    const isWaiting =
+      role === 'leader' && (commit < lastIndex || policy.membership.hasRemovedVoter || snapshots.isOutrun);
     const isCommitStalled = this.#commit.measure(isWaiting ? commit : null, ticks) >= limit;
     const isStorageStalled = this.#durable.measure(durableIndex < lastIndex ? durableIndex : null, ticks) >= limit;
     const ofGroup = isCommitStalled ? this.#causeAsLeader() : this.#causeFromUpstream();

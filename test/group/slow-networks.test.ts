@@ -1,5 +1,6 @@
-/** Elections and commands on links with long round trips (E21). */
+/** Elections and commands on links with long round trips (E21) or little bandwidth. */
 import { expect, test } from 'vitest';
+import type { RaftError } from '../../src/errors.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { Groups, turns } from './groups.ts';
 
@@ -34,3 +35,25 @@ test.each([25, 300, 600, 1_200])(
     groups.clock.until(() => groups.leader !== null, 'the next leader');
   },
 );
+
+const lengths = defineMachine({
+  name: 'lengths',
+  initial: 0,
+  apply: (_: number, text: string) => ({ state: text.length, result: text.length }),
+});
+
+test.each([
+  ['the default timeout does not count the upload of a large command', {}, 200_000],
+  ['an explicit timeout counts the upload of a large command', { timeoutMs: 10_000 }, 'TIMEOUT'],
+])('%s', async (_, options, expected) => {
+  const groups = new Groups(lengths);
+  const { leader } = groups.gather();
+  const [slow = ''] = groups.followers();
+  groups.limit(slow, leader, 8000);
+  const outcome = groups
+    .group(slow)
+    .propose('x'.repeat(200_000), options)
+    .catch((error: unknown) => (error as RaftError).code);
+  groups.clock.pass(30_000);
+  expect(await outcome).toBe(expected);
+});

@@ -77,6 +77,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     maxCommandBytes: 1000,
     signing: unsignedCommands,
     versionLimit: () => 1,
+    isLogFull: () => false,
     untilCaughtUp: () => undefined,
   });
   const payloads = Array.from({ length: 20_000 }, () => Uint8Array.of(1, 0, 1));

@@ -1,7 +1,10 @@
 /** Large commands on links with limited bandwidth, in virtual time. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
+import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { defaultVoterPolicy, type MemberOptions } from '../../src/member/member-options.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { messageBytes } from '../../toolkit/simulation/cluster/delivery.ts';
 import { type Proposal, World } from './world.ts';
@@ -19,8 +22,8 @@ const rate = 16_000;
 const size = 200_000;
 const command = (bytes = size): Uint8Array => new Uint8Array(bytes).fill(1);
 
-function group(names = ['a', 'b', 'c']) {
-  const world: Sums = new World(sums, names);
+function group(names = ['a', 'b', 'c'], options: Partial<MemberOptions> = {}) {
+  const world: Sums = new World(sums, names, options);
   const leader = world.elect();
   const [slow = '', other = ''] = world.followers();
   commit(world, world.propose(slow, command(0)));
@@ -189,11 +192,96 @@ describe('R24 a member with a slow downlink', () => {
   });
 });
 
-test('a fast writer waits for a slow quorum, and the leader refuses none of its commands', () => {
+test('R27 a fast writer waits for a slow quorum, and the leader refuses none of its commands', () => {
   const { world, leader, slow: writer } = group(['a', 'b', 'c', 'd', 'e']);
   for (const name of world.followers()) if (name !== writer) world.limit(leader, name, 1_000_000);
   const proposals = Array.from({ length: 15 }, () => world.propose(writer, command(1_000_000)));
   for (const proposal of proposals) commit(world, proposal);
   expect(world.sent.filter(({ kind }) => kind === 'ProposeRefused')).toEqual([]);
   expect(bytesSent(world, writer, leader)).toBeLessThan(15_100_000);
+});
+
+describe('E23 heartbeats that wait four seconds behind a large message', () => {
+  test.each([
+    ['the leader', 'leader', 'leader'],
+    ['a follower that proposes', 'slow', 'slow'],
+    ['a follower that receives', 'slow', 'other'],
+  ] as const)('on the links of %s cause no election and no demotion', (_, limited, proposer) => {
+    const { world, ...names } = group(['a', 'b', 'c'], { autopilot: { ...defaultVoterPolicy, vanishedMs: 1000 } });
+    world.fragmentBytes = 4 * rate;
+    limit(world, names[limited], rate);
+    const { term, configuration } = world.member(names.leader);
+    world.sent.length = 0;
+    commit(world, world.propose(names[proposer], command()));
+    expectEverywhere(world, size);
+    expect(world.sent.filter(({ kind }) => kind === 'RequestPreVote')).toEqual([]);
+    expect(world.member(names.leader)).toMatchObject({ role: 'leader', term, configuration });
+  });
+
+  test('do not delay the failover if the leader stops in the middle of that message', () => {
+    const { world, leader } = group();
+    limit(world, leader, rate);
+    world.propose(leader, command());
+    world.clock.pass(3000);
+    world.isolate(leader);
+    limit(world, leader, 0.001);
+    world.clock.pass(2500);
+    expect([null, leader]).not.toContain(world.leader);
+    expect(world.member(leader).role).not.toBe('leader');
+  });
+});
+
+/** Creates a group of two voters that the log-only member `server` leads. */
+function withServer<State>(
+  machine: MachineDefinition<State, Uint8Array, number>,
+  options: Partial<MemberOptions> = {},
+): World<State, Uint8Array, number> {
+  const world = new World(machine, ['page', 'server'], options);
+  world.code.set('server', statelessMachine as unknown as typeof machine);
+  world.close('server');
+  world.reopen('server');
+  if (world.elect() === 'page') world.member('page').transferLeadership('server' as NodeId);
+  world.clock.until(() => world.leader === 'server', 'the server to lead');
+  return world;
+}
+
+test('W7 a server does not make other members wait for a voter with a slow link', () => {
+  const world = withServer(sums);
+  commit(world, world.propose('page', command(0)));
+  world.join('fast');
+  world.member('server').proposeMembership([{ kind: 'add-learner', id: 'fast' as NodeId }]);
+  commit(world, world.propose('fast', command(0)));
+  limit(world, 'page', rate);
+  expect(commit(world, world.propose('fast', command()))).toBeLessThan(1500);
+  expect(commit(world, world.propose('fast', command(1)))).toBeLessThan(100);
+  world.clock.until(() => world.member('page').state === size + 1, 'the slow voter to catch up');
+  world.clock.pass(3000);
+  // The server waits for both disks again.
+  world.process('page').faults.delay = () => 300;
+  expect(commit(world, world.propose('fast', command(1)))).toBeGreaterThan(300);
+});
+
+test('R27 a fast writer waits while a server with a full log copies a snapshot, and small commands still commit', () => {
+  const large = defineMachine<Uint8Array, Uint8Array, number>({
+    name: 'large',
+    initial: command(2_000_000),
+    apply: (state, bytes) => ({ state, result: bytes.byteLength }),
+  });
+  const maxLogBytes = 200_000;
+  const world = withServer(large, { maxLogBytes, snapshots: { entries: 1e9, bytes: 100_000 } });
+  world.propose('page', command(0));
+  world.limit('page', 'server', 100_000);
+  world.join('fast');
+  world.clock.pass(1000);
+  world.member('server').proposeMembership([{ kind: 'add-learner', id: 'fast' as NodeId }]);
+  world.clock.pass(1000);
+  world.limit('fast', 'server', 100_000);
+  const proposals = Array.from({ length: 40 }, () => world.propose('fast', command(50_000)));
+  const isRefused = ({ kind }: MemberMessage): boolean => kind === 'ProposeRefused';
+  world.clock.until(() => world.sent.some(isRefused), 'a refusal');
+  const small = world.propose('page', command(1));
+  world.clock.until(() => small.outcome !== null, 'the small command');
+  expect(world.process('server').disk.state?.snapshot ?? null).toBeNull();
+  world.clock.until(() => proposals.every(({ outcome }) => outcome?.kind === 'applied'), 'all commands', 300_000);
+  expect(world.member('server').stopped).toBeNull();
 });

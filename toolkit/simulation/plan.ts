@@ -111,7 +111,7 @@ function withSlowLinks(plan: Plan): Plan {
   const random = seededRandom(plan.seed, bandwidthStream);
   const rate = (): number => linkRates[random.below(linkRates.length)] ?? Infinity;
   const rates = Array.from({ length: 7 }, () => [rate(), rate()] as const);
-  const bandwidth = { rates, fragmentBytes: 1024 };
+  const bandwidth = { rates, fragmentBytes: random.below(4) === 0 ? 8192 : 1024 };
   const faults = { ...plan.network.faults, loss: 0, duplication: 0, replay: 0, reorders: false };
   return { ...plan, network: { ...plan.network, faults, bandwidth }, paddingBytes: 8_000 + random.below(56_000) };
 }

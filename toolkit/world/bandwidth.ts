@@ -19,6 +19,9 @@ export interface BandwidthInit {
   readonly fragmentBytes?: number | undefined;
 }
 
+/** The receiver notices arriving bytes in steps of this size. */
+const packetBytes = 1024;
+
 interface QueuedPayload {
   readonly bytes: number;
   remainingBytes: number;
@@ -54,18 +57,24 @@ export class Bandwidth {
   }
 
   #transmitFragment(): void {
-    const { queue, bytesPerSecond, fragmentBytes = 4096 } = this.#init;
+    const { fragmentBytes = 4096 } = this.#init;
     const lane = this.#queues.control.length > 0 ? 'control' : 'bulk';
     const payload = this.#queues[lane].at(0);
     this.#isBusy = payload !== undefined;
-    if (payload === undefined) return;
-    const bytes = Math.min(payload.remainingBytes, fragmentBytes);
-    queue.after((1000 * bytes) / bytesPerSecond(), () => {
+    if (payload !== undefined) this.#transmitPackets(payload, lane, Math.min(payload.remainingBytes, fragmentBytes));
+  }
+
+  #transmitPackets(payload: QueuedPayload, lane: Lane, fragmentBytes: number): void {
+    const rate = this.#init.bytesPerSecond();
+    // Packets that take less than 10 ms are combined, to save events.
+    const bytes = Math.min(fragmentBytes, Math.max(packetBytes, Math.floor(rate / 100)));
+    this.#init.queue.after((1000 * bytes) / rate, () => {
       payload.remainingBytes -= bytes;
       this.#count(bytes, lane);
       if (payload.remainingBytes === 0) this.#queues[lane].shift()?.transmitted();
       else payload.fragmentTransmitted?.(bytes);
-      this.#transmitFragment();
+      if (bytes < fragmentBytes) this.#transmitPackets(payload, lane, fragmentBytes - bytes);
+      else this.#transmitFragment();
     });
   }
 

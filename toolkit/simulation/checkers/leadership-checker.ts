@@ -5,7 +5,7 @@
  * down within two election timeouts.
  */
 import { isVoter } from '../../../src/core/configuration.ts';
-import type { RaftOptions } from '../../../src/core/options.ts';
+import { maxTimeoutFactor, type RaftOptions } from '../../../src/core/options.ts';
 import { isPair } from '../../../src/core/two-voters.ts';
 import { isQuorum } from '../../../src/core/quorum.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
@@ -113,14 +113,17 @@ export class LeadershipChecker {
    * paused timers start extra ones, and the rounds of a leader without peers do not appear in the trace.
    */
   #checkQuorum(run: MemberRun): void {
-    const { id, raft, answered } = run;
-    const { checkQuorum, heartbeatTicks } = this.#options;
+    const { id, raft, answered, transferred } = run;
+    const { checkQuorum, heartbeatTicks, electionTicks } = this.#options;
     if (!checkQuorum) return;
     const hasQuorumWithin = (ticks: number): boolean =>
       isQuorum(raft.configuration, (voter) => {
         const last = answered.get(voter);
         if (last === undefined) answered.set(voter, raft.ticks);
-        return voter === id || last === undefined || raft.ticks - last <= ticks;
+        if (voter === id || last === undefined) return true;
+        // E23: a transfer counts as a response, for a limited time after the last real one.
+        const transfer = Math.min(transferred.get(voter) ?? 0, last + maxTimeoutFactor * electionTicks);
+        return raft.ticks - Math.max(last, transfer) <= ticks;
       });
     const recentTicks = recentIntervals * heartbeatTicks;
     // E21: one response can shorten the adaptive timeout. Use the longest timeout since a quorum last responded.

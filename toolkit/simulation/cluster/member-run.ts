@@ -43,6 +43,8 @@ export class MemberRun {
   preVotes: Set<NodeId> = new Set();
   /** While the member is the leader: the value of its `Raft.ticks` at each peer's last response. */
   readonly answered: Map<NodeId, number> = new Map();
+  /** The value of `Raft.ticks` when the link to each peer last reported a transfer of large messages. */
+  readonly transferred: Map<NodeId, number> = new Map();
   /** The longest election timeout in effect since a quorum last responded, in ticks. */
   electionTicks = 0;
   /** The last term in which the member received `TimeoutNow`; null if it never did. */

@@ -15,6 +15,7 @@ import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
 import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
+import type { LinkProgress } from '../../../src/transport/transport.ts';
 import type { Watcher } from '../checkers/watcher.ts';
 import type { MessageChange, Mutant } from '../mutants/mutant.ts';
 import type { EventQueue } from '../../world/event-queue.ts';
@@ -229,10 +230,7 @@ export class SimProcess<State, Command, Result> implements Station {
       storage,
       transport: {
         send: (to, message, lane) => this.isRunning && this.#lastEffects.leaves() && this.#send(to, message, lane),
-        progress: (to) => {
-          const station = this.linked.get(to)?.at(-1);
-          return station === undefined ? null : this.#init.network.progress(this.name, station);
-        },
+        progress: (to) => this.#progress(to),
       },
       clock,
       page: () => this.page,
@@ -328,6 +326,14 @@ export class SimProcess<State, Command, Result> implements Station {
     return isSent;
   }
 
+  #progress(to: NodeId): LinkProgress | null {
+    const station = this.linked.get(to)?.at(-1);
+    const progress = station === undefined ? null : this.#init.network.progress(this.name, station);
+    if (progress !== null && (progress.pendingBytes > 0 || progress.isReceiving))
+      this.#watched?.transferred.set(to, this.#watched.raft.ticks);
+    return progress;
+  }
+
   received(message: MemberMessage): void {
     this.run(() => {
       const { changesMessage, asInThePaper, isUnguarded } = this.#init;
@@ -346,7 +352,10 @@ export class SimProcess<State, Command, Result> implements Station {
       const others = this.linked.get(id)?.filter((other) => other !== name) ?? [];
       this.linked.set(id, [...others, name]);
       if (this.#init.asInThePaper) return;
-      if (others.length > 0) this.#member?.peerDisconnected(id);
+      if (others.length > 0) {
+        this.#init.network.slowLinks?.watcher?.abandoned(this.id, id);
+        this.#member?.peerDisconnected(id);
+      }
       this.#member?.peerConnected(id, to.code.version);
     });
   }

@@ -2,6 +2,7 @@
  * Limits the bandwidth of the connections of a `SimNetwork`. Each station has an uplink rate and a downlink rate, and a
  * path gets the lower of its sender's uplink and its receiver's downlink. Paths do not share their bandwidth.
  */
+import type { NodeId } from '../../../src/core/types.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { Lane, LinkProgress } from '../../../src/transport/transport.ts';
 import { Bandwidth } from '../../world/bandwidth.ts';
@@ -27,6 +28,8 @@ export interface TransmissionWatcher {
   queued(link: SlowLink, message: MemberMessage): () => void;
   /** Observes a message just before a member handles it. */
   received(message: MemberMessage): void;
+  /** Observes that the member `from` is told to consider its messages to `to` lost. */
+  abandoned(from: NodeId, to: NodeId): void;
 }
 
 interface Paths {
