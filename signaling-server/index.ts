@@ -6,5 +6,13 @@ export {
   type ServerEvent,
   type SignalingServerOptions,
 } from './options.ts';
-export type { ClientMessage, ErrorCode, Founding, FoundingWish, PeerName, ServerMessage } from './protocol.ts';
+export type {
+  ClientMessage,
+  ErrorCode,
+  Founding,
+  FoundingWish,
+  PeerName,
+  ServerMember,
+  ServerMessage,
+} from './protocol.ts';
 export type { Peer, Topics } from './topics.ts';
