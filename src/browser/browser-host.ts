@@ -5,7 +5,7 @@
  */
 import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
-import { RaftError } from '../errors.ts';
+import { notLoaded, RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
@@ -15,7 +15,7 @@ import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
 import type { Database } from '../storage/database.ts';
 import { mayStore, storageBlockedMessage } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
-import { MemoryDatabase } from '../storage/memory.ts';
+import type { MemoryDatabase } from '../storage/memory.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { limitEvents } from '../transport/network-events.ts';
@@ -246,7 +246,7 @@ async function openDatabase(
 ): Promise<OpenedDatabase> {
   try {
     if (storage === 'memory') {
-      return { database: new MemoryDatabase(await makeIdentity()) };
+      return { database: await openMemory() };
     }
     const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };
@@ -259,13 +259,18 @@ async function openDatabase(
   }
 }
 
+async function openMemory(): Promise<MemoryDatabase> {
+  const code = await import('../storage/memory.ts').catch(notLoaded);
+  return new code.MemoryDatabase(await makeIdentity());
+}
+
 /** Opens the named IndexedDB database. Falls back to an in-memory one if the browser cannot store the host's keys. */
 async function openStored(name: string, durability: 'strict' | 'relaxed'): Promise<IndexedDbDatabase | MemoryDatabase> {
   try {
     return await IndexedDbDatabase.open(name, { durability });
   } catch (error) {
     if (!(error instanceof RaftError) || error.code !== 'NOT_SUPPORTED') throw error;
-    const database = new MemoryDatabase(await makeIdentity());
+    const database = await openMemory();
     database.problem = error.message;
     return database;
   }

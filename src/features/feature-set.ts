@@ -14,7 +14,7 @@ import { applyInviteKey } from './access-control/joining-invite.ts';
 import { PresenceFeature } from './presence/presence-feature.ts';
 import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
-import type { LoadRecovery } from './recovery/recovery-steps.ts';
+import type { LoadRecovery } from './recovery/generation-changes.ts';
 import { DeferredRooms, type LoadRooms } from './rooms/deferred-rooms.ts';
 import type { chooseAddress } from './server/server-address.ts';
 import { ServerHosting } from './server/server-hosting.ts';

@@ -5,7 +5,7 @@
 import type { Features } from '../host/feature-context.ts';
 import * as outbox from '../host/tab-outbox.ts';
 import { featuresWith } from './feature-set.ts';
-import { steps } from './recovery/recovery-steps.ts';
+import { recoveryCode } from './recovery/generation-changes.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { chooseAddress } from './server/server-address.ts';
 import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
@@ -13,7 +13,7 @@ import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
 export const features: Features = featuresWith({
   outbox: () => Promise.resolve(outbox),
   orphans: () => Promise.resolve({ OrphanedOutboxes }),
-  recovery: () => Promise.resolve(steps),
+  recovery: () => Promise.resolve(recoveryCode),
   rooms: () => Promise.resolve({ GroupRooms }),
   addresses: () => Promise.resolve({ chooseAddress }),
 });

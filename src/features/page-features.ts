@@ -6,7 +6,7 @@ import { featuresWith } from './feature-set.ts';
 export const pageFeatures: Features = featuresWith({
   outbox: () => import('../host/tab-outbox.ts').catch(notLoaded),
   orphans: () => import('./tabs/orphaned-outboxes.ts').catch(notLoaded),
-  recovery: () => import('./recovery/recovery-steps.ts').then(({ steps }) => steps, notLoaded),
+  recovery: () => import('./recovery/generation-changes.ts').then(({ recoveryCode }) => recoveryCode, notLoaded),
   rooms: () => import('./rooms/group-rooms.ts').catch(notLoaded),
   addresses: () => import('./server/server-address.ts'),
 });

@@ -9,7 +9,7 @@ import { outboxStore } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import { type Platform, randomOf } from './platform.ts';
-import { secondaryTabStorage } from '../storage/memory.ts';
+import { secondaryTabStorage } from '../storage/memory-records.ts';
 
 /** The stored state from which a replica starts. */
 export interface StoredReplica {

@@ -5,7 +5,8 @@ import { decodeInvite } from '../../src/identity/invite.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { GroupId, HostId } from '../../src/ids.ts';
 import type { LogEntry } from '../../src/member/member-status.ts';
-import { MemoryDatabase, MemoryStores, MemoryTables } from '../../src/storage/memory.ts';
+import { MemoryTables } from '../../src/storage/memory-records.ts';
+import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, keys, list, type List, signalingUrl, Tabs } from './tabs.ts';
 

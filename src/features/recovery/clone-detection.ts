@@ -8,7 +8,7 @@ import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { Openings, Point } from '../../identity/cloned-store.ts';
 import type { GroupEntry } from '../../transport/transport.ts';
-import type { LoadRecovery } from './recovery-steps.ts';
+import type { LoadRecovery } from './generation-changes.ts';
 import type { Member } from '../../member/member.ts';
 
 /**

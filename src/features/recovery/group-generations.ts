@@ -5,33 +5,22 @@
  * switches, without stopping. Any other member rejects an unauthorized recovery, and reports a conflict.
  */
 import { RaftError } from '../../errors.ts';
-import type { AccessKind } from '../../identity/derived-keys.ts';
-import { type Generation, relationOf } from '../../identity/group-generation.ts';
-import type { HostId } from '../../ids.ts';
-import type { LoadRecovery, RecoveryPolicy } from './recovery-steps.ts';
-import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
-import { checkMayRecover } from '../../group/replica.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
+import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-
-/** Makes this tab the primary, where tabs share a store. */
-interface PrimaryElection {
-  takeOver(): Promise<void>;
-}
+import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
+import type { GenerationChanges, LoadRecovery, PrimaryElection } from './generation-changes.ts';
+import type { RecoveryPolicy } from './recovery-steps.ts';
 
 export class GroupGenerations implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #load: LoadRecovery;
-  readonly #tabs: PrimaryElection | null;
-  /** Authorizes recoveries. Null if access control is not loaded: the machine has no `may` and is not log-only. */
-  readonly #policy: RecoveryPolicy | null;
-  /** The hosts with an older generation that have tried to connect. */
-  readonly #earlier = new Set<HostId>();
+  readonly #loadChanges: () => Promise<GenerationChanges>;
+  /** Null until this group has needed it. */
+  #changes: GenerationChanges | null = null;
   /** The generation that this tab currently belongs to. */
   current: Generation;
-  /** Whether this replica is stepping down for a newer generation. */
-  #isSteppingDown = false;
   /** Whether the record has retained logs whose comparison has not started. */
   #isComparisonDue: boolean;
 
@@ -41,10 +30,10 @@ export class GroupGenerations implements GroupFeature {
     tabs: PrimaryElection | null,
     load: LoadRecovery,
   ) {
-    this.#load = load;
     this.#context = context;
-    this.#policy = policy;
-    this.#tabs = tabs;
+    this.#load = load;
+    this.#loadChanges = () =>
+      load().then((code) => (this.#changes ??= new code.GenerationChanges(context, this, policy, tabs)));
     this.current = context.record.generation ?? [];
     this.#isComparisonDue = (context.record.retainedLogs?.length ?? 0) > 0;
   }
@@ -68,7 +57,15 @@ export class GroupGenerations implements GroupFeature {
   }
 
   admission(): Pick<GroupEntry, 'generation' | 'onOtherGeneration'> {
-    return { generation: this.current, onOtherGeneration: (...peer) => this.#onOtherGeneration(...peer) };
+    return {
+      generation: this.current,
+      // If the code cannot be loaded, the peer's next attempt to connect causes a retry.
+      onOtherGeneration: (...peer) =>
+        this.#loadChanges().then(
+          (changes) => changes.onOtherGeneration(...peer),
+          () => false,
+        ),
+    };
   }
 
   /** @throws RaftError RECOVERED if another tab has moved the stored member to another generation */
@@ -77,106 +74,20 @@ export class GroupGenerations implements GroupFeature {
     throw new RaftError('RECOVERED', 'the group was force-recovered: reopen it');
   }
 
-  #reportRecoveredTwice(): void {
-    const { group } = this.#context;
-    const message =
-      'the group was force-recovered on both sides of a partition, and the sides cannot be merged: on one ' +
-      'side, call forgetGroup in every browser and join again';
-    group.reportConflict(group.id, new RaftError('RECOVERED_TWICE', message));
-  }
-
-  /**
-   * Force-recovers the group from the stored member, and stops the replica so that the application reopens it.
-   * @throws RaftError NOT_ALLOWED
-   */
+  /** See `GenerationChanges.forceRecover`. */
   async forceRecover(): Promise<void> {
-    const { replicas } = this.#context;
-    const { forceRecover } = await this.#load();
-    checkMayRecover(replicas.visible);
-    if (!replicas.isPrimary()) {
-      // Only the primary tab may modify the store.
-      await this.#tabs?.takeOver();
-      checkMayRecover(replicas.networked);
-    }
-    await this.#policy?.checkMayRecover();
-    await forceRecover(this.#context);
+    await (await this.#loadChanges()).forceRecover();
   }
 
-  /**
-   * Handles a connection attempt from a host of another generation. Resolves to true if we reject its generation
-   * because the recovery was unauthorized. See `GroupEntry.onOtherGeneration`.
-   */
-  async #onOtherGeneration(theirs: Generation, kind: AccessKind, host: HostId): Promise<boolean> {
-    const relation = relationOf(this.current, theirs);
-    // Ignore read-only hosts: only a host with full access can force a recovery.
-    if (kind !== 'full' || this.#context.replicas.isStopped()) return false;
-    if (relation === 'earlier') this.#earlier.add(host);
-    else if (relation === 'apart') this.#reportRecoveredTwice();
-    else if (relation === 'later') return this.#onNewerGeneration(theirs);
-    return false;
+  onRefused(notice: RefusalNotice): void {
+    this.#changes?.onRefused(notice);
   }
 
-  async #onNewerGeneration(theirs: Generation): Promise<boolean> {
-    const { networked } = this.#context.replicas;
-    if (networked.member.isEmpty) {
-      this.#adoptGeneration(theirs);
-    } else if (this.#policy === null || (await this.#policy.acceptsGeneration(theirs))) {
-      // If the code cannot be loaded, the peer's next attempt to connect causes a retry.
-      const steps = await this.#load().catch(() => null);
-      if (steps === null || this.#isSteppingDown || this.#context.replicas.isStopped()) return false;
-      this.#isSteppingDown = true;
-      steps.stepDown(this.#context, this.#policy, this.current, theirs);
-    } else {
-      this.#reportRecoveredTwice();
-      return true;
-    }
-    return false;
-  }
-
-  /**
-   * Reports a conflict if a host of an older generation rejects ours, because it knows that the person who forced the
-   * recovery had been removed or demoted (P14).
-   */
-  onRefused({ by, reason, peer }: RefusalNotice): void {
-    const isOfOtherSide = peer !== null && this.#earlier.has(peer);
-    if (by === 'them' && reason === 'recovered-twice' && isOfOtherSide) this.#reportRecoveredTwice();
-  }
-
-  /**
-   * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation that has
-   * not removed it. The denial must then come from another generation.
-   */
-  onAdmissionDenied({ reason }: AdmissionDenial): void {
-    const { member } = this.#context.replicas.networked;
-    const isLeading = member.role === 'leader' && member.hasQuorum;
-    const isRemoved = reason === 'removed-incarnation' || reason === 'recovered-twice';
-    if (!isRemoved || !isLeading || this.current.length === 0) return;
-    // A leader may not have applied its own removal yet, and a removed voter leads until it is demoted (P17).
-    try {
-      member.read(({ kind }) => {
-        if (kind === 'ready' && member.policy.membership.mayVote(member.id)) this.#reportRecoveredTwice();
-      });
-    } catch {
-      // The member is busy or has halted, so it cannot tell. The peer repeats its denial at the next attempt.
-    }
-  }
-
-  /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
-  #adoptGeneration(generation: Generation): void {
-    const { replicas } = this.#context;
-    this.#context.attachment.detach();
-    // Persist the generation before processing any message from its members (M21).
-    const entered = replicas.change(async () => {
-      if (replicas.isPrimary())
-        await this.#context.platform.database.updateGroup(replicas.networked.record.group, { generation });
-      if (replicas.isStopped()) return;
-      this.current = generation;
-      this.#context.attachment.attach();
-    });
-    entered.catch((error: unknown) => {
-      replicas.networked.stop(
-        new RaftError('STORAGE_FAILED', "cannot store the group's new generation: reopen it", { cause: error }),
-      );
-    });
+  onAdmissionDenied(denial: AdmissionDenial): void {
+    if (this.current.length === 0) return;
+    this.#loadChanges().then(
+      (changes) => changes.onAdmissionDenied(denial),
+      () => undefined,
+    );
   }
 }

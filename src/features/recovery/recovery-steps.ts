@@ -1,6 +1,6 @@
 /**
  * The steps that replace a member after a forced recovery or a cloned store. They are rare, so a page loads this file
- * on demand. `GroupGenerations` and `CloneDetection` decide when to take them.
+ * on demand. `GenerationChanges` and `CloneDetection` decide when to take them.
  */
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -9,7 +9,7 @@ import { type Generation, isDroppedBy, type Recovery } from '../../identity/grou
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
-import { cloneConflict, compareRetainedLogs, replaceRecoveredMember } from './retained-logs.ts';
+import { cloneConflict, replaceRecoveredMember } from './retained-logs.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
 export interface RecoveryPolicy {
@@ -20,7 +20,7 @@ export interface RecoveryPolicy {
 }
 
 /** Starts a new generation from the stored member, and stops the replica so that the application reopens it. */
-async function forceRecover({ replicas, platform }: FeatureContext): Promise<void> {
+export async function forceRecover({ replicas, platform }: FeatureContext): Promise<void> {
   const { networked } = replicas;
   const recovered = replicas.change(() => forceNewGeneration(platform.database, networked.record, randomOf(platform)));
   networked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
@@ -28,7 +28,7 @@ async function forceRecover({ replicas, platform }: FeatureContext): Promise<voi
 }
 
 /** Stops the member in favour of a newer generation. It joins under a new id when the group is reopened. */
-function stepDown(
+export function stepDown(
   context: FeatureContext,
   policy: RecoveryPolicy | null,
   current: Generation,
@@ -74,7 +74,10 @@ function stepDown(
 }
 
 /** See `CloneDetection.replaceStaleStore`. */
-async function replaceStaleStore(context: FeatureContext, member: Member<unknown, never, unknown>): Promise<void> {
+export async function replaceStaleStore(
+  context: FeatureContext,
+  member: Member<unknown, never, unknown>,
+): Promise<void> {
   const { record, platform, replicas, group } = context;
   const { database } = platform;
   const stored = (await database.group(record.group)) ?? record;
@@ -83,12 +86,3 @@ async function replaceStaleStore(context: FeatureContext, member: Member<unknown
     return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
   });
 }
-
-export const steps: {
-  readonly forceRecover: typeof forceRecover;
-  readonly stepDown: typeof stepDown;
-  readonly replaceStaleStore: typeof replaceStaleStore;
-  readonly compareRetainedLogs: typeof compareRetainedLogs;
-} = { forceRecover, stepDown, replaceStaleStore, compareRetainedLogs };
-
-export type LoadRecovery = () => Promise<typeof steps>;

@@ -1,0 +1,151 @@
+/**
+ * Starts a new generation, and reacts to hosts of other generations. `GroupGenerations` loads this file when either
+ * happens, and describes the rules.
+ */
+import { RaftError } from '../../errors.ts';
+import { checkMayRecover } from '../../group/replica.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { AccessKind } from '../../identity/derived-keys.ts';
+import { type Generation, relationOf } from '../../identity/group-generation.ts';
+import type { HostId } from '../../ids.ts';
+import type { AdmissionDenial, RefusalNotice } from '../../transport/transport.ts';
+import { forceRecover, type RecoveryPolicy, replaceStaleStore, stepDown } from './recovery-steps.ts';
+import { compareRetainedLogs } from './retained-logs.ts';
+
+/** Makes this tab the primary, where tabs share a store. */
+export interface PrimaryElection {
+  takeOver(): Promise<void>;
+}
+
+export class GenerationChanges {
+  readonly #context: FeatureContext;
+  readonly #generations: { current: Generation };
+  /** Authorizes recoveries. Null if access control is not loaded: the machine has no `may` and is not log-only. */
+  readonly #policy: RecoveryPolicy | null;
+  readonly #tabs: PrimaryElection | null;
+  /** The hosts with an older generation that have tried to connect. */
+  readonly #earlier = new Set<HostId>();
+  /** Whether this replica is stepping down for a newer generation. */
+  #isSteppingDown = false;
+
+  constructor(
+    context: FeatureContext,
+    generations: { current: Generation },
+    policy: RecoveryPolicy | null,
+    tabs: PrimaryElection | null,
+  ) {
+    this.#context = context;
+    this.#generations = generations;
+    this.#policy = policy;
+    this.#tabs = tabs;
+  }
+
+  #reportRecoveredTwice(): void {
+    const { group } = this.#context;
+    const message =
+      'the group was force-recovered on both sides of a partition, and the sides cannot be merged: on one ' +
+      'side, call forgetGroup in every browser and join again';
+    group.reportConflict(group.id, new RaftError('RECOVERED_TWICE', message));
+  }
+
+  /**
+   * Force-recovers the group from the stored member, and stops the replica so that the application reopens it.
+   * @throws RaftError NOT_ALLOWED
+   */
+  async forceRecover(): Promise<void> {
+    const { replicas } = this.#context;
+    checkMayRecover(replicas.visible);
+    if (!replicas.isPrimary()) {
+      // Only the primary tab may modify the store.
+      await this.#tabs?.takeOver();
+      checkMayRecover(replicas.networked);
+    }
+    await this.#policy?.checkMayRecover();
+    await forceRecover(this.#context);
+  }
+
+  /**
+   * Handles a connection attempt from a host of another generation. Resolves to true if we reject its generation
+   * because the recovery was unauthorized. See `GroupEntry.onOtherGeneration`.
+   */
+  async onOtherGeneration(theirs: Generation, kind: AccessKind, host: HostId): Promise<boolean> {
+    const relation = relationOf(this.#generations.current, theirs);
+    // Ignore read-only hosts: only a host with full access can force a recovery.
+    if (kind !== 'full' || this.#context.replicas.isStopped()) return false;
+    if (relation === 'earlier') this.#earlier.add(host);
+    else if (relation === 'apart') this.#reportRecoveredTwice();
+    else if (relation === 'later') return this.#onNewerGeneration(theirs);
+    return false;
+  }
+
+  async #onNewerGeneration(theirs: Generation): Promise<boolean> {
+    const { networked } = this.#context.replicas;
+    if (networked.member.isEmpty) {
+      this.#adoptGeneration(theirs);
+    } else if (this.#policy === null || (await this.#policy.acceptsGeneration(theirs))) {
+      if (this.#isSteppingDown || this.#context.replicas.isStopped()) return false;
+      this.#isSteppingDown = true;
+      stepDown(this.#context, this.#policy, this.#generations.current, theirs);
+    } else {
+      this.#reportRecoveredTwice();
+      return true;
+    }
+    return false;
+  }
+
+  /**
+   * Reports a conflict if a host of an older generation rejects ours, because it knows that the person who forced the
+   * recovery had been removed or demoted (P14).
+   */
+  onRefused({ by, reason, peer }: RefusalNotice): void {
+    const isOfOtherSide = peer !== null && this.#earlier.has(peer);
+    if (by === 'them' && reason === 'recovered-twice' && isOfOtherSide) this.#reportRecoveredTwice();
+  }
+
+  /**
+   * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation that has
+   * not removed it. The denial must then come from another generation.
+   */
+  onAdmissionDenied({ reason }: AdmissionDenial): void {
+    const { member } = this.#context.replicas.networked;
+    const isLeading = member.role === 'leader' && member.hasQuorum;
+    const isRemoved = reason === 'removed-incarnation' || reason === 'recovered-twice';
+    if (!isRemoved || !isLeading || this.#generations.current.length === 0) return;
+    // A leader may not have applied its own removal yet, and a removed voter leads until it is demoted (P17).
+    try {
+      member.read(({ kind }) => {
+        if (kind === 'ready' && member.policy.membership.mayVote(member.id)) this.#reportRecoveredTwice();
+      });
+    } catch {
+      // The member is busy or has halted, so it cannot tell. The peer repeats its denial at the next attempt.
+    }
+  }
+
+  /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
+  #adoptGeneration(generation: Generation): void {
+    const { replicas } = this.#context;
+    this.#context.attachment.detach();
+    // Persist the generation before processing any message from its members (M21).
+    const entered = replicas.change(async () => {
+      if (replicas.isPrimary())
+        await this.#context.platform.database.updateGroup(replicas.networked.record.group, { generation });
+      if (replicas.isStopped()) return;
+      this.#generations.current = generation;
+      this.#context.attachment.attach();
+    });
+    entered.catch((error: unknown) => {
+      replicas.networked.stop(
+        new RaftError('STORAGE_FAILED', "cannot store the group's new generation: reopen it", { cause: error }),
+      );
+    });
+  }
+}
+
+/** The code that a page loads on demand for a recovery or a cloned store. */
+export const recoveryCode: {
+  readonly GenerationChanges: typeof GenerationChanges;
+  readonly replaceStaleStore: typeof replaceStaleStore;
+  readonly compareRetainedLogs: typeof compareRetainedLogs;
+} = { GenerationChanges, replaceStaleStore, compareRetainedLogs };
+
+export type LoadRecovery = () => Promise<typeof recoveryCode>;
