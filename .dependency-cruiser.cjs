@@ -160,7 +160,7 @@ module.exports = {
     },
     {
       name: 'features-are-independent',
-      comment: 'src/features/index.ts connects the features to each other',
+      comment: 'src/features/feature-set.ts connects the features to each other',
       severity: 'error',
       from: { path: '^src/features/([^/]+)/' },
       to: { path: '^src/features/', pathNot: '^src/features/$1/' },

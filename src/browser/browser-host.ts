@@ -153,7 +153,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     tabs: tabLocks !== null,
     others: hasWebRtc(),
     refuses: isRefused,
-    isOffline: () => !navigator.onLine,
+    isOffline: () => (navigator as Partial<Navigator>).onLine === false,
   };
   const timers = timersOf(clock);
   const testing = testingHook();

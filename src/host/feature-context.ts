@@ -1,5 +1,5 @@
 /**
- * What the base offers to features, and how a host creates them. `features/index.ts` implements `Features`, and a
+ * What the base offers to features, and how a host creates them. `features/feature-set.ts` implements `Features`, and a
  * platform passes it to its `Host`.
  */
 import type { NodeId } from '../core/types.ts';

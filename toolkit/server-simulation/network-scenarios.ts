@@ -1,6 +1,6 @@
 /** Scripted runs in which a browser changes its network, or reports events without a change. */
 import type { Group } from '../../src/group/group.ts';
-import { signalingOf } from '../../src/identity/invite.ts';
+import { decodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { limitEvents, type NetworkEvent } from '../../src/transport/network-events.ts';
 import { plainTimers } from '../../src/transport/timers.ts';
@@ -133,6 +133,21 @@ const stormWhileServerIsDown: Scenario = async (stage) => {
   if (tab !== undefined) expectAtMost(stage, 'the number of dials', await storm(stage, tab), 60);
 };
 
+/** A second tab opens the group with the server's new address, while the primary tab has the old one. */
+const moveServerInSecondTab: Scenario = async (stage) => {
+  const { server, scheduler, report } = stage;
+  const primary = await openTab(stage, 'a server', null);
+  await scheduler.sleep(5000);
+  const moved = server.address.replace(/\/\/[^/#]*/, '//moved.example');
+  const second = primary.browser.newTab();
+  await inTab(second, async () =>
+    (await primary.browser.openHost(second)).join(counter, primary.group.invite, { server: moved }),
+  );
+  const hasFollowed = (): boolean => decodeInvite(primary.group.invite).signaling === signalingOf(moved);
+  if (!(await scheduler.until(hasFollowed, 5000))) report.fail('liveness', 'the primary tab keeps the old address');
+  await primary.write();
+};
+
 /** By name. */
 export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries([
   ...(['a server', 'WebRTC'] as const).flatMap((route): [string, Scenario][] => [
@@ -150,4 +165,5 @@ export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromE
     [`an event storm closes no link with round trips of 1 s, through ${route}`, stormWhileHealthy(route, 400, 30)],
   ]),
   ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
+  ['an open tab follows the server when another tab has stored its new address', moveServerInSecondTab],
 ]);
