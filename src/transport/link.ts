@@ -86,7 +86,7 @@ export interface LinkProgress {
    * delivered, so this always returns to 0 unless the link closes.
    */
   readonly pendingBytes: number;
-  /** The total bytes received, including incomplete frames and acknowledgements. Growth proves that the peer is alive. */
+  /** The total bytes received, including incomplete frames and acknowledgements. Growth proves liveness. */
   readonly receivedBytes: number;
   /** The total bytes received on the bulk lane, including incomplete frames. */
   readonly receivedBulkBytes: number;

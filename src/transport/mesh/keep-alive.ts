@@ -13,9 +13,9 @@ import type { Timers } from '../timers.ts';
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silenceTimeoutMs = 5000;
 /**
- * The total silence, in milliseconds, after which a client closes an idle link to a server, provided that a ping has been
- * unanswered for `idleTimeoutMs`. A link that is transferring a large frame is never closed earlier: if its bandwidth
- * drops, a single fragment can take several seconds.
+ * The total silence, in milliseconds, after which a client closes an idle link to a server, provided that a ping has
+ * been unanswered for `idleTimeoutMs`. A link that is transferring a large frame is never closed earlier: if its
+ * bandwidth drops, a single fragment can take several seconds.
  */
 const longSilenceMs = 9000;
 const idleTimeoutMs = 3000;

@@ -8,8 +8,8 @@
  * therefore never end up with two links, and hosts without a common transport make no attempt.
  *
  * A host's identity is certain only after the handshake. An existing link is therefore retained until a newer link to
- * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a link
- * that stays silent after a network change is replaced by a parallel attempt, and is retained if it responds first.
+ * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a
+ * link that stays silent after a network change is replaced by a parallel attempt, and is retained if it responds first.
  */
 import type { GroupId, HostId } from '../../ids.ts';
 import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
@@ -132,8 +132,8 @@ export class MeshPeer {
   #failure: { readonly reason: Failure; readonly detail: string } | null = null;
   #failures = 0;
   /**
-   * The factor by which the stages of an attempt may exceed their timeouts. It grows if signals arrive too late, because
-   * retrying on a congested network only adds to the congestion.
+   * The factor by which the stages of an attempt may exceed their timeouts. It grows if signals arrive too late,
+   * because retrying on a congested network only adds to the congestion.
    */
   #slowness = 1;
   /** The number of our last attempt that failed; 0 once a late answer has been counted. */
@@ -366,7 +366,7 @@ export class MeshPeer {
       failed: ({ reason, detail }) => {
         if (this.#attempt !== made) return;
         this.#attempt = this.#early = null;
-        // The answering side cannot tell that its answer was late, but can afford to wait: a new offer ends its attempt.
+        // The answering side cannot tell that its answer was late, but can wait: a new offer ends its attempt.
         if (initiator) this.#failedOffer = number;
         else this.#slowDown();
         // The remote host abandons its offer if the old link turns out to work.

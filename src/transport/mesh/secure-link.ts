@@ -366,7 +366,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#keepAlive.tick();
   }
 
-  /** Sends a ping or a pong, and returns whether it did. Skips it on a full lane, whose data proves liveness instead. */
+  /** Sends a ping or a pong, and returns whether it did. Skips it on a full lane, whose data proves liveness. */
   #sendKeepAlive(message: Extract<LinkMessage, { kind: 'Ping' | 'Pong' }>): boolean {
     if (this.#authenticated === null || this.#isRefused) return false;
     const hasCapacity = this.bufferedBytes('control') < highWaterBytes.control - keepAliveReserveBytes;
