@@ -51,6 +51,8 @@ export interface DriverDeps<State, Command, Result> extends PeerDeps {
 
 /** The number of election timeouts without activity after which a member counts as idle. */
 const timeoutsUntilIdle = 2;
+/** The same for a dormant member. It exceeds the delays of the last commit write and the last report. */
+const timeoutsUntilDormant = 8;
 
 /** The error codes that stop a member permanently: it never rejoins, even if its store still exists. */
 const permanentErrorCodes: readonly RaftErrorCode[] = ['REMOVED', 'BANNED'];
@@ -286,7 +288,12 @@ export class Driver<State, Command, Result> {
     const { raft, electionTicks } = this.#deps;
     const hasLongTimeouts = raft.slowPeriod !== null || raft.electionTicks > 2 * electionTicks;
     const isSlow = (this.#isSettledServer && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
-    this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
+    this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / (this.#isDormant ? 2 : 4))) : 1);
+  }
+
+  /** Whether this is a server's member that has long been idle. A server has many, so they wake up half as often. */
+  get #isDormant(): boolean {
+    return this.#idleTicks > timeoutsUntilDormant * this.#deps.electionTicks && this.#isSlowLeader && this.#isIdle;
   }
 
   /** Whether this member leads with slow heartbeats, and no member has connected or changed for an election timeout. */
@@ -337,7 +344,7 @@ export class Driver<State, Command, Result> {
     this.#idleTicks += ticks;
     this.#deferredTicks += ticks;
     this.#adjustTimer();
-    if (!this.#isIdle || this.#deferredTicks >= electionTicks) this.#tickComponents();
+    if (!this.#isIdle || this.#deferredTicks >= (this.#isDormant ? 2 : 1) * electionTicks) this.#tickComponents();
     else if (raft.hasReady()) this.#workLater();
   }
 
