@@ -6,11 +6,11 @@ export interface SocketDeps {
   readonly open: OpenSocket;
   /** The acceptor of incoming WebSockets. Present only on a server. */
   readonly acceptor?: SocketAcceptor;
-  /** Creates WebRTC connections between hosts that are not servers; null if WebRTC is unavailable. */
-  readonly webRtc: Connect | null;
+  /** Creates WebRTC connections between hosts that are not servers; null or absent if WebRTC is unavailable. */
+  readonly webRtc?: Connect | null;
 }
 
-export function socketConnect({ open, acceptor: door, webRtc: otherwise }: SocketDeps): Connect {
+export function socketConnect({ open, acceptor: door, webRtc: otherwise = null }: SocketDeps): Connect {
   // Load the cipher lazily, because most pages never connect to a server.
   const sealed = deferredConnect(async () => {
     const { SealedConnection } = await import('./sealed-connection.ts');
