@@ -224,7 +224,7 @@ export function tickSubscribers(replica: RaftState): void {
       if (!isDelivering) transfer.tick(retryTicks(replica, 0));
       // A subscriber that has become our member receives the rest of the snapshot as a member.
       const isMember = role.name === 'leader' && role.progress.has(id);
-      if (isMember || hasFailed(replica, transfer)) subscriber.transfer = null;
+      if (isMember || hasFailed(replica, transfer)) subscriber.transfer = subscriber.lastTransfer = null;
       else requestParts(replica, subscriber, id);
     }
   }

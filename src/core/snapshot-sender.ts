@@ -137,6 +137,7 @@ function isOutrun({ snapshot, log, options }: RaftState, transfer: SnapshotProgr
 
 /** Ends a member's snapshot transfer. The member is probed, from `next` if given, after its next heartbeat response. */
 export function abortTransfer(progress: Progress, next?: Index): void {
+  progress.lastTransfer = null;
   progress.becomeProbe(next);
   progress.sent(0, 0);
 }
