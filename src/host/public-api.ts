@@ -98,7 +98,7 @@ export type UseHost = <Result>(action: (host: Host) => Promise<Result>) => Promi
 export async function waitForState<State, Command, Result, Value>(
   group: Group<State, Command, Result, Value>,
   { atOnce = false, waiting, signal }: WaitOptions & Pick<GroupOptions<never, never, never, never>, 'signal'>,
-  enough: () => Promise<void> = () => new Promise(() => undefined),
+  enough: (group: Group<State, Command, Result, Value>) => Promise<void> = () => new Promise(() => undefined),
 ): Promise<Group<State, Command, Result, Value>> {
   if (atOnce) return group;
   let isSettled = false;
@@ -107,7 +107,7 @@ export async function waitForState<State, Command, Result, Value>(
   });
   try {
     const received = group.whenLoaded(notify);
-    await unlessAborted(signal, waiting === undefined ? Promise.race([received, enough()]) : received, 'unknown');
+    await unlessAborted(signal, waiting === undefined ? Promise.race([received, enough(group)]) : received, 'unknown');
     return group;
   } catch (error) {
     group.close();
@@ -125,7 +125,7 @@ export async function waitForState<State, Command, Result, Value>(
 export async function joinByInvite<State, Command, Result, Value>(
   options: InviteOptions<State, Command, Result, Value>,
   useHost: UseHost,
-  enough?: () => Promise<void>,
+  enough?: (group: Group<State, Command, Result, Value>) => Promise<void>,
 ): Promise<Group<State, Command, Result, Value>> {
   const invite = readInvite(options.invite);
   signalingIn(options);

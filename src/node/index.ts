@@ -19,6 +19,7 @@ import { enterRoom, type NamedRoomOptions, roomValidators } from '../features/ro
 import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
+import { joinDeadline } from './join-deadline.ts';
 import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './node-host.ts';
 
 export type { Cause } from '../group/cause.ts';
@@ -63,21 +64,15 @@ export async function openRoom<State, Command, Result, Value = unknown>(
   return enterRoom(read, (action) => useHost(read, action));
 }
 
-/**
- * How long `joinGroup` waits for the state if no `waiting` callback is given. The wait is bounded because the pages
- * that have the state may be served by this process, and only after the call resolves.
- */
-const joinTimeoutMs = 10_000;
-
 const joinTimeoutWarning =
   'flotilla: no member supplied the state within 10 s, so joinGroup resolves with the `initial` state. Pass ' +
   '`waiting` to keep waiting, or `atOnce` to skip the wait';
 
 /**
  * Joins a group with an invite, like `joinGroup` in a browser. Resolves when the group's state has been received.
- * Without the `waiting` option it waits at most 10 s and then resolves with the initial state, since the other members
- * may be waiting for this process. All groups in one `directory` or `database` share a host, and therefore its ICE
- * servers.
+ * Without the `waiting` option it resolves with the initial state after 10 s, unless a download is in progress, since
+ * the other members may be waiting for this process. All groups in one `directory` or `database` share a host, and
+ * therefore its ICE servers.
  * @throws RaftError with the same codes as in a browser
  */
 export async function joinGroup<State, Command, Result, Value = unknown>(
@@ -85,8 +80,8 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
 ): Promise<Group<State, Command, Result, Value>> {
   const read = checkStore(readJoin(options));
   const wait = { wasEnough: false };
-  const enough = async (): Promise<void> => {
-    await new Promise((over) => setTimeout(over, joinTimeoutMs).unref());
+  const enough = async (joining: Group<State, Command, Result, Value>): Promise<void> => {
+    await joinDeadline(joining, (ms) => new Promise((over) => setTimeout(over, ms).unref()));
     wait.wasEnough = true;
   };
   const group = await joinByInvite(read, (action) => useHost(read, action), enough);
