@@ -59,7 +59,7 @@ export interface MemberStatus extends ReplicaStatus {
    * How many bytes of a snapshot have been received from another member, and its size; null if none is being received.
    * It stays set while the transfer is interrupted.
    */
-  readonly download: { readonly receivedBytes: number; readonly totalBytes: number } | null;
+  readonly download?: { readonly receivedBytes: number; readonly totalBytes: number } | null | undefined;
   /** SNAPSHOT_FAILED while the machine cannot serialize its state, which prevents log compaction; otherwise null. */
   readonly snapshotError: RaftError | null;
   /** The error that stopped this member; null while it is running. */

@@ -126,8 +126,8 @@ export class SnapshotCopier {
   }
 
   /**
-   * Resumes an interrupted transfer, or starts to copy a snapshot from a random source. Does nothing if a transfer is in
-   * progress or there is no source.
+   * Resumes an interrupted transfer, or starts to copy a snapshot from a random source. Does nothing if a transfer is
+   * in progress or there is no source.
    */
   start(): void {
     const { sources, random } = this.#init;

@@ -36,13 +36,9 @@ export function logTailFor(
   { entries, bytes }: SnapshotOptions,
   { version, hasPeople }: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople'>,
 ): Partial<RaftOptions> {
-  // A log-only member takes no additional snapshots.
-  if (version === anyVersion) return {};
-  const least = hasPeople ? { trailingEntries: 0, trailingBytes: 0 } : defaultRaftOptions;
-  return {
-    trailingEntries: Math.max(entries, least.trailingEntries),
-    trailingBytes: Math.max(bytes, least.trailingBytes),
-  };
+  // A log-only member takes no additional snapshots, and the default tail already covers a short interval.
+  if (version === anyVersion || (!hasPeople && entries <= defaultRaftOptions.trailingEntries)) return {};
+  return { trailingEntries: entries, trailingBytes: bytes };
 }
 
 /** The number of commands since the last snapshot from which an idle member takes one, to shorten its next start. */

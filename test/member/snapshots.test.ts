@@ -107,7 +107,7 @@ describe('a member', () => {
     const received = new Set<number>();
     group.clock.until(() => {
       const { loading, download, applied } = group.member(behind).status();
-      if (download !== null) {
+      if (download) {
         expect(download.totalBytes).toBe(group.process(leader).disk.state?.snapshot?.bytes);
         received.add(download.receivedBytes);
       }
