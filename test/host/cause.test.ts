@@ -40,7 +40,7 @@ function expectRising(progress: readonly number[]): void {
 }
 
 describe('loading', () => {
-  const bySnapshot: OpeningOptions<unknown> = { settings: { snapshots: { entries: 100, bytes: 1e9 } } };
+  const bySnapshot: OpeningOptions<unknown> = { settings: { snapshots: { entries: 100, bytes: 100_000 } } };
 
   test.each([
     ['a long log', {}],
