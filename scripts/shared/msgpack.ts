@@ -31,6 +31,8 @@ const edits: Readonly<Record<string, readonly Edit[]>> = {
     ...[...streaming, 'appendBuffer', 'readArraySize', 'readU64AsBigInt', 'readI64AsBigInt'].map((name) =>
       withoutMethod(name, 4),
     ),
+    // An assertion about the decoder's own stack.
+    [/^ {8}const topStackState = .*$[^]*?^ {8}\}$/gm, ''],
     // A check for Internet Explorer.
     [/^try \{$[^]*?^catch \(e\) \{$[^]*?^\}$/gm, ''],
   ],

@@ -13,18 +13,6 @@ export class Duplex {
     return this;
   }
 
-  once(event: string, listener: Listener): this {
-    const first: Listener = (...details) => {
-      this.removeListener(event, first);
-      listener(...details);
-    };
-    return this.on(event, first);
-  }
-
-  removeListener(event: string, listener: Listener): void {
-    this.#listeners.get(event)?.delete(listener);
-  }
-
   emit(event: string, ...details: readonly unknown[]): void {
     for (const listener of [...(this.#listeners.get(event) ?? [])]) listener(...details);
   }

@@ -75,9 +75,16 @@ const edits: readonly Edit[] = [
   [/this\.(?:offer|answer)Options/g, ''],
   [/this\.emit\('(?:iceStateChange|signalingStateChange|negotiated|_iceComplete)'.*\)/g, 'undefined'],
   withoutLines('const iceGatheringState'),
+  withoutMethod('_onSignalingStateChange', 2),
+  withoutBlock('this\\._pc\\.onsignalingstatechange = '),
+  withoutBlock('if \\(data\\.renegotiate'),
+  // Every handler ignores the events that arrive after `destroy`.
+  withoutLines('this\\._(?:pc|channel)\\.on\\w+ = null'),
+  // Links read only one of the error codes.
+  [/errCode\((err|new Error\('[^']*'\)), 'ERR_(?!DATA_CHANNEL)\w+'\)/g, '$1'],
   // Links negotiate the id of the channel in advance.
   ['this.initiator || this.channelNegotiated', 'true'],
-  withoutLines('this\\.channelNegotiated = |ondatachannel = null'),
+  withoutLines('this\\.channelNegotiated = '),
 ];
 
 export const smallSimplePeer: Rolldown.Plugin = {

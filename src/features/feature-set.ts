@@ -2,6 +2,7 @@
  * Creates the features of a group and connects them to each other. This is the only file that knows more than one
  * feature: each declares a narrow interface for what it needs from another.
  */
+import type { LoadUpgrade } from '../group/proposing.ts';
 import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
 import type { OpeningGroup } from '../host/feature.ts';
 import type { LoadOutbox } from '../host/pending-proposals.ts';
@@ -16,9 +17,8 @@ import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
 import type { LoadRecovery } from './recovery/generation-changes.ts';
 import { DeferredRooms, type LoadRooms } from './rooms/deferred-rooms.ts';
+import { deferredServer, type LoadServer } from './server/deferred-server.ts';
 import type { chooseAddress } from './server/server-address.ts';
-import { ServerHosting } from './server/server-hosting.ts';
-import { followServerMoves } from './server/server-move.ts';
 import { type LoadOrphans, TabFailover } from './tabs/tab-failover.ts';
 
 /** Loads the code that most groups never run. A page imports it on demand, and other platforms have it already. */
@@ -27,6 +27,8 @@ export interface OptionalCode {
   readonly orphans: LoadOrphans;
   readonly recovery: LoadRecovery;
   readonly rooms: LoadRooms;
+  readonly server: LoadServer;
+  readonly upgrade: LoadUpgrade;
   readonly addresses: () => Promise<{ readonly chooseAddress: typeof chooseAddress }>;
 }
 
@@ -55,23 +57,13 @@ function createFeatures(
   const tabs = platform.shared === undefined ? null : new TabFailover(context, platform.shared, code.orphans);
   const generations: GroupGenerations = new GroupGenerations(context, access?.recovery ?? null, tabs, code.recovery);
   const rooms = mayWrite ? new DeferredRooms(context, access?.roomInvites ?? null, code.rooms) : null;
-  const server =
-    mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
-  const moves = serverKey === null ? null : followServerMoves(context);
+  const invites = access?.serverInvite ?? null;
+  const server = serverKey === null ? null : deferredServer(context, { serverKey, mayWrite, invites }, code.server);
   const presence = new PresenceFeature(context);
 
   // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
   // retire the member when a peer connects.
-  const list = [
-    generations,
-    new CloneDetection(context, code.recovery),
-    presence,
-    server,
-    moves,
-    accessControl,
-    rooms,
-    tabs,
-  ];
+  const list = [generations, new CloneDetection(context, code.recovery), presence, server, accessControl, rooms, tabs];
   return {
     list: list.filter((feature) => feature !== null),
     createPolicy: access && (() => access.forMember()),
@@ -82,6 +74,7 @@ function createFeatures(
       readOnlyInvite: () => access?.newestLink(true) ?? encodeInvite({ ...record, access: credentials.readOnlyAccess }),
       setFindable: async (isFindable) => rooms?.setOpen(isFindable),
       recover: () => generations.forceRecover(),
+      loadUpgrade: code.upgrade,
     },
   };
 }

@@ -2,12 +2,14 @@
  * The features of a host in Node and in virtual time. Their optional code is imported up front, so that its timing is
  * deterministic. A page uses `page-features.ts`.
  */
+import { Upgrade } from '../group/upgrade.ts';
 import type { Features } from '../host/feature-context.ts';
 import * as outbox from '../host/tab-outbox.ts';
 import { featuresWith } from './feature-set.ts';
 import { recoveryCode } from './recovery/generation-changes.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { chooseAddress } from './server/server-address.ts';
+import { serverFeatures } from './server/server-features.ts';
 import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
 
 export const features: Features = featuresWith({
@@ -15,5 +17,7 @@ export const features: Features = featuresWith({
   orphans: () => Promise.resolve({ OrphanedOutboxes }),
   recovery: () => Promise.resolve(recoveryCode),
   rooms: () => Promise.resolve({ GroupRooms }),
+  server: () => Promise.resolve({ serverFeatures }),
+  upgrade: () => Upgrade,
   addresses: () => Promise.resolve({ chooseAddress }),
 });

@@ -8,5 +8,7 @@ export const pageFeatures: Features = featuresWith({
   orphans: () => import('./tabs/orphaned-outboxes.ts').catch(notLoaded),
   recovery: () => import('./recovery/generation-changes.ts').then(({ recoveryCode }) => recoveryCode, notLoaded),
   rooms: () => import('./rooms/group-rooms.ts').catch(notLoaded),
+  server: () => import('./server/server-features.ts'),
+  upgrade: () => import('../group/upgrade.ts').then(({ Upgrade }) => Upgrade, notLoaded),
   addresses: () => import('./server/server-address.ts'),
 });

@@ -24,7 +24,7 @@ import { type CommandsOptions, iterateCommands } from './committed-commands.ts';
 import { Members } from './members.ts';
 import { type OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
 import type { GroupMetrics } from './metrics.ts';
-import { type CommandOptions, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
+import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
 import type { Invites, Me, People } from './people.ts';
@@ -98,6 +98,7 @@ export interface GroupCapabilities<Value> {
   readOnlyInvite(): string;
   setFindable(isFindable: boolean): Promise<void>;
   recover(): Promise<void>;
+  readonly loadUpgrade: LoadUpgrade;
 }
 
 /** Options of `group.recover`. */
@@ -177,6 +178,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     const calls = new Calls(clock, replica);
     this.#calls = calls;
     this.#proposing = new Proposing({
+      loadUpgrade: capabilities.loadUpgrade,
       replica,
       machine,
       calls,

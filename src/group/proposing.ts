@@ -13,7 +13,7 @@ import { mergeByTime, type ProposalHandle, type ProposalOutcome, type RestoredPr
 import type { Member } from '../member/member.ts';
 import { type Cancellation, type CallOptions, callValidators, type Calls } from './calls.ts';
 import { checkMayPropose, type Replica } from './replica.ts';
-import { type TrackedProposal, Upgrade } from './upgrade.ts';
+import type { TrackedProposal, Upgrade } from './upgrade.ts';
 
 /** Options of `group.propose`. */
 export interface CommandOptions extends CallOptions {
@@ -57,7 +57,11 @@ interface PendingFields<Result> {
   readonly settled: Promise<Result>;
 }
 
+/** Returns the class that runs an upgrade. A page downloads it first. */
+export type LoadUpgrade = () => typeof Upgrade | Promise<typeof Upgrade>;
+
 export interface ProposingInit<Command, Result> {
+  readonly loadUpgrade: LoadUpgrade;
   readonly replica: () => Replica<unknown, Command, Result>;
   readonly machine: MachineDefinition<unknown, Command, Result>;
   readonly calls: Calls;
@@ -115,10 +119,14 @@ export class Proposing<Command, Result> {
    * appear in `pending` or `restored`.
    */
   upgrade(options: CallOptions): Proposed<void> {
-    const { replica, calls } = this.#init;
+    const { replica, calls, machine, loadUpgrade } = this.#init;
     return this.#call(options, (settle: (outcome: ProposalOutcome<void>) => void) => {
       checkMayPropose(replica());
-      return new Upgrade(replica, this.#init.machine.version, calls, settle);
+      const start = (Loaded: typeof Upgrade): Upgrade => new Loaded(replica, machine.version, calls, settle);
+      const loaded = loadUpgrade();
+      return loaded instanceof Promise
+        ? whenStarted(loaded, start, (error) => settle({ kind: 'failed', error }))
+        : start(loaded);
     });
   }
 
@@ -247,4 +255,28 @@ function withSettled(error: RaftError, settled: Promise<unknown>): RaftError {
   if (error.outcome === 'not-done') return error;
   const { code, message, forPeople, cause } = error;
   return new RaftError(code, message, { outcome: 'unknown', forPeople, cause, settled });
+}
+
+/** Stands in for an upgrade while its code is loading. An upgrade that is withdrawn meanwhile never starts. */
+function whenStarted(
+  loading: Promise<typeof Upgrade>,
+  start: (Loaded: typeof Upgrade) => Upgrade,
+  fail: (error: RaftError) => void,
+): TrackedProposal {
+  let upgrade: Upgrade | null = null;
+  let isWithdrawn = false;
+  loading.then((Loaded) => (upgrade = isWithdrawn ? null : start(Loaded))).catch(fail);
+  return {
+    get sequence() {
+      return upgrade?.sequence ?? null;
+    },
+    get outboxState() {
+      return upgrade?.outboxState ?? 'not-kept';
+    },
+    withdraw(error) {
+      isWithdrawn = true;
+      if (upgrade === null) fail(error);
+      return upgrade?.withdraw(error) ?? true;
+    },
+  };
 }

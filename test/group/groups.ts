@@ -1,5 +1,6 @@
 /** Groups over members in virtual time. A test controls their network and disks. */
 import { Group } from '../../src/group/group.ts';
+import { Upgrade } from '../../src/group/upgrade.ts';
 import { GroupPeople, type PeopleHost } from '../../src/features/access-control/group-people.ts';
 import { Traffic } from '../../src/group/metrics.ts';
 import type { Replica } from '../../src/group/replica.ts';
@@ -62,6 +63,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       machine,
       replica,
       capabilities: {
+        loadUpgrade: () => Upgrade,
         presence,
         accessControl,
         invite: () => '',

@@ -1,0 +1,28 @@
+/** Creates the features of a group that has a server. A page loads this file on demand, through `deferred-server.ts`. */
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature } from '../../host/feature.ts';
+import { ServerHosting, type ServerInvites } from './server-hosting.ts';
+import { followServerMoves } from './server-move.ts';
+
+export interface ServerFeaturesInit {
+  /** The public key in the server's address. */
+  readonly serverKey: string;
+  /** Whether this host registers the group. A reader does not, and has no `status().server`. */
+  readonly mayWrite: boolean;
+  readonly invites: ServerInvites | null;
+}
+
+/** Creates the features, and reports to them what has happened while this code was loading. */
+export function serverFeatures(
+  context: FeatureContext,
+  { serverKey, mayWrite, invites }: ServerFeaturesInit,
+): readonly GroupFeature[] {
+  const list: GroupFeature[] = [followServerMoves(context)];
+  if (mayWrite) list.push(new ServerHosting(context, serverKey, invites));
+  for (const feature of list) {
+    for (const peer of context.attachment.connections.links) feature.onPeerConnected?.(peer);
+    feature.onOptionsMerged?.(context.options);
+    feature.onSignalingChanged?.();
+  }
+  return list;
+}
