@@ -87,7 +87,8 @@ const changeNetwork =
       await stage.scheduler.sleep(awayMs);
       // Dials that were started while the device was away never complete.
       computer.network++;
-      tab.report(event);
+      // Chromium follows `online` with a change of `navigator.connection`.
+      for (const each of [event, 'resumed'] as const) tab.report(each);
       expectAtMost(stage, 'the time to the next commit', await tab.write(), limitMs);
       await stage.scheduler.sleep(30_000);
     }

@@ -307,7 +307,12 @@ export class MeshPeer {
       this.#redial();
       return;
     }
-    this.#probe = new LinkProbe(linked.link, ms, () => this.#redial());
+    const probe = new LinkProbe(linked.link, ms, () => {
+      // The first probe that expires counts, so that later events cannot postpone the replacement.
+      this.#probe = probe;
+      this.#redial();
+    });
+    this.#probe = probe;
   }
 
   /** Starts an attempt, or asks the remote host to start one if it is the offering side. */

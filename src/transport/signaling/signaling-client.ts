@@ -206,7 +206,10 @@ export class SignalingClient implements SignalingChannel {
     else if (this.#socket === null) {
       this.#stopTimer();
       this.#connect();
-    } else if (!this.isConnected || this.#probe()) this.#dialSpareAfter(graceMs);
+    } else if (event === 'online' || this.#cancelSpare === null) {
+      // Only a new network restarts a spare connection. Chromium follows `online` with a weaker event.
+      if (!this.isConnected || this.#probe()) this.#dialSpareAfter(graceMs);
+    }
   }
 
   /** Repeats the probe of `recheck` if a message has arrived since. */

@@ -347,6 +347,7 @@ test('after a network change, the connection that responds first is kept', () =>
   const { timers, client, hear, welcome, open: areOpen } = scripted();
   welcome();
   client.recheck('online', 200);
+  client.recheck('resumed', 1000);
   timers.pass(200);
   expect(areOpen()).toEqual([true, true]);
   hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
