@@ -74,8 +74,8 @@ export class Joining {
   }
 
   /**
-   * Sends an empty member's `Join` right behind its request for admission, which saves a round trip. A member with a log
-   * waits for `peerConnected`, because the peer's response may reveal that its store is a clone.
+   * Sends an empty member's `Join` right behind its request for admission, which saves a round trip. A member with a
+   * log waits for `peerConnected`, because the peer's response may reveal that its store is a clone.
    */
   peerAdmitted(link: PeerLink): void {
     if (this.#init.replica.member.isEmpty) this.peerConnected(link);
