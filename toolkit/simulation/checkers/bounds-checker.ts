@@ -205,7 +205,12 @@ export class BoundsChecker {
     run.isSnapshotDue = count >= snapshotsDue * entries || size >= bytesDue;
     // Fail only on the second check: the last applied entry may be observed before the machine has received it.
     if (!run.isSnapshotDue || !wasDue || home.isOutdated === true) return;
-    if (home.isKeepingSnapshot || firstBeingSent(run) < Number.POSITIVE_INFINITY) return;
+    if (firstBeingSent(run) < Number.POSITIVE_INFINITY) {
+      run.snapshotHeldAt = raft.ticks;
+      return;
+    }
+    // After a transfer, the snapshot starts at the member's next tick. An idle member ticks once per election timeout.
+    if (home.isKeepingSnapshot || raft.ticks - run.snapshotHeldAt <= this.#limits.raft.electionTicks) return;
     this.#fail(
       'L6',
       `${id} has applied ${count} entries, ${size} bytes, since its last snapshot, and takes no new one`,

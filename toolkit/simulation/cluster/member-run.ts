@@ -56,6 +56,8 @@ export class MemberRun {
   readonly sinceSnapshot: BytesByIndex = new BytesByIndex();
   /** Whether a new snapshot was overdue at the last check. */
   isSnapshotDue = false;
+  /** The value of `Raft.ticks` when an overdue snapshot last had to wait for a transfer. */
+  snapshotHeldAt: number = Number.NEGATIVE_INFINITY;
   /** The last applied index that `sinceSnapshot` includes. */
   counted: Index;
 
