@@ -9,7 +9,7 @@
  *
  * A host's identity is certain only after the handshake. An existing link is therefore retained until a newer link to
  * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a
- * link that stays silent after a network change is replaced by a parallel attempt, and is retained if it responds first.
+ * link that stays silent after a network change is replaced by a parallel attempt, unless it responds first.
  */
 import type { GroupId, HostId } from '../../ids.ts';
 import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
