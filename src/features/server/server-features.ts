@@ -1,4 +1,4 @@
-/** Creates the features of a group that has a server. A page loads this file on demand, through `deferred-server.ts`. */
+/** Creates the features of a group that has a server. `deferred-server.ts` loads this file on demand. */
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { ServerHosting, type ServerInvites } from './server-hosting.ts';

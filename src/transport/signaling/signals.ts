@@ -44,8 +44,8 @@ export interface TabOffer {
 
 export type SignalingMessage =
   /**
-   * Announces a host. `answerMe` requests a hello in reply, and `pass` is the sender's admission token. `unlinked` means
-   * that the sender has no responsive link to the recipient, even if the recipient's end still looks open.
+   * Announces a host. `answerMe` requests a hello in reply, and `pass` is the sender's admission token. `unlinked`
+   * means that the sender has no responsive link to the recipient, even if the recipient's end still looks open.
    */
   | {
       readonly kind: 'hello';
