@@ -71,6 +71,11 @@ async function costsOf(name: string, start: typeof startYjs, count: number, meas
   const server = await start(data);
   const rooms: Room[] = [];
   try {
+    // Concurrent rooms share their syncs, so count those in one room alone.
+    progress(`${name}: one room`);
+    const first = await server.openRoom(count, pagesPerRoom);
+    const { syncedWrites } = await underLoad(server, [first], roundMs, roundMs).finally(() => first.close());
+
     const beforeJoining = processorMs(server.pid);
     await forEachAtOnce(count, roomsAtOnce, async (i) => {
       progress(`${name}: room ${i} of ${count}`);
@@ -86,8 +91,6 @@ async function costsOf(name: string, start: typeof startYjs, count: number, meas
 
     progress(`${name}: commands`);
     const busy = await underLoad(server, rooms, settleMs, measureMs);
-    // Concurrent rooms share their syncs, so count those in one room alone.
-    const { syncedWrites } = await underLoad(server, rooms.slice(0, 1), roundMs, roundMs);
     return { ...busy, joinMs, idlePercent, syncedWrites };
   } finally {
     for (const room of rooms) room.close();

@@ -60,13 +60,18 @@ export class LastSeen {
    */
   readonly #sentWatermarks = new WeakMap<PeerLink, Point | null>();
   readonly #stopSaving: () => void;
+  /** Whether a report has arrived since the last periodic save. */
+  #hasNewReports = false;
 
   constructor(init: LastSeenInit) {
     this.#init = init;
     this.#seen = new Map(Object.entries(init.stored));
     this.#stopSaving = init.clock.every(saveEveryMs, () => {
       const linked = [...init.links];
-      if (linked.length > 0) this.#save(linked);
+      // A server shows no last-seen times to users, so its idle groups need not write to the disk.
+      const isServer = init.member.status().members.some((one) => one.isSelf && one.machineVersion === anyVersion);
+      if (linked.length > 0 && (this.#hasNewReports || !isServer)) this.#save(linked);
+      this.#hasNewReports = false;
     });
   }
 
@@ -87,6 +92,7 @@ export class LastSeen {
    * detects that it is a clone when it reconnects.
    */
   reported(admitted: AdmittedLink, commit: Index): void {
+    this.#hasNewReports = true;
     const { member, point } = admitted.admission;
     if (!point) return;
     const known = this.watermarkOf(member);

@@ -68,3 +68,14 @@ test('E22 the number of copies stays complete between two reports, and when the 
   tabs.network.disconnect(hostId(0), browser.linkId(0));
   await pass(1000, () => expect(voter.status().copies).toBe(3));
 });
+
+test("a server updates a group's record only in minutes in which its members have reported", async () => {
+  const { tabs, voter, pass } = await fullRoom();
+  await pass(60_000);
+  const updates = vi.spyOn(tabs.databases[0] ?? expect.fail(), 'updateGroup');
+  await pass(60_000);
+  expect(updates).not.toHaveBeenCalled();
+  await tabs.outcome(voter.propose('command'));
+  await pass(61_000);
+  expect(updates).toHaveBeenCalled();
+});
