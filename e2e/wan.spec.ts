@@ -1,6 +1,6 @@
 /**
- * Tests Chromium behind NATs on the WAN rig. The tests count round trips and bytes, which a busy machine hardly changes.
- * `npm run bench -- wan` measures the durations.
+ * Tests Chromium behind NATs on the WAN rig. The tests count round trips and bytes, which a busy machine hardly
+ * changes. `npm run bench -- wan` measures the durations.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * Measures the round trips until a joining page has the state, for Flotilla and for a provider of Yjs. Each joins at two
- * round-trip times. The slope between the fastest joins is the number of round trips, without the processor time.
+ * Measures the round trips until a joining page has the state, for Flotilla and for a provider of Yjs. Each joins at
+ * two round-trip times. The slope between the fastest joins is the number of round trips, without the processor time.
  */
 import { randomUUID } from 'node:crypto';
 import type { Figure } from '../../scripts/shared/figures.ts';
