@@ -129,6 +129,11 @@ export class Autopilot {
     return this.#admission.request(id, kind);
   }
 
+  /** See `LearnerAdmission.isAdding`. */
+  isAdding(id: NodeId): boolean {
+    return this.#admission.isAdding(id);
+  }
+
   /** Proposes a membership change that adds the queued hosts. See `LearnerAdmission.propose`. */
   proposeAdmissions(): void {
     this.#admission.propose();

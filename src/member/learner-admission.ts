@@ -72,6 +72,11 @@ export class LearnerAdmission {
     return true;
   }
 
+  /** Returns whether this leader has proposed to add `id`, and has not applied the change yet. */
+  isAdding(id: NodeId): boolean {
+    return this.#proposed.has(id);
+  }
+
   #mayBecome(id: NodeId, kind: LearnerKind): boolean {
     const { configuration } = this.#init.raft;
     const present = memberKind(configuration, id);
@@ -138,7 +143,7 @@ export class LearnerAdmission {
         // A marked learner may have reconnected and become a voter while another change was in progress.
         for (const id of this.#evicting) if (configuration.learners.includes(id)) steps.push({ kind: 'remove', id });
         if (!raft.proposeMembership(steps, { isEviction: true }).accepted) return;
-        for (const { kind, id } of steps) if (kind !== 'remove') this.#proposed.add(id);
+        for (const step of steps) if ('id' in step && step.kind !== 'remove') this.#proposed.add(step.id);
       }
     }
     for (const id of this.#lastSeen.keys()) {

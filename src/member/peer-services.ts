@@ -174,6 +174,8 @@ export class PeerServices {
         this.stallWatch.receive(message);
         break;
       default: {
+        // A host that is being added gets its entries in the first append, which it would discard after a fetch.
+        if (message.kind === 'Fetch' && this.autopilot.isAdding(message.from)) break;
         const restored = forwarding.payloads.restore(message);
         if (restored !== null) raft.step(restored);
       }

@@ -29,6 +29,8 @@ export interface Visit {
   /** Whether the first browser's commands are in a snapshot. */
   readonly isCompacted?: boolean;
   readonly hasAccessControl?: boolean;
+  /** Whether the first browser is a little farther away, so that the visitor's admission takes longer to commit. */
+  readonly isVoterFar?: boolean;
 }
 
 export interface VisitResult {
@@ -129,7 +131,9 @@ async function play(scheduler: Scheduler, visit: Visit): Promise<VisitResult> {
   if (visit.through === 'webrtc') Object.assign(server.serving?.core?.topics ?? {}, { member: undefined });
   const signaling = visit.through === 'server' ? signalingOf(server.address) : server.address.replace(/#.*/, '');
 
-  const creator = new Tab(await newBrowser());
+  const home = await newBrowser();
+  if (visit.isVoterFar === true) home.computer.latencyMs += roundTripMs / 10;
+  const creator = new Tab(home);
   const first: Counter = await creator.run((host) => host.create(machine, signaling, options));
   if (visit.through === 'server') await until(() => first.status().member.role === 'follower');
   for (let i = 0; i < committed; i++) await creator.run(() => first.propose(null));

@@ -28,6 +28,7 @@ async function measure(visit: Visit): Promise<Pick<VisitResult, 'join' | 'reload
 
 test.each<[string, Partial<Visit>, number, number]>([
   ['another page is online', {}, 7, 8],
+  ['the admission commits after the page has asked for entries', { isVoterFar: true }, 7, 8],
   ['the state is in a snapshot', { isCompacted: true }, 7, 8],
   ['the server has to load the group', { isUnloaded: true }, 7, 8],
   ['the group has access control', { hasAccessControl: true }, 8, 8],
