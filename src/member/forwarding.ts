@@ -38,6 +38,7 @@ const maxInFlightBytes = 2 * 1024 * 1024;
 interface SessionState {
   readonly version: number | null;
   lastOf(session: SessionId): number;
+  isForgotten(session: SessionId): boolean;
 }
 
 export interface ForwardingInit<Result> {
@@ -220,7 +221,9 @@ export class Forwarding<Result> {
     // The first command sets the group's machine version, so it waits until a majority of the voters is connected and
     // their versions are known.
     if (versionLimit === 0) return 'busy';
-    const fresh = payloads.slice(known);
+    // Commands of an expired session have no effect, and one entry tells the proposer so. If it lags behind, appending
+    // each of its retries whole would grow the log faster than it catches up.
+    const fresh = payloads.slice(known, this.#init.machine.isForgotten(session) ? known + 1 : undefined);
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
     if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {

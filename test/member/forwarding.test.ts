@@ -69,7 +69,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     raft: Object.assign(log, { propose, mayPassOn: () => false }) as unknown as Raft,
     transport: { send: (_, message) => told.push(message) > 0 },
     groupClock: new GroupClock(clock, { time: null }),
-    machine: { lastOf: () => 0, version: 1 },
+    machine: { lastOf: () => 0, isForgotten: (id) => id === '5@1', version: 1 },
     proposals: newProposals<null>({ below: () => 0 }, clock, defaultProposalLimits),
     versions: { prepare: ({ payloads }) => payloads, tick: () => undefined },
     peers: { machineVersionOf: () => 1, linkTo: () => null, minorOf: () => 0 },
@@ -96,6 +96,9 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
   log.commit = 20_000;
   send(4);
   expect([log.lastIndex, told.length]).toEqual([80_000, 1]);
+  // A batch of an expired session adds only the one entry that reports the expiry.
+  send(5);
+  expect(log.lastIndex).toBe(80_001);
 });
 
 test("a new member sends the group's first command when the leader's report arrives before the log", () => {
