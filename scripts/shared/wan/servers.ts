@@ -82,9 +82,9 @@ export class WanServers {
     const [port, plainPort] = [this.#nextPort++, this.#nextPort++];
     const env = { HOST: '127.0.0.1', PORT: String(plainPort) };
     await this.#namespaces.start('server', [process.execPath, at(script)], { ready, env });
-    const listen = `OPENSSL-LISTEN:${port},fork,nodelay,verify=0,cert=${this.#certificate},key=${this.#key}`;
-    const command = ['socat', '-d', '-d', listen, `TCP4:127.0.0.1:${plainPort},nodelay`];
-    await this.#namespaces.start('server', command, { ready: /listening on/ });
+    const options = [this.#certificate, this.#key, String(port), String(plainPort)];
+    const command = [...typeScriptCommand('scripts/shared/wan/tls-proxy.ts'), ...options];
+    await this.#namespaces.start('server', command, { ready: /listening/ });
     return socketUrl(port);
   }
 
