@@ -75,20 +75,19 @@ function tailStart({ log, options }: RaftState, end: Index): Index {
 }
 
 /**
- * Returns the index after which entries are retained for other replicas. One that is receiving a snapshot, or catching
- * up from it, would otherwise need one snapshot after another while the group is busy. One that is downloading entries
- * may finish if that takes fewer bytes than starting again with `snapshot`.
+ * Returns the index after which entries are retained for other replicas. One that is receiving a snapshot needs the
+ * entries after it. One that is catching up from a snapshot, or downloading entries, may continue if that takes fewer
+ * bytes than starting again with `snapshot`. That is the case whenever its link is faster than the log grows.
  */
 function neededByTransfers(replica: RaftState, snapshot: Snapshot): Index {
   const { log, links } = replica;
   let needed = Number.POSITIVE_INFINITY;
   for (const [id, receiver] of receiversOf(replica)) {
-    const index = 'match' in receiver ? receiver.match : receiver.commit;
-    if (receiver.lastTransfer !== null) {
-      needed = Math.min(needed, Math.max(receiver.lastTransfer.snapshot.index, index));
-    } else if (index >= log.startIndex && links.isDelivering(id)) {
-      if (log.bytesBetween(index, snapshot.index) <= snapshot.bytes) needed = Math.min(needed, index);
-    }
+    const { transfer, lastTransfer } = receiver;
+    const index = Math.max('match' in receiver ? receiver.match : receiver.commit, lastTransfer?.snapshot.index ?? 0);
+    const isCatchingUp = lastTransfer !== null || (index >= log.startIndex && links.isDelivering(id));
+    if (transfer !== null || (isCatchingUp && log.bytesBetween(index, snapshot.index) <= snapshot.bytes))
+      needed = Math.min(needed, index);
   }
   return needed;
 }

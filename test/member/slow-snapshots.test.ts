@@ -178,6 +178,25 @@ test('S8 a learner gets the state although the log grows faster than its link', 
   expect(sentTo(group, 'g').ids).toBe(1);
 });
 
+test('S8 a learner that falls behind after its snapshot gets a newer one, if that is smaller than the entries', () => {
+  const group: Group = new World(texts, ['a'], options);
+  const write = (): void => {
+    for (let i = 0; i < 40; i++) group.propose('a', 1);
+  };
+  group.elect();
+  write();
+  group.clock.pass(1000);
+  group.networkDelay = () => 40;
+  group.join('g');
+  group.limit('a', 'g', kilobits(32));
+  addLearner(group);
+  const stop = group.clock.every(100, write);
+  group.clock.pass(10_000);
+  stop();
+  until(group, () => group.member('g').state.count === group.member('a').state.count, 'catching up');
+  expect(sentTo(group, 'g').ids).toBeGreaterThan(1);
+});
+
 test('S8 a learner that has downloaded most of the log gets the rest of it, and not a new snapshot', () => {
   const group: Group = new World(texts, ['a'], { ...options, snapshots: { entries: 1e9, bytes: 1e9 } });
   group.elect();
