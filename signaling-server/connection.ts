@@ -8,12 +8,13 @@ import {
   closeStatus,
   type ConnectionErrorCode,
   type ErrorCode,
+  type LinkReceiver,
   parseClientMessage,
   ProtocolError,
   protocolVersion,
   type ServerMessage,
 } from './protocol.ts';
-import type { LinkReceiver, Peer, Topics } from './topics.ts';
+import type { Peer, Topics } from './topics.ts';
 
 const burstSeconds = 4;
 const faultWindowMs = 60_000;

@@ -55,6 +55,14 @@ export interface ServerMember {
   readonly run: string;
 }
 
+/** The receiver of the binary messages of one client connection. */
+export interface LinkReceiver {
+  /** Handles a binary message. Returns true if a link has taken it, which then enforces its own limits. */
+  receive(message: Uint8Array): boolean;
+  /** Called when the connection has closed. */
+  ended(): void;
+}
+
 /** A JSON message from the signaling server to a client. */
 export type ServerMessage =
   /** The first message on every accepted connection. Tells the client its peer id and the protocol version. */

@@ -5,6 +5,7 @@
 import {
   type Founding,
   type FoundingWish,
+  type LinkReceiver,
   type PeerName,
   ProtocolError,
   type ServerMember,
@@ -26,14 +27,6 @@ export interface Peer {
   deliver(topic: string, message: ServerMessage): void;
   /** Rejects an earlier message asynchronously. If the error has a `topic`, the peer is removed from that topic. */
   refuse(error: ProtocolError): void;
-}
-
-/** The receiver of the binary messages of one client connection. */
-export interface LinkReceiver {
-  /** Handles a binary message. Returns true if a link has taken it, which then enforces its own limits. */
-  receive(message: Uint8Array): boolean;
-  /** Called when the connection has closed. */
-  ended(): void;
 }
 
 /** The host that runs in the same process as the topics. */

@@ -34,7 +34,10 @@ function mutate({ name, edits }: ServerMutant): Plugin {
 }
 
 /** @param entry the worker's main module */
-export async function bundleServerWorker(mutant: ServerMutant | null, entry: URL = new URL('./worker.ts', import.meta.url)): Promise<Bundle> {
+export async function bundleServerWorker(
+  mutant: ServerMutant | null,
+  entry: URL = new URL('./worker.ts', import.meta.url),
+): Promise<Bundle> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-simulate-server-'));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   await build({

@@ -46,8 +46,7 @@ export class PageDatabase {
     const page = new PageDatabase(isLinked);
     if (!needsStorage) return page;
     try {
-      const { takeDatabase } = await import('./tab-database.ts').catch(notLoaded);
-      const database = await takeDatabase();
+      const database = await import('./tab-database.ts').then((code) => code.takeDatabase(), notLoaded);
       // The library never steals this lock, so another script has, for example from the developer console.
       database.lock.whenLost(() => {
         page.#terminate(

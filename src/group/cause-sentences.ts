@@ -1,7 +1,7 @@
 /** The English end-user sentence for each `Cause`. Sentences start in lower case, so that pages can embed them. */
 import type { StallCause } from '../transport/messages.ts';
-import { insecureAddressProblem, noWebRtc } from '../transport/transport.ts';
-import type { Cause, ServerRefusal } from './cause.ts';
+import { insecureAddressProblem, noWebRtc, type ServerRefusal } from '../transport/transport.ts';
+import type { Cause } from './cause.ts';
 import type { AbsentMember } from './replica.ts';
 
 const wrongMessage = 'it did not understand a request from this page';

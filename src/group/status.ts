@@ -5,17 +5,16 @@
 import { version } from '../../signaling-server/version.ts';
 import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
-import type { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
-import type { StorageUse } from '../storage/browser-quota.ts';
-import type { Durability } from '../storage/storage.ts';
 import type { SignalingStatus } from '../transport/transport.ts';
 import { describeCause } from './cause-sentences.ts';
-import { type Cause, type CauseReplica, connectionCause, type Connectivity, groupCause } from './cause.ts';
-import type { PeersReview, SomeReplica } from './replica.ts';
+import type { Cause, Connectivity } from './cause.ts';
+import { type CauseReplica, connectionCause, groupCause } from './find-cause.ts';
+import type { GroupFacts } from './group-facts.ts';
+import type { SomeReplica } from './replica.ts';
 
 /** Progress information, passed to the `waiting` callback while a group is being opened. */
 export interface Waiting extends SignalingStatus {
@@ -27,41 +26,6 @@ export interface Waiting extends SignalingStatus {
 
 /** Receives the progress of a call that opens a group. `cause` is the machine-readable form of `why.reason`. */
 export type WaitingListener = (why: Waiting, cause: Cause) => void;
-
-/** The lifecycle, storage and connectivity fields of `GroupStatus`. */
-export interface GroupFacts extends PeersReview, SignalingStatus {
-  /**
-   * `joining` until the group has admitted this member, then `running`. It is `joining` again while a browser that was
-   * removed, or whose store was cloned or rolled back, rejoins. `stopped` is final.
-   */
-  readonly phase: 'joining' | 'running' | 'stopped';
-  /** The Raft status of this tab's member: role, term, leader, log indexes and its view of the other members. */
-  readonly member: MemberStatus;
-  /**
-   * The durability of the data that this member has acknowledged. `strict`: survives a power failure. `relaxed`:
-   * survives a browser crash, but not an operating system crash. `memory`: not persisted. `unknown`: nothing has been
-   * written yet, or the platform does not report it.
-   */
-  readonly durability: Durability;
-  /**
-   * Why this browser currently cannot persist data, worded for end users. Undefined if storage works or if the
-   * application chose `storage: 'memory'`. If `durability` is `memory`, the local data is lost when the page closes;
-   * otherwise commands wait until storage works again.
-   */
-  readonly storageProblem?: string;
-  /**
-   * Why this tab's commands fail with VERSION_NOT_IN_FORCE, as a sentence for users: the group still runs an earlier
-   * machine version, and `revertCommand` does not cover them. Absent otherwise.
-   */
-  readonly versionProblem?: string;
-  /**
-   * Storage used by this origin, measured every 30 seconds. Null before the first measurement, in Node, and if the
-   * browser does not report it.
-   */
-  readonly storage: StorageUse | null;
-  /** The error that stopped this member; null while it is running. */
-  readonly stopped: RaftError | null;
-}
 
 /** This tab's connections to the other members. A frozen tab still appears connected for a few seconds. */
 export interface LinkStatus {

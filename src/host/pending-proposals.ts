@@ -11,10 +11,16 @@ import { defaultProposalLimits } from '../member/member-options.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Platform, SharedStores } from './platform.ts';
 import { type OpeningOptions, outboxLimits } from './opening-options.ts';
-import type * as OutboxCode from './tab-outbox.ts';
+import type { bindOutbox, chooseOutbox, TabOutbox, takeEmptyOutbox } from './tab-outbox.ts';
+
+interface OutboxCode {
+  readonly bindOutbox: typeof bindOutbox;
+  readonly chooseOutbox: typeof chooseOutbox;
+  readonly takeEmptyOutbox: typeof takeEmptyOutbox;
+}
 
 /** Loads the code of the outbox. */
-export type LoadOutbox = () => Promise<typeof OutboxCode>;
+export type LoadOutbox = () => Promise<OutboxCode>;
 
 /**
  * Creates a tab's proposal queue, backed by an outbox if the option is enabled or stored commands remain.
@@ -25,7 +31,7 @@ export function newTabProposals<Result>(
   { outbox: option, settings }: OpeningOptions<unknown>,
   clock: Platform['clock'],
   random: Random,
-  stored: ({ readonly storage: Storage } & Pick<typeof OutboxCode, 'bindOutbox'>) | null,
+  stored: ({ readonly storage: Storage } & Pick<OutboxCode, 'bindOutbox'>) | null,
   device: HostId | null,
 ): Proposals<Result> {
   const limits = outboxLimits(option);
@@ -51,9 +57,9 @@ export class PendingProposals<Result> {
   readonly proposals: Proposals<Result>;
   #init: TabProposalsInit;
   /** The outbox that this tab has locked. Null if the outbox is in the member's store, or if none is in use. */
-  #outbox: OutboxCode.TabOutbox | null;
+  #outbox: TabOutbox | null;
 
-  private constructor(init: TabProposalsInit, proposals: Proposals<Result>, outbox: OutboxCode.TabOutbox | null) {
+  private constructor(init: TabProposalsInit, proposals: Proposals<Result>, outbox: TabOutbox | null) {
     this.#init = init;
     this.proposals = proposals;
     this.#outbox = outbox;

@@ -4,9 +4,8 @@
  */
 import type { LinkActivity } from '../core/link-activity.ts';
 import type { NodeId } from '../core/types.ts';
-import type { LinkProgress } from '../transport/link.ts';
 import type { MemberMessage } from '../transport/messages.ts';
-import type { Lane, Transport } from '../transport/transport.ts';
+import type { Lane, LinkProgress, Transport } from '../transport/transport.ts';
 
 export class Deliveries implements Transport, LinkActivity {
   readonly #transport: Transport;

@@ -3,7 +3,7 @@
  * and how a host discovers the other hosts of its groups. Every host that is reported as connected has been
  * authenticated by its key and admitted to the group.
  */
-import type { FoundingWish } from '../../signaling-server/protocol.ts';
+import type { ErrorCode, FoundingWish } from '../../signaling-server/protocol.ts';
 import type { NodeId } from '../core/types.ts';
 import type { RoomGroup } from '../errors.ts';
 import type { AccessKind, AccessSecret, Credentials } from '../identity/derived-keys.ts';
@@ -132,7 +132,7 @@ export interface SignalingStatus {
 }
 
 /**
- * Why a host is not connected to all hosts that are online in a group. `group/cause.ts` translates it into a `Cause`.
+ * Why a host is not connected to all hosts that are online in a group. `connectionCause` turns it into a `Cause`.
  * `refused:` is followed by unvalidated text from the signaling server, which starts with an error code.
  */
 export type ConnectionProblem =
@@ -142,6 +142,9 @@ export type ConnectionProblem =
   | 'peers-connecting'
   | 'peers-unreachable'
   | 'permission-prompt';
+
+/** Why the signaling server refuses a page: its error code, or `incompatible` for another protocol version. */
+export type ServerRefusal = ErrorCode | 'incompatible';
 
 /** The first minor version of the wire format that supports access control. */
 export const minorWithAccessControl = 3;

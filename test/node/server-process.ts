@@ -75,7 +75,11 @@ export class ServerProcess {
   }
 
   /** @param command the path of a `flotilla` command; undefined for today's */
-  static async startWith(command: string | undefined, data: string, ...args: readonly string[]): Promise<ServerProcess> {
+  static async startWith(
+    command: string | undefined,
+    data: string,
+    ...args: readonly string[]
+  ): Promise<ServerProcess> {
     const server = new ServerProcess(['--data', data, ...args], command);
     await server.until(({ event }) => event === 'listening');
     return server;

@@ -1,4 +1,4 @@
-/** The server's link cipher. Node's OpenSSL produces the same bytes as the pages' cipher, and is faster for long messages. */
+/** The server's link cipher. Node's OpenSSL matches the output of the pages' cipher, and is faster for long data. */
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { createCipheriv, createDecipheriv, getCiphers } from 'node:crypto';
 import type { LinkCipher } from '../../transport/socket/message-seal.ts';

@@ -32,7 +32,8 @@ import { TabAttempt } from '../tabs/tab-attempt.ts';
 import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transport.ts';
 import { NetworkAttempt } from '../network/network-attempt.ts';
-import type { Connect, ConnectionConfiguration, SharedSocket } from '../network/connection.ts';
+import type { Connect, ConnectionConfiguration } from '../network/connection.ts';
+import type { SharedSocket } from '../signaling/signaling-channel.ts';
 import { LinkProbe } from './link-probe.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
 

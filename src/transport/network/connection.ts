@@ -3,8 +3,8 @@
  * is implemented over WebRTC for browsers (`transport/webrtc/`, with and without simple-peer) and for Node
  * (`node/node-connection.ts`), and over a WebSocket (`transport/socket/`). Used by `NetworkAttempt`.
  */
-import type { ServerMember } from '../../../signaling-server/protocol.ts';
 import { type ChannelBinding, type Lane, type LinkPath, noBinding } from '../link.ts';
+import type { SharedSocket } from '../signaling/signaling-channel.ts';
 import type { ConnectionSignal, TransportCapability } from '../signaling/signals.ts';
 import type { LaneChannel } from './send-queue.ts';
 
@@ -82,17 +82,6 @@ export interface Connection {
    * only. Safe to call more than once.
    */
   destroy(): void;
-}
-
-/** An open signaling WebSocket to a `flotilla serve` server, which also carries the link to that server's host. */
-export interface SharedSocket {
-  /** The server's host, as the server has announced it. Only the link's handshake authenticates it. */
-  readonly member: ServerMember;
-  /** Sends a binary message. */
-  readonly send: (message: Uint8Array<ArrayBuffer>) => void;
-  isOpen: boolean;
-  /** The receiver of the socket's binary messages, which the link sets. */
-  channel?: { receive(message: Uint8Array): unknown; ended(): void };
 }
 
 export interface Connect {

@@ -10,7 +10,8 @@ import type {
   LinkAttempt,
 } from '../signaling/link-attempt.ts';
 import type { ConnectionSignal, TabOffer } from '../signaling/signals.ts';
-import type { Connect, ConnectionConfiguration, ConnectionEnd, ConnectionListener, Connection, SharedSocket } from './connection.ts';
+import type { Connect, ConnectionConfiguration, ConnectionEnd, ConnectionListener, Connection } from './connection.ts';
+import type { SharedSocket } from '../signaling/signaling-channel.ts';
 import { NetworkLink, type NetworkLinkInit } from './network-link.ts';
 
 /** The failure detail when ICE gathers no candidates, as in Chromium on a machine with only a loopback interface. */
@@ -96,7 +97,14 @@ export class NetworkAttempt implements LinkAttempt {
         });
       },
     };
-    this.#connection = init.connect(init.initiator, init.configuration, events, this.kind, init.signalingUrl, init.shared);
+    this.#connection = init.connect(
+      init.initiator,
+      init.configuration,
+      events,
+      this.kind,
+      init.signalingUrl,
+      init.shared,
+    );
     this.#startStage('signaling');
   }
 

@@ -7,10 +7,9 @@ import { allPeers, type FoundingWish, type PeerName } from '../../../signaling-s
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { type HostRun, type SealFault, SignalingSeal } from '../../identity/signaling-seal.ts';
 import type { GroupId, HostId } from '../../ids.ts';
-import type { SharedSocket } from '../network/connection.ts';
 import { RateLimit } from '../rate-limit.ts';
 import type { ConnectionProblem, SignalingTopic, SignalingState } from '../transport.ts';
-import type { SignalingChannel } from './signaling-channel.ts';
+import type { SharedSocket, SignalingChannel } from './signaling-channel.ts';
 import { decodeSignalingMessage, encodeSignalingMessage, maxSealedLength, type SignalingMessage } from './signals.ts';
 
 /** The kind of a signaling channel: a signaling server (`server`), or a BroadcastChannel between tabs (`tab`). */

@@ -4,8 +4,18 @@
  * tabs of one browser (`transport/tabs/tab-signaling.ts`). The channel's operator is not trusted.
  */
 import type { FoundingWish, PeerName, ServerMember } from '../../../signaling-server/protocol.ts';
-import type { SharedSocket } from '../network/connection.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';
+
+/** An open signaling WebSocket to a `flotilla serve` server, which also carries the link to that server's host. */
+export interface SharedSocket {
+  /** The server's host, as the server has announced it. Only the link's handshake authenticates it. */
+  readonly member: ServerMember;
+  /** Sends a binary message. */
+  readonly send: (message: Uint8Array<ArrayBuffer>) => void;
+  isOpen: boolean;
+  /** The receiver of the socket's binary messages, which the link sets. */
+  channel?: { receive(message: Uint8Array): unknown; ended(): void };
+}
 
 /** Receives the events of one topic. */
 export interface SignalingChannelListener {

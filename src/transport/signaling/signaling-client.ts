@@ -15,11 +15,10 @@ import {
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
-import type { SharedSocket } from '../network/connection.ts';
 import type { NetworkEvent } from '../network-events.ts';
 import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';
-import type { SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
+import type { SharedSocket, SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
 
 /**
  * The retry delays and timeouts of the signaling client, in milliseconds. Retry delays are jittered; timeouts are not.

@@ -10,13 +10,8 @@
 import { noBinding } from '../link.ts';
 import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
 import type { LaneChannel } from '../network/send-queue.ts';
-import type {
-  CarriedLink,
-  ConnectionFacts,
-  ConnectionListener,
-  Connection,
-  SharedSocket,
-} from '../network/connection.ts';
+import type { CarriedLink, ConnectionFacts, ConnectionListener, Connection } from '../network/connection.ts';
+import type { SharedSocket } from '../signaling/signaling-channel.ts';
 import { LinkKey, type MessageSeal } from './message-seal.ts';
 import type { OpenSocket, SocketAcceptor, WebSocketLike } from './socket-acceptor.ts';
 import { SocketChannel } from './socket-channel.ts';

@@ -3,7 +3,7 @@
  * the server sends it a single-use ticket in an encrypted signal (`sealed-connection.ts`), and the client opens another
  * WebSocket with that ticket. Created by `flotilla serve`.
  */
-import type { LinkReceiver } from '../../../signaling-server/topics.ts';
+import type { LinkReceiver } from '../../../signaling-server/protocol.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import type { LinkCipher } from './message-seal.ts';

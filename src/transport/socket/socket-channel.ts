@@ -4,7 +4,7 @@
  * the server can match it with the offer that follows. Used by `SealedConnection`, which encrypts the payloads, and by
  * `SocketAcceptor`.
  */
-import type { SharedSocket } from '../network/connection.ts';
+import type { SharedSocket } from '../signaling/signaling-channel.ts';
 
 /** The first byte of a message is one of these kinds, and the second is the channel's number. */
 const [opening, carrying, closing] = [0, 1, 2];

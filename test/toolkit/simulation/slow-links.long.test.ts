@@ -14,7 +14,7 @@ test.each([1, 2, 3, 4])('seed %i violates no invariant on slow links', { timeout
   expect(runPlan(drawPlan(seed, { slowLinks: true })).violation).toBeNull();
 });
 
-test('L10 detects entries that are resent on a link that is still delivering them', { timeout: 120_000 }, () => {
+test('invariant L10 catches entries resent on a link that is still delivering them', { timeout: 120_000 }, () => {
   const plan = drawPlan(1, { slowLinks: true, faults: [] });
   expect(runPlan(plan, { mutant: mutantNamed('slow-entries-resent') }).violation?.invariant).toBe('L10');
   expect(runPlan(plan).violation).toBeNull();

@@ -1,6 +1,6 @@
 /** A link's channel on a signaling connection, between a client's `SocketChannel` and the server's acceptor. */
 import { expect, test } from 'vitest';
-import type { SharedSocket } from '../../../src/transport/network/connection.ts';
+import type { SharedSocket } from '../../../src/transport/signaling/signaling-channel.ts';
 import { SocketAcceptor, type WebSocketLike } from '../../../src/transport/socket/socket-acceptor.ts';
 import { SocketChannel } from '../../../src/transport/socket/socket-channel.ts';
 
