@@ -22,6 +22,7 @@ const validateOptions = callOptions<CommandsOptions>({ from: integerInRange(1), 
 /**
  * Returns an async iterator over the committed commands, starting at the index `options.from`.
  * @throws RaftError INVALID_ARGUMENT
+ * @internal
  */
 export function iterateCommands<Command, Result>(
   member: () => Pick<Member<unknown, Command, Result>, 'committed' | 'history' | 'appliedIndex'>,

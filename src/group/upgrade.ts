@@ -18,6 +18,7 @@ import { checkMayPropose, type SomeReplica } from './replica.ts';
 /** The subset of `ProposalHandle` that a call needs. An `Upgrade` provides it even before its proposal exists. */
 export type TrackedProposal = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw'>;
 
+/** @internal */
 type UpgradingReplica = SomeReplica<'stopped' | 'status' | 'machineVersion' | 'proposeUpgrade'>;
 
 /** The delay before a refused upgrade is proposed again. It doubles, because every attempt adds a log entry. */
@@ -33,7 +34,7 @@ export class Upgrade implements TrackedProposal {
   #proposal: ProposalHandle | null = null;
   #isWithdrawn = false;
 
-  /** Starts to wait for the upgrade to `version` to be allowed. `settle` is called once, with the outcome. */
+  /** Starts to wait for the upgrade to `version` to be allowed. `settle` is called once, with the outcome. @internal */
   constructor(
     replica: () => UpgradingReplica,
     version: number,

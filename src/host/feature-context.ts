@@ -58,7 +58,10 @@ export interface GivenAddress {
   readonly isRoom: boolean;
 }
 
-export type Address = Pick<GroupRecord, 'signaling' | 'formerAddresses'>;
+/** The fields of a group's record that locate its server. */
+export interface Address extends Pick<GroupRecord, 'signaling'> {
+  readonly formerAddresses?: readonly number[];
+}
 
 /** All features, as a host uses them. */
 export interface Features {
