@@ -17,6 +17,9 @@ export interface ServerInvites {
   forServer(): Promise<string | ServerStatus | null>;
 }
 
+/** The interval at which a page asks a reachable server why its member is missing from the group. */
+const recheckMs = 5000;
+
 export class ServerHosting implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #serverKey: string;
@@ -24,6 +27,7 @@ export class ServerHosting implements GroupFeature {
   #server: ServerStatus = { isKept: false, problem: null };
   #wasConnected = false;
   #cancelRegistration: () => void = () => undefined;
+  #stopRechecking: () => void = () => undefined;
 
   /** @param serverKey the public key in the server's address */
   constructor(context: FeatureContext, serverKey: string, invites: ServerInvites | null) {
@@ -50,6 +54,7 @@ export class ServerHosting implements GroupFeature {
 
   onDetached(): void {
     this.#cancelRegistration();
+    this.#stopRechecking();
   }
 
   get #isConnected(): boolean {
@@ -66,15 +71,34 @@ export class ServerHosting implements GroupFeature {
   }
 
   /**
+   * Repeats a successful registration while the server's member is missing, until the group has a quorum. The server
+   * may learn only later that it cannot host the group, for example when a page reveals that its store was rolled back.
+   */
+  #recheckUntilQuorum(): void {
+    const { platform, group } = this.#context;
+    this.#stopRechecking();
+    if (!this.#server.isKept) return;
+    this.#stopRechecking = platform.clock.every(recheckMs, () => {
+      const { quorum, cause } = group.status();
+      if (quorum.reached) this.#stopRechecking();
+      else if (cause?.kind === 'server-unreachable') this.#register(true).catch(() => undefined);
+    });
+  }
+
+  /**
    * Registers the group with its server. Repeated when the page reconnects or loses its link to the server, which may
    * have lost the group or stopped hosting it.
+   * @param isForced whether to register even if the server is connected and has accepted the group
    */
-  async #register(): Promise<void> {
+  async #register(isForced = false): Promise<void> {
     const { record, platform, attachment, group } = this.#context;
-    if (attachment.signaling.signaling !== 'connected' || (this.#server.isKept && this.#isConnected)) return;
+    if (attachment.signaling.signaling !== 'connected') return;
+    if (!isForced && this.#server.isKept && this.#isConnected) return;
+    this.#stopRechecking();
     const { registerWithServer } = await import('./server-registration.ts');
     const changed = (server: ServerStatus): void => {
       this.#server = server;
+      this.#recheckUntilQuorum();
       group.changed();
     };
     const invite = (await this.#invites?.forServer()) ?? group.invite;

@@ -17,6 +17,7 @@ const awaited = 'the server has lost its data, and its operator has not restored
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
+const rolledBack = 'its copy was cloned or rolled back, and its operator has to recover the group';
 
 export class GroupRegistration {
   readonly #deps: ServerDeps;
@@ -55,6 +56,7 @@ export class GroupRegistration {
       return { code: 'full', message: 'this server cannot store the group now: its log has the reason' };
     }
     if (hosted.group.status().quorum.reached) return null;
+    if (hosted.isClone) return { code: 'recovering', message: rolledBack };
     if (entry?.restore === 'awaited') return { code: 'recovering', message: awaited };
     const isLost = entry?.restore === 'imported' || (await index.checkpoint(id)) !== null;
     return isLost ? { code: 'recovering', message: hosted.mayRecover ? lost : needsOperator } : null;
