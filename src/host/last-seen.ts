@@ -97,8 +97,9 @@ export class LastSeen {
     if (!point) return;
     const known = this.watermarkOf(member);
     if (known && known.mark !== point.mark && known.mark !== this.#sentWatermarks.get(admitted.link)?.mark) return;
-    this.#watermarks.set(member, { mark: point.mark, commit: Math.max(point.commit, commit) });
-    if (known?.mark !== point.mark) this.#save([admitted]);
+    const isKnown = known?.mark === point.mark;
+    this.#watermarks.set(member, { mark: point.mark, commit: Math.max((isKnown ? known : point).commit, commit) });
+    if (!isKnown) this.#save([admitted]);
   }
 
   /** Returns a member's latest store watermark (incarnation id and commit index), or null if none is known. */

@@ -78,7 +78,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     const opening = { machine, record, options, credentials, platform, connector };
     // A store that was abandoned must never act as a member (I3), so only read it into an in-memory replica.
     const startsInMemory = lock === null || record.isCopy === true;
-    const first = await (startsInMemory ? newSecondaryReplica(platform, record) : loadMember(platform, record));
+    const first = await (startsInMemory ? newSecondaryReplica(platform, record) : loadMember(opening, record));
     let proposals: PendingProposals<unknown> | null = null;
     try {
       const [a = 0, b = 0, c = 0] = new Uint32Array(randomOf(platform)(12).buffer);

@@ -143,7 +143,7 @@ export class ReplicaSwitch {
     // This tab may have released or lost the lock during the awaits above.
     if (!this.isPrimary()) return;
     if (isStale || stored.isCopy === true) await this.resync();
-    else await this.#startSuccessor(await loadMember(platform, stored, () => this.isPrimary()));
+    else await this.#startSuccessor(await loadMember(this.#owner, stored, () => this.isPrimary()));
   }
 
   /** Switches to an in-memory replica outside the configuration. Call it in a transition. */

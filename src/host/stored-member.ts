@@ -4,10 +4,12 @@ import type { PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
+import { anyVersion } from '../machine/log-command.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
+import type { OpeningGroup } from './feature.ts';
 import { type Platform, randomOf } from './platform.ts';
 import { secondaryTabStorage } from '../storage/memory-records.ts';
 
@@ -37,7 +39,7 @@ export function newReplicaId(platform: Pick<Platform, 'database' | 'fillRandom'>
  * @throws RaftError STORAGE_CORRUPT, also for an empty store: a member that has lost its vote must not return (D9)
  */
 export async function loadMember(
-  platform: Platform,
+  { platform, machine }: Pick<OpeningGroup, 'platform' | 'machine'>,
   record: GroupRecord,
   isOurs: () => boolean = () => true,
 ): Promise<StoredReplica> {
@@ -49,7 +51,13 @@ export async function loadMember(
   if (persistent !== null) {
     const { openings: before = [] } = (await database.group(record.group)) ?? record;
     const [random = 0] = randomOf(platform)(1);
-    const openings = cloneRules.withOpening(before, persistent.hardState.commit, clock.wallTime(), random);
+    const { hardState, entries } = persistent;
+    // A server persists its commit index late, so pages may know that any entry of its log is committed (I2).
+    const reached =
+      machine.version === anyVersion
+        ? Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0)
+        : hardState.commit;
+    const openings = cloneRules.withOpening(before, reached, clock.wallTime(), random);
     const isRelaxed = shared?.durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };
     if (isOurs()) await database.updateGroup(record.group, change);

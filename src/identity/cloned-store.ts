@@ -19,7 +19,10 @@ export interface Point {
   readonly commit: number;
 }
 
-/** The incarnations of a store: one per time it was opened, with the commit index at that moment. */
+/**
+ * The incarnations of a store: one per time it was opened, with the commit index at that moment. A log-only member
+ * records the last index of its log instead (see `loadMember`).
+ */
 export type Openings = readonly Point[];
 
 /**

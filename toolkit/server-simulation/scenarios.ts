@@ -18,10 +18,12 @@ interface Disturbances {
   readonly duringRecovery?: (stage: Stage, page: Page) => Promise<void>;
   /** Whether the rolled-back server accepts a write. That one must survive, and the page must report its own. */
   readonly isForked?: boolean;
+  /** Whether the directory is copied while the server runs, and restored before the server has reported the write. */
+  readonly isRecent?: boolean;
 }
 
 /** Rolls the data directory back to before a write, and runs `--recover` when the server's log advises it. */
-function rollBackVolume({ afterStart, duringRecovery, isForked = false }: Disturbances): Scenario {
+function rollBackVolume({ afterStart, duringRecovery, isForked = false, isRecent = false }: Disturbances): Scenario {
   return async (stage, site) => {
     const { server, scheduler, report } = stage;
     const [page] = stage.pagesOf(site);
@@ -39,9 +41,17 @@ function rollBackVolume({ afterStart, duringRecovery, isForked = false }: Distur
     let volume = server.disk;
     await restart(() => (volume = server.disk.copy()));
     await scheduler.sleep(10_000);
+    if (isRecent) {
+      // A crash before the commit index is persisted is no rollback.
+      await page.write();
+      await restart(() => undefined);
+      await scheduler.sleep(10_000);
+      await waitFor(stage, 'the server leads after its crash', () => page.isKept);
+      volume = server.disk.copy();
+    }
     const write = await page.write();
     if (write === null || write instanceof RaftError) throw new Error('the page cannot write');
-    await scheduler.sleep(1000);
+    await scheduler.sleep(isRecent ? 100 : 1000);
 
     report.tell('the data directory is rolled back');
     await restart(() => (server.disk = volume));
@@ -80,6 +90,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     afterStart: (stage, page) => connectLate(stage, page, 3000),
   }),
   'the page returns after a minute': rollBackVolume({ afterStart: (stage, page) => connectLate(stage, page, 60_000) }),
+  'it lacks only a write that the server has not reported yet': rollBackVolume({ isRecent: true }),
   'the page stalls during the recovery': rollBackVolume({
     async duringRecovery(stage, page) {
       await untilMemberReplaced(stage);

@@ -59,7 +59,7 @@ export class CloneDetection implements GroupFeature {
   get #watermark(): Point | null {
     const { incarnations, member } = this.#context.replicas.networked;
     const current = incarnations.at(-1);
-    return current === undefined ? null : { mark: current.mark, commit: member.savedCommit };
+    return current === undefined ? null : { mark: current.mark, commit: Math.max(current.commit, member.savedCommit) };
   }
 
   /**
@@ -72,9 +72,12 @@ export class CloneDetection implements GroupFeature {
     const { member: ours, lastSeen, incarnations } = this.#context.replicas.networked;
     const own = this.#watermark;
     const isTwin = own !== null && point !== null && member === ours.id;
+    // A page may know of a commit that a server has not persisted yet (`server-watermark.ts`).
     const isOurs = isTwin
       ? watermarkRules.isFurther(point, own)
-      : own !== null && knownPoint !== null && !watermarkRules.isPast(incarnations, own.commit, knownPoint);
+      : own !== null &&
+        knownPoint !== null &&
+        !watermarkRules.isPast(incarnations, Math.max(own.commit, ours.status().commit), knownPoint);
     if (isOurs) ours.checkStore();
     const known = lastSeen.watermarkOf(member);
     const isTheirs = point !== null && known !== null && point.mark !== known.mark && point.commit < known.commit;

@@ -3,6 +3,7 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { ServerHosting, type ServerInvites } from './server-hosting.ts';
 import { followServerMoves } from './server-move.ts';
+import { trackServerWatermark } from './server-watermark.ts';
 
 export interface ServerFeaturesInit {
   /** The public key in the server's address. */
@@ -12,17 +13,25 @@ export interface ServerFeaturesInit {
   readonly invites: ServerInvites | null;
 }
 
-/** Creates the features, and reports to them what has happened while this code was loading. */
+/** Combines the features into one, and reports to them what has happened while this code was loading. */
 export function serverFeatures(
   context: FeatureContext,
   { serverKey, mayWrite, invites }: ServerFeaturesInit,
-): readonly GroupFeature[] {
-  const list: GroupFeature[] = [followServerMoves(context)];
+): GroupFeature {
+  const list: GroupFeature[] = [followServerMoves(context), trackServerWatermark(context)];
   if (mayWrite) list.push(new ServerHosting(context, serverKey, invites));
   for (const feature of list) {
     for (const peer of context.attachment.connections.links) feature.onPeerConnected?.(peer);
     feature.onOptionsMerged?.(context.options);
     feature.onSignalingChanged?.();
   }
-  return list;
+  return {
+    status: () => list.at(-1)?.status?.() ?? {},
+    onOptionsMerged: (options) => list.forEach((feature) => feature.onOptionsMerged?.(options)),
+    onPeerConnected: (peer) => list.forEach((feature) => feature.onPeerConnected?.(peer)),
+    onPeerDisconnected: (peer) => list.forEach((feature) => feature.onPeerDisconnected?.(peer)),
+    onMemberChanged: () => list.forEach((feature) => feature.onMemberChanged?.()),
+    onDetached: () => list.forEach((feature) => feature.onDetached?.()),
+    onSignalingChanged: () => list.forEach((feature) => feature.onSignalingChanged?.()),
+  };
 }
