@@ -3,7 +3,7 @@
  * Mutants of member rules are in `toolkit/simulation/mutants`.
  */
 import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';
-import { GroupRooms } from '../../../src/features/rooms/group-rooms.ts';
+import { DeferredRooms } from '../../../src/features/rooms/deferred-rooms.ts';
 import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
 import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
@@ -104,7 +104,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'rooms-kept-secret',
     'N5',
     'only members that joined by room name list the group in the room',
-    replacing(GroupRooms.prototype, 'onMessage', () => () => true),
+    replacing(DeferredRooms.prototype, 'onMessage', () => () => true),
   ],
 ];
 
