@@ -55,6 +55,8 @@ export type WebSocketFactory = (url: string) => WebSocket;
 const maxTextLength = 256 * 1024;
 /** The maximum number of peers accepted from a `joined` message. The rest are ignored. */
 const maxPeers = 512;
+/** The longest head start that a slow dial gives a probe over the spare connection, in milliseconds. */
+const maxHeadStartMs = 1000;
 
 /** @param text an error code of the server, optionally followed by a colon and details, as in a close reason */
 const problemOf = (text: string): ConnectionProblem => (text ? `refused:${text}` : 'server-unreachable');
@@ -119,7 +121,7 @@ export class SignalingClient implements SignalingChannel {
 
   #sendJoin(topic: string): void {
     const known = this.#topics.get(topic);
-    if (this.#state !== 'connected' || known === undefined) return;
+    if (!this.isConnected || known === undefined) return;
     known.joinState = 'asking';
     const founding = known.listener.founding?.();
     this.#send({ type: 'join', topic, ...(founding && { founding }) });
@@ -127,11 +129,11 @@ export class SignalingClient implements SignalingChannel {
   }
 
   leave(topic: string): void {
-    if (this.#topics.delete(topic) && this.#state === 'connected') this.#send({ type: 'leave', topic });
+    if (this.#topics.delete(topic) && this.isConnected) this.#send({ type: 'leave', topic });
   }
 
   relay(topic: string, to: PeerName, data: string): void {
-    if (this.#state === 'connected') this.#send({ type: 'relay', topic, to, data });
+    if (this.isConnected) this.#send({ type: 'relay', topic, to, data });
   }
 
   /**
@@ -139,7 +141,7 @@ export class SignalingClient implements SignalingChannel {
    * the current result of the listener's `founding`.
    */
   founded(topic: string): void {
-    if (this.#state === 'connected' && this.#topics.has(topic)) this.#send({ type: 'founded', topic });
+    if (this.isConnected && this.#topics.has(topic)) this.#send({ type: 'founded', topic });
   }
 
   close(): void {
@@ -226,18 +228,27 @@ export class SignalingClient implements SignalingChannel {
     this.#cancelSpare = this.#timers.after(ms, () => {
       // This cannot throw, because a socket to the same address has been opened before.
       const spare = this.#open(this.#url);
+      const dialedAt = this.#timers.now();
       this.#cancelSpare = () => discard(spare);
       spare.onerror = () => undefined;
       // The new network may not have been ready. Once the old connection is lost, the usual retries take over.
-      spare.onclose = () => this.isConnected && this.#dialSpareAfter(this.#backoff.next());
+      spare.onclose = () => (this.isConnected ? this.#dialSpareAfter(this.#backoff.next()) : this.#dropSpare());
       spare.onmessage = (event) => {
         if (typeof event.data !== 'string' || parse(event.data)?.type !== 'welcome') return;
-        this.#cancelSpare = null;
-        if (this.#socket !== null) discard(this.#socket);
-        this.#lost(0, null);
-        this.#stopTimer();
-        this.#adopt(spare);
-        spare.onmessage?.(event);
+        const switchOver = (): void => {
+          // The spare may have been discarded or adopted in the meantime.
+          if (spare.onmessage === null || this.#socket === spare) return;
+          this.#cancelSpare = null;
+          if (this.#socket !== null) discard(this.#socket);
+          this.#lost(0, null);
+          this.#stopTimer();
+          this.#adopt(spare);
+          spare.onmessage(event);
+        };
+        // On a slow network, jitter can exceed the probe's head start. Extend that to half of the time the dial took.
+        const waitMs = Math.min((this.#timers.now() - dialedAt) / 2, maxHeadStartMs) - ms;
+        if (waitMs > 0) this.#timers.after(waitMs, switchOver);
+        else switchOver();
       };
     });
   }
@@ -247,7 +258,7 @@ export class SignalingClient implements SignalingChannel {
    * have died too. Otherwise a group that depends on a server could take up to 30 s to reconnect.
    */
   probeNow(): void {
-    if (this.#state !== 'connected' || this.#socket === null || this.#isProbingEarly) return;
+    if (!this.isConnected || this.#socket === null || this.#isProbingEarly) return;
     this.#stopTimer();
     this.#isProbingEarly = true;
     // Connecting took a few round trips, so that is a safe timeout on a slow network.
@@ -278,10 +289,9 @@ export class SignalingClient implements SignalingChannel {
    * false if the server has refused all topics; those are retried soon anyway.
    */
   #probe(): boolean {
-    const joinStates = [...this.#topics.values()].map(({ joinState: place }) => place);
-    const [topic] = [...this.#topics.keys()].filter((_, i) => joinStates[i] === 'in');
+    const [topic] = [...this.#topics].find(([, { joinState }]) => joinState === 'in') ?? [];
     if (topic !== undefined && this.#name !== null) this.relay(topic, this.#name, '');
-    return topic !== undefined || joinStates.includes('asking');
+    return [...this.#topics.values()].some(({ joinState }) => joinState !== 'out');
   }
 
   /**
@@ -352,7 +362,7 @@ export class SignalingClient implements SignalingChannel {
         else this.#topics.get(message.topic)?.listener.relayed(message.from, message.data);
         break;
       case 'error':
-        this.#refused(message.topic, message.code);
+        if (message.topic !== null) this.#refused(message.topic, message.code);
         break;
       case 'founding':
         this.#updateToken(message.topic, message.founding);
@@ -363,9 +373,9 @@ export class SignalingClient implements SignalingChannel {
   }
 
   /** Handles a refused join or an eviction from a topic: reports the problem and schedules a rejoin. */
-  #refused(topic: string | null, code: string): void {
-    const known = topic === null ? undefined : this.#topics.get(topic);
-    if (topic === null || known === undefined || known.joinState === 'out') return;
+  #refused(topic: string, code: string): void {
+    const known = this.#topics.get(topic);
+    if (known === undefined || known.joinState === 'out') return;
     known.joinState = 'out';
     if (this.shared !== undefined) known.listener.peerLeft(this.shared.member.peer);
     this.#updateToken(topic, undefined);
@@ -400,8 +410,7 @@ export class SignalingClient implements SignalingChannel {
 }
 
 function discard(socket: WebSocket): void {
-  socket.onmessage = null;
-  socket.onclose = null;
+  socket.onmessage = socket.onclose = null;
   socket.close();
 }
 
@@ -413,8 +422,7 @@ function parse(text: string): ServerMessage | null {
   } catch {
     return null;
   }
-  if (typeof value !== 'object' || value === null) return null;
-  const message = value as Readonly<Record<string, unknown>>;
+  const message = Object(value) as Readonly<Record<string, unknown>>;
   const isText = (...names: readonly string[]): boolean => names.every((name) => typeof message[name] === 'string');
   const isValid = (): boolean => {
     switch (message.type) {
@@ -449,7 +457,6 @@ function isMember(value: unknown): boolean {
 }
 
 function isFounding(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  const { state, by } = value as Readonly<Record<string, unknown>>;
+  const { state, by } = Object(value) as Readonly<Record<string, unknown>>;
   return state === 'open' || state === 'founded' || (state === 'held' && typeof by === 'string');
 }
