@@ -367,6 +367,28 @@ test('after a network change, the connection that responds first is kept', () =>
   expect(areOpen()).toEqual([false, false, false, false]);
 });
 
+test('a spare connection takes over only after the probe has had one and a half times the dial time', () => {
+  const { timers, client, hear, welcome, open: areOpen } = scripted();
+  const overtake = (): void => {
+    client.recheck('online', 200);
+    timers.pass(200 + 800);
+    welcome();
+    timers.pass(199);
+  };
+  welcome();
+  overtake();
+  hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
+  timers.pass(1000);
+  expect(areOpen()).toEqual([true, false]);
+
+  overtake();
+  expect(areOpen()).toEqual([true, false, true]);
+  timers.pass(1);
+  expect(areOpen()).toEqual([false, false, true]);
+  expect(client.isConnected).toBe(true);
+  client.close();
+});
+
 test('a flood of repeated server messages causes only one rejoin per rejection and one `joined` event', () => {
   const timers = new VirtualClock();
   const sent: string[] = [];
