@@ -85,6 +85,10 @@ const edits: readonly Edit[] = [
   // Links negotiate the id of the channel in advance.
   ['this.initiator || this.channelNegotiated', 'true'],
   withoutLines('this\\.channelNegotiated = '),
+  withoutBlock('if \\(!event\\.channel\\)'),
+  // After the edits above, nothing depends on these fields.
+  withoutLines('this\\.(?:_queuedNegotiation|_iceComplete) = |this\\.channelName = this\\._channel\\.label'),
+  [' && !this._iceComplete', ''],
 ];
 
 export const smallSimplePeer: Rolldown.Plugin = {
