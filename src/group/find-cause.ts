@@ -8,7 +8,7 @@ import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
 import type { SomeReplica } from './replica.ts';
 
-/** Returns why this tab is not connected to everyone who is online; undefined if it is, as far as it knows. */
+/** Returns why this tab is not connected to all online members; undefined if it is, as far as it knows. */
 export function connectionCause({ signaling, problem, isOffline }: Connectivity): Cause | undefined {
   // A server on this computer stays reachable while the browser is offline.
   const needsNetwork = signaling === 'connected' ? problem === 'server-unreachable' : signaling !== 'none';

@@ -197,7 +197,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
 
   /**
    * Returns whether the user of `device` may force a recovery (P14). That needs the role `owner` or `server`, or
-   * `hasUnknownEntries`. A user who was removed or demoted according to this table never may.
+   * `hasUnknownEntries`. Returns false for a user that this table lists as removed or demoted.
    * @param hasUnknownEntries whether the device may have entries that this member lacks, in which its user may have
    *   become an owner
    */

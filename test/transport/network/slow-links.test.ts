@@ -223,7 +223,7 @@ describe('an idle link to a server', () => {
     expect([network.client.end(), network.server.end()]).toEqual([null, null]);
   });
 
-  test('stays open if the page is busy for 4 s while a pong is on its way', async () => {
+  test('stays open if the page is busy for 4 s while a pong is in flight', async () => {
     const network = await idle({ ...fast, delayMs: 300 });
     const { client, clock } = network;
     const { messages } = client.out;
