@@ -120,7 +120,13 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     this.member = member;
     this.#wasMember = stored.persistent.hardState.commit > 0 || isMember(member.configuration, record.member);
     this.connections = new ReplicaNetworking(this, isSecondary, listener, context.platform);
-    this.catchUp = new CatchUpProgress({ clock, links: this.connections.links, member, changed: listener.changed });
+    this.catchUp = new CatchUpProgress({
+      clock,
+      links: this.connections.links,
+      member,
+      lastIndexOf: (id) => member.status().members.find((peer) => peer.id === id)?.report?.lastIndex,
+      changed: listener.changed,
+    });
     this.lastSeen = new LastSeen({
       clock,
       stored: record.seen ?? {},
