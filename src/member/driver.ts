@@ -476,7 +476,7 @@ export class Driver<State, Command, Result> {
   }
 
   #performEffects({ write, messages, committed, reads, failedReads, snapshotParts, snapshotReads }: Ready): void {
-    const { id, raft, groupClock, meter, policy, snapshots, reads: pendingReads } = this.#deps;
+    const { id, raft, groupClock, meter, peers, policy, snapshots, transport, reads: pendingReads } = this.#deps;
     // Stage snapshot chunks first: `write` may install their snapshot, which must be complete in the store by then.
     for (const part of snapshotParts) snapshots.stageChunk(part);
     if (write !== null) {
@@ -487,6 +487,8 @@ export class Driver<State, Command, Result> {
       if (raft.role !== 'leader' && write.entries.some(({ kind }) => kind === 'command')) groupClock.received();
       this.#writer.write(write);
     }
+    // A page needs a server's report before its first commit, to detect a rollback of that commit (I2).
+    if (raft.role === 'leader' && peers.isAlwaysOn(id)) peers.sendReport(transport, true);
     this.#outgoing.send(messages);
     for (const read of snapshotReads) snapshots.read(read);
     // Settle reads before applying new entries, because the reads were confirmed for the currently applied state.

@@ -44,7 +44,7 @@ const clockStepMs = 1000;
 const minorWithVersionGuard = 4;
 
 /** Replicas with an earlier minor version time out between slow heartbeats (E22). */
-const minorWithSlowHeartbeats = 5;
+export const minorWithSlowHeartbeats = 5;
 
 const indexFields: readonly (keyof MemberReport)[] = ['commit', 'applied', 'lastIndex', 'savedCommit'];
 
@@ -339,22 +339,26 @@ export class PeerReports {
    * Sends this member's report to the connected peers whose copy is outdated. Voters report to all members, and to
    * removed members, which shut down once their removal is durable. Learners report only to voters, to avoid quadratic
    * traffic. With slow heartbeats, the indexes that every command changes are reported once per period.
+   * @param isUrgentOnly skips the peers that have a report of this term and configuration
    */
-  sendReport(transport: Transport): void {
+  sendReport(transport: Transport, isUrgentOnly = false): void {
     const { id: from, clock, raft } = this.#init;
     const { configuration, slowPeriod } = raft;
     if (!isMember(configuration, from)) return;
-    const report = this.ownReport;
+    let report: MemberReport | undefined;
     const isVoting = isVoter(configuration, from);
     const needsIt = (to: NodeId): boolean =>
       isVoter(configuration, to) ||
       (isVoting && (configuration.learners.includes(to) || configuration.removed.includes(to)));
     for (const [to, linked] of this.#linked) {
       const last = linked.lastReport;
+      const applied = Math.min(raft.appliedIndex, configuration.version);
+      if ((isUrgentOnly && last?.term === raft.term && last.applied >= applied) || !needsIt(to)) continue;
+      report ??= this.ownReport;
       // M20: a removed member waits for the report that the configuration is durable.
       const mayWait =
         slowPeriod !== null && slowPeriod === linked.reportedIn && (last?.savedCommit ?? 0) >= configuration.version;
-      if ((last !== null && haveSameFields(report, last, mayWait ? indexFields : undefined)) || !needsIt(to)) continue;
+      if (last !== null && haveSameFields(report, last, mayWait ? indexFields : undefined)) continue;
       linked.reportedIn = slowPeriod;
       const wallTime = Math.max(0, Math.floor(clock.wallTime()));
       if (transport.send(to, { kind: 'Report', from, to, ...report, wallTime }, 'control')) linked.lastReport = report;

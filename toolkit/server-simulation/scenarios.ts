@@ -20,10 +20,13 @@ interface Disturbances {
   readonly isForked?: boolean;
   /** Whether the directory is copied while the server runs, and restored before the server has reported the write. */
   readonly isRecent?: boolean;
+  /** Whether the page writes as soon as the server has restarted, and the server crashes as soon as that is done. */
+  readonly isRushed?: boolean;
 }
 
 /** Rolls the data directory back to before a write, and runs `--recover` when the server's log advises it. */
-function rollBackVolume({ afterStart, duringRecovery, isForked = false, isRecent = false }: Disturbances): Scenario {
+function rollBackVolume(disturbances: Disturbances): Scenario {
+  const { afterStart, duringRecovery, isForked = false, isRecent = false, isRushed = false } = disturbances;
   return async (stage, site) => {
     const { server, scheduler, report } = stage;
     const [page] = stage.pagesOf(site);
@@ -40,8 +43,12 @@ function rollBackVolume({ afterStart, duringRecovery, isForked = false, isRecent
     const copiedAt = scheduler.now;
     let volume = server.disk;
     await restart(() => (volume = server.disk.copy()));
-    await scheduler.sleep(10_000);
-    if (isRecent) {
+    if (isRushed && isRecent) {
+      while (server.serving?.core?.groups.length === 0) await scheduler.sleep(1);
+      volume = server.disk.copy();
+    }
+    if (!isRushed) await scheduler.sleep(10_000);
+    if (isRecent && !isRushed) {
       // A crash before the commit index is persisted is no rollback.
       await page.write();
       await restart(() => undefined);
@@ -51,7 +58,7 @@ function rollBackVolume({ afterStart, duringRecovery, isForked = false, isRecent
     }
     const write = await page.write();
     if (write === null || write instanceof RaftError) throw new Error('the page cannot write');
-    await scheduler.sleep(isRecent ? 100 : 1000);
+    if (!isRushed) await scheduler.sleep(isRecent ? 100 : 1000);
 
     report.tell('the data directory is rolled back');
     await restart(() => (server.disk = volume));
@@ -91,6 +98,8 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   }),
   'the page returns after a minute': rollBackVolume({ afterStart: (stage, page) => connectLate(stage, page, 60_000) }),
   'it lacks only a write that the server has not reported yet': rollBackVolume({ isRecent: true }),
+  'it lacks only the first write after a restart': rollBackVolume({ isRushed: true }),
+  'it lacks only the first write after the group was loaded': rollBackVolume({ isRushed: true, isRecent: true }),
   'the page stalls during the recovery': rollBackVolume({
     async duringRecovery(stage, page) {
       await untilMemberReplaced(stage);
