@@ -26,8 +26,9 @@ export function trackServerWatermark(context: FeatureContext): GroupFeature {
       for (const peer of connections.links) {
         const { link, admission } = peer;
         // An older server starts an incarnation at its persisted commit index.
-        const isServer = admission.machineVersion === anyVersion && (link.minor ?? 0) >= minorWithSlowHeartbeats;
-        if (isServer && admission.member === leader) lastSeen.reported(peer, stored);
+        const isOlder = (link.minor ?? minorWithSlowHeartbeats) < minorWithSlowHeartbeats;
+        if (admission.member === leader && admission.machineVersion === anyVersion && !isOlder)
+          lastSeen.reported(peer, stored);
       }
     },
   };
