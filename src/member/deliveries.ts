@@ -7,6 +7,15 @@ import type { NodeId } from '../core/types.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane, LinkProgress, Transport } from '../transport/transport.ts';
 
+/**
+ * Returns whether a link is still delivering the bytes that it had accepted when its `sentBytes` was `mark`. The mark
+ * may come from a previous link to the same member, so a link without pending bytes is never delivering: it would not
+ * reach that mark while the sender waits for it.
+ */
+export function isDeliveringUpTo(progress: LinkProgress | null | undefined, mark: number): boolean {
+  return !!progress?.pendingBytes && progress.sentBytes - progress.pendingBytes < mark;
+}
+
 export class Deliveries implements Transport, LinkActivity {
   readonly #transport: Transport;
   /**
@@ -33,8 +42,7 @@ export class Deliveries implements Transport, LinkActivity {
   }
 
   isDelivering(to: NodeId): boolean {
-    const progress = this.progress(to);
-    return progress !== null && progress.sentBytes - progress.pendingBytes < (this.#marks.get(to) ?? 0);
+    return isDeliveringUpTo(this.progress(to), this.#marks.get(to) ?? 0);
   }
 
   isReceiving(from: NodeId): boolean {

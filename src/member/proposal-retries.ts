@@ -9,6 +9,7 @@ import type { Raft } from '../core/raft.ts';
 import type { NodeId, Term } from '../core/types.ts';
 import type { ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
+import { isDeliveringUpTo } from './deliveries.ts';
 import { minorForSlowLinks } from './omitted-payloads.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
@@ -59,8 +60,7 @@ export class ProposalRetries {
     const { raft, transport, proposals } = this.#init;
     this.ticksToWait = Math.max(0, this.ticksToWait - ticks);
     if (!proposals.inFlight.isAwaitingOutcomes || this.#route === null) return;
-    const progress = transport.progress?.(this.#route.to);
-    const isDelivering = progress && progress.sentBytes - progress.pendingBytes < this.#sentBytes;
+    const isDelivering = isDeliveringUpTo(transport.progress?.(this.#route.to), this.#sentBytes);
     this.#ticksSinceDelivery = isDelivering ? 0 : this.#ticksSinceDelivery + ticks;
     if (this.#ticksSinceDelivery >= raft.electionTicks) proposals.inFlight.retry();
   }

@@ -118,6 +118,16 @@ describe('R25 a large command on a slow link', () => {
     expect(bytesSent(world, slow, leader)).toBeLessThan(2.05 * size);
   });
 
+  test('is resent if another link, which has sent fewer bytes, takes over during the upload', () => {
+    const { world, leader, slow } = group();
+    limit(world, slow, rate);
+    const proposal = world.propose(slow, command());
+    world.clock.pass(5000);
+    world.switchLink(slow, leader);
+    commit(world, proposal);
+    expectEverywhere(world, size);
+  });
+
   test('is resent once, although the leader refuses each of the batches behind a lost one', () => {
     const { world, leader, slow } = group();
     limit(world, slow, rate);

@@ -115,6 +115,15 @@ describe.each(['learner', 'observer'] as const)('a new %s', (kind) => {
     until(group, () => hasState(group), 'the state');
     expect(sentTo(group, 'g').bytes).toBeLessThan(stateBytes - before + chunkBytes);
   });
+
+  test('S7 resumes if another link, which has sent fewer bytes, takes over', () => {
+    const group = joining(512);
+    until(group, () => received(group) > stateBytes - 2 * chunkBytes, 'most of the snapshot');
+    // The sender has queued the last chunk and handled all responses, so it sends nothing over the other link.
+    group.clock.pass(400);
+    group.switchLink('a', 'g');
+    until(group, () => hasState(group), 'the state');
+  });
 });
 
 test('S7 a learner resumes a snapshot that a newer one has replaced, if the log has the entries after it', () => {

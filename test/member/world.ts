@@ -166,6 +166,14 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     this.connect(path);
   }
 
+  /**
+   * Like `replaceLink`, but notifies neither member. A host does this when the newer of two links to a member closes,
+   * and the older one takes over.
+   */
+  switchLink(one: string, other: string): void {
+    this.#resetBandwidths(this.path(one, other));
+  }
+
   #progress(from: string, to: string): LinkProgress | null {
     const path = this.pathsFrom(from).find((one) => one.to.name === to);
     const [out, back] = path === undefined ? [] : [path, this.back(path)].map((one) => this.#bandwidths.get(one));
