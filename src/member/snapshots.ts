@@ -129,6 +129,8 @@ export class Snapshots {
   #commands = 0;
   /** The core's tick at which the last entry was applied. */
   #appliedAt = 0;
+  /** Whether the last snapshot was discarded because it would have evicted one that is being sent (S9). */
+  #isRetakeDue = false;
   #taking: Taking | null = null;
   #restoring: Restoring | null = null;
   #download: Download | null = null;
@@ -154,6 +156,7 @@ export class Snapshots {
         this.#entries = Math.max(0, init.raft.appliedIndex - index);
         this.#bytes = 0;
         this.#bytesSinceSnapshot = 0;
+        this.#isRetakeDue = false;
       },
       isNeeded: () => this.#divergence?.restores === true && this.#divergence.copied === null && !this.isRestoring,
       abandoned: () => {
@@ -241,7 +244,7 @@ export class Snapshots {
     const last = raft.snapshot?.bytes ?? 0;
     // Writing a small state is faster than verifying a thousand signatures after a restart.
     const entries = isSigned() && last < options.bytes ? options.entries / signedEntriesDivisor : options.entries;
-    const isAwaited = this.#divergence?.copied === null;
+    const isAwaited = this.#isRetakeDue || this.#divergence?.copied === null;
     if (isAwaited || this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last)) this.take();
     // A member without a usable state would have to download the snapshot, which costs more than a slower start.
     const isWorthIt = this.#commands >= idleCommands && idleAmplification * this.#bytes >= last;
@@ -279,6 +282,7 @@ export class Snapshots {
     this.#entries = 0;
     this.#bytes = 0;
     this.#commands = 0;
+    this.#isRetakeDue = false;
   }
 
   /**
@@ -308,7 +312,8 @@ export class Snapshots {
       this.#taking = null;
       this.error = null;
       this.#bytesSinceSnapshot = 0;
-      raft.snapshotTaken({ ...position, id, bytes: offset, checksum: taking.checksum });
+      const isAccepted = raft.snapshotTaken({ ...position, id, bytes: offset, checksum: taking.checksum });
+      this.#isRetakeDue = !isAccepted && position.index > (raft.snapshot?.index ?? 0);
       return;
     }
     const data = next.value;

@@ -126,6 +126,28 @@ describe.each(['learner', 'observer'] as const)('a new %s', (kind) => {
   });
 });
 
+test('S9 a snapshot that is discarded because it would evict one being sent is taken again after the transfer', () => {
+  const group = filled();
+  const stored = (): number => group.process('a').disk.state?.snapshot?.index ?? 0;
+  group.join('g');
+  group.limit('a', 'g', kilobits(128));
+  addLearner(group);
+  until(group, () => received(group) > 0, 'the first chunk');
+  // On a slow disk, the third snapshot starts before the second is durable.
+  group.diskDelay = () => 200;
+  const first = stored();
+  for (let batch = 0; batch < 2; batch++) {
+    for (let i = 0; i < 20; i++) group.propose('a', 1);
+    group.clock.pass(1000);
+  }
+  until(group, () => stored() > first, 'the second snapshot');
+  const second = stored();
+  group.clock.pass(10_000);
+  expect([stored(), hasState(group)]).toEqual([second, false]);
+  until(group, () => stored() > second, 'the third snapshot');
+  expect(sentTo(group, 'g').ids).toBe(1);
+});
+
 test('S7 a learner resumes a snapshot that a newer one has replaced, if the log has the entries after it', () => {
   const group: Group = new World(texts, ['a'], { ...options, raft: { ...options.raft, trailingEntries: 10 } });
   group.elect();
