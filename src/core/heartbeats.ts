@@ -35,6 +35,8 @@ export function tickLeader(replica: RaftState, leader: Leader, isHeartbeatDue: b
     }
     advanceCommit(replica, leader);
   }
+  // W3: no further response may arrive for a read that began before this leader could act alone.
+  if (leader.reads.isAwaited && decidesAlone(replica, leader, replica.untracedRules)) confirmReads(replica, leader);
   if (isHeartbeatDue || leader.isQuiet !== wasQuiet) sendHeartbeats(replica, leader);
 }
 

@@ -172,6 +172,17 @@ describe('the leader of a two-voter group', () => {
     expect(cluster.member('a').reads).toHaveLength(1);
   });
 
+  test.each(['silent', 'disconnected'])('W3 serves a read that began before the follower was found %s', (how) => {
+    const cluster = pair();
+    cluster.isolate('b');
+    cluster.read('a');
+    cluster.settle();
+    expect(cluster.member('a').reads).toEqual([]);
+    if (how === 'disconnected') cluster.member('a').raft.reportUnreachable(node('b'));
+    cluster.tick(how === 'silent' ? 2 * options.electionTicks + 1 : 1);
+    expect(cluster.member('a').reads).toHaveLength(1);
+  });
+
   test('W3 serves no read alone while an unapplied change could let the others elect a leader', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'] } });
     cluster.isolate('b');
