@@ -25,7 +25,7 @@ import {
   traceProgress,
 } from './replication.ts';
 import { partsDamaged, partStaged } from './snapshot-receiver.ts';
-import { partRead } from './snapshot-sender.ts';
+import { partRead, receiverOf } from './snapshot-sender.ts';
 import type { BulkMessage, NodeId } from './types.ts';
 
 export interface PeerProtocol {
@@ -86,6 +86,9 @@ export const peerProtocol: PeerProtocol = {
     if (replica.role.name === 'leader') reportUnreachable(replica, replica.role, id);
   },
   reportSnapshot: (replica, id, outcome) => {
+    // Stop resuming a snapshot that cannot be read, or a subscriber would ask for it forever (S7).
+    if (outcome === 'failed' && receiverOf(replica, id)?.transfer?.snapshot === replica.previousSnapshot)
+      replica.previousSnapshot = null;
     if (replica.role.name === 'leader') reportSnapshot(replica.role, id, outcome);
     endTransferTo(replica, id);
   },

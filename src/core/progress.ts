@@ -34,6 +34,8 @@ export class Progress {
   /** See `SnapshotReceiver`. */
   lastTransfer: SnapshotProgress | null = null;
   held: Fetch['held'] = null;
+  /** The index of the snapshot in the latest transfer, even if that has ended; 0 before the first. */
+  sentSnapshotIndex: Index = 0;
   /**
    * Whether the member has responded since the last CheckQuorum. A member that was just added also counts as active.
    */
@@ -145,6 +147,7 @@ export class Progress {
   becomeSnapshot(transfer: SnapshotProgress): void {
     this.#reset('snapshot', transfer.snapshot.index + 1);
     this.#transfer = transfer;
+    this.sentSnapshotIndex = transfer.snapshot.index;
   }
 
   #reset(state: ProgressState, next: Index): void {

@@ -111,7 +111,7 @@ export class RaftState {
   durableHardState: HardState;
   /** The newest durable snapshot; null if there is none. */
   snapshot: Snapshot | null;
-  /** The snapshot that `snapshot` has replaced, which storage still retains (S9); null after a restart. */
+  /** The snapshot that `snapshot` has replaced, which storage still retains (S9); null if unknown or unreadable. */
   previousSnapshot: Snapshot | null = null;
   incoming: IncomingSnapshot | null = null;
   /** Received snapshot chunks, which the next `Ready` passes to the driver to persist. */

@@ -515,7 +515,7 @@ export class Raft {
     return this.#replica.snapshot;
   }
 
-  /** The second-newest snapshot, which storage still retains (S9); null if this instance has not replaced one. */
+  /** The second-newest snapshot, which storage still retains (S9); null after a restart, or if it is unreadable. */
   get previousSnapshot(): Snapshot | null {
     return this.#replica.previousSnapshot;
   }

@@ -202,7 +202,8 @@ export function handleInstallSnapshotResponse(replica: RaftState, message: Insta
   const { transfer } = progress;
   // S7: ignore a stale response about any snapshot other than the one being sent.
   const { snapshotIndex, snapshotId, offset } = message;
-  progress.held = { id: snapshotId, offset };
+  // Once the member has a chunk of a newer snapshot, it ignores our chunks of an older one, so never resume that.
+  if (snapshotIndex >= progress.sentSnapshotIndex) progress.held = { id: snapshotId, offset };
   if (transfer?.snapshot.index !== snapshotIndex || transfer.snapshot.id !== snapshotId) return;
   progress.budget.advanced(transfer.acknowledge(offset));
   requestParts(replica, progress, message.from);
