@@ -365,6 +365,8 @@ export interface ClusterInit {
   /** The initial configuration. By default all members are voters. */
   readonly configuration?: Partial<Record<'voters' | 'outgoing' | 'learners', readonly string[]>>;
   readonly drawElectionTimeout?: RaftInit['drawElectionTimeout'];
+  /** What the links of every member report. */
+  readonly links?: RaftInit['links'];
   /** Replaces the call of `raft.ready()`, for tests that inspect each `Ready`. */
   readonly take?: (raft: Raft, name: string) => Ready | null;
   /** If true, the members emit no trace events. */
@@ -403,7 +405,7 @@ export class Cluster {
 
   /** Starts a new replica. By default it does not know the group's configuration yet. */
   join(name: string, state: PersistentState = emptyState([])): Member {
-    const { options = {}, optionsOf = {}, rules, seed = 1, drawElectionTimeout, isSilent = false } = this.#init;
+    const { options = {}, optionsOf = {}, rules, seed = 1, drawElectionTimeout, links, isSilent = false } = this.#init;
     const place = this.#members.size;
     let runs = 0;
     const start = (persistent: PersistentState): Raft =>
@@ -414,6 +416,7 @@ export class Cluster {
         options: { ...options, ...optionsOf[name] },
         ...(!isSilent && { trace: (event: TraceEvent) => this.trace.push(event) }),
         ...(rules && { rules }),
+        ...(links && { links }),
         ...(drawElectionTimeout && { drawElectionTimeout }),
       });
     const member = new Member(node(name), state, start);
