@@ -4,7 +4,7 @@
  */
 import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
-import { accessKindOf, newAccess } from '../identity/derived-keys.ts';
+import { accessKindOf, deriveCredentials, newAccess } from '../identity/derived-keys.ts';
 import { type Invite, serverKeyOf } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
 import type { SerialQueue } from '../queue.ts';
@@ -63,6 +63,12 @@ export class GroupOpener {
     return this.#openOnce(request, group, async (lock) => {
       // Wait for queued changes: the member may be moving to another generation.
       const stored = await this.#changing.run(() => database.group(group));
+      if (stored !== null && stored.access !== access) {
+        // The group's id is no secret, so only the shared read-only secret shows that the invite is genuine.
+        const [ours, theirs] = [await deriveCredentials(group, stored.access), await deriveCredentials(group, access)];
+        if (ours.readOnlyAccess !== theirs.readOnlyAccess)
+          throw new RaftError('INVALID_INVITE', 'the invite does not match the stored group: ask for a new link');
+      }
       const { discardsMember, change } = this.#groups.features.applyInvite(invite, stored);
       const address = await this.#groups.features.chooseAddress(stored, invite, request.given);
       if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);

@@ -1,6 +1,9 @@
 /** Which server address a host uses. `test/node/server-moved.long.test.ts` moves a real server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { randomBytes } from '../../src/identity/crypto.ts';
+import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { decodeInvite, signalingOf } from '../../src/identity/invite.ts';
+import { Browsers, sayings } from './people.ts';
 import { list, type List, signalingUrl, Tabs } from './tabs.ts';
 
 const [key, otherKey] = ['K', 'L'].map((letter) => letter.repeat(43));
@@ -46,3 +49,29 @@ test.each([
     expect(warn).toHaveBeenCalledTimes(warnings);
   },
 );
+
+test.each(['invite', 'readOnlyInvite'] as const)(
+  'an invite with another secret changes nothing in a browser that joined by `%s`',
+  async (kind) => {
+    const tabs = new Tabs();
+    const invite = decodeInvite((await tabs.opened(tabs.open(5).create(list, signalingUrl)))[kind]);
+    const host = tabs.open(0);
+    (await tabs.outcome(host.join(list, invite))).close();
+    const edited = { ...invite, access: fullAccess(randomBytes(32)), signaling: 'ws://other.example' };
+    await expect(tabs.outcome(host.join(list, edited))).rejects.toMatchObject({ code: 'INVALID_INVITE' });
+    expect(await host.groups()).toMatchObject([{ access: invite.access, signaling: signalingUrl }]);
+  },
+);
+
+test("a reader's edited link does not make an owner admit another server", async () => {
+  const fetched = vi.spyOn(globalThis, 'fetch').mockResolvedValue(new Response(null, { status: 204 }));
+  onTestFinished(() => fetched.mockRestore());
+  const browsers = new Browsers();
+  const host = await browsers.browser(0);
+  const created = await browsers.opened(host.create(sayings, signalingUrl));
+  await browsers.outcome(created.propose('first'));
+  const edited = { ...decodeInvite(created.readOnlyInvite), signaling: signalingOf(moved) };
+  created.close();
+  const reopened = await browsers.outcome(host.join(sayings, edited));
+  expect(decodeInvite(reopened.readOnlyInvite).signaling).toBe(signalingUrl);
+});

@@ -18,11 +18,13 @@ const withoutQuery = (address: string | null): string | undefined => address?.sp
 
 /**
  * Returns the address of an invite if it replaces the stored one. It does not if the server has moved away from it, as
- * in an old bookmark, or if a reader's invite would make a writer send the secret to another server.
+ * in an old bookmark, or if a reader's invite would make a writer send the secret to another server. With access
+ * control, readers and removed users know the full secret too, and an owner would admit the server in their link.
  */
 function followInvite(stored: GroupRecord, { signaling, access }: Invite): string | null {
   if (signaling === null || stored.formerAddresses?.includes(checksumOf(signaling)) === true) return stored.signaling;
-  const isWeaker = accessKindOf(access) !== 'full' && accessKindOf(stored.access) === 'full';
+  const isWeaker =
+    stored.keys !== undefined || (accessKindOf(access) !== 'full' && accessKindOf(stored.access) === 'full');
   return isWeaker && serverKeyOf(signaling) !== serverKeyOf(stored.signaling) ? stored.signaling : signaling;
 }
 
