@@ -1,15 +1,19 @@
 /**
  * Registers a group with its server (`POST /keep`), which then hosts it while all browsers are closed. Every tab with
  * full access registers after opening the group, so a server that has lost its data soon gets the group back.
- * `ServerHosting` loads this file on demand.
+ * Called by `ServerHosting`.
  */
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import { sealForServer } from './server-public-key.ts';
 import { Backoff } from '../../transport/timers.ts';
 
-/** The request timeout. Without it, a browser would wait for minutes on a connection that has died silently. */
-const requestTimeoutMs = 10_000;
+/**
+ * The first request timeout. Without it, a browser would wait for minutes on a connection that has died silently. It
+ * doubles each time it expires, because the network may only be slow.
+ */
+const firstTimeoutMs = 10_000;
+const longestTimeoutMs = 80_000;
 const firstRetryMs = 1000;
 /** The maximum backoff. It is long because a server that has refused a group usually refuses it again. */
 const longestRetryMs = 5 * 60_000;
@@ -34,6 +38,7 @@ export function registerWithServer(
   const url = new URL(signaling.replace(/^ws/, 'http'));
   url.pathname = `${url.pathname.replace(/\/$/, '')}/keep`;
   const backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
+  let timeoutMs = firstTimeoutMs;
   let isCancelled = false;
   let request = new AbortController();
   let stopTimer = (): void => undefined;
@@ -49,7 +54,7 @@ export function registerWithServer(
   };
   const attempt = async (): Promise<void> => {
     request = new AbortController();
-    stopTimer = clock.every(requestTimeoutMs, () => request.abort());
+    stopTimer = clock.every(timeoutMs, () => request.abort());
     const problem = await post(request).catch((error: unknown) =>
       error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached',
     );
@@ -57,6 +62,7 @@ export function registerWithServer(
     stopTimer();
     changed({ isKept: problem === null, problem: problem && `the server is not saving this group: ${problem}` });
     if (problem === null) return;
+    if (request.signal.aborted) timeoutMs = Math.min(longestTimeoutMs, 2 * timeoutMs);
     stopTimer = clock.every(backoff.next(), () => {
       stopTimer();
       void attempt();

@@ -31,7 +31,7 @@ export interface SignalingTimings {
   readonly rejoinMs: number;
   /**
    * The timeout for the server's `welcome` message. It detects endpoints that accept the WebSocket but are not
-   * signaling servers.
+   * signaling servers. It grows each time it expires, because the network may only be slow.
    */
   readonly welcomeMs: number;
   /** How long the server may be silent before it is probed, and also the timeout for the response to that probe. */
@@ -57,6 +57,8 @@ const maxTextLength = 256 * 1024;
 const maxPeers = 512;
 /** The longest head start that a slow dial gives a probe over the spare connection, in milliseconds. */
 const maxHeadStartMs = 1000;
+/** The limit of `SignalingClient.#slowness`. */
+const maxSlowness = 4;
 
 /** @param text an error code of the server, optionally followed by a colon and details, as in a close reason */
 const problemOf = (text: string): ConnectionProblem => (text ? `refused:${text}` : 'server-unreachable');
@@ -85,6 +87,8 @@ export class SignalingClient implements SignalingChannel {
   #problem: ConnectionProblem | undefined;
   #isIncompatible = false;
   #dialedAt = 0;
+  /** The factor by which a dial may exceed `welcomeMs`. */
+  #slowness = 1;
   #relaysToAll = false;
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
@@ -176,7 +180,10 @@ export class SignalingClient implements SignalingChannel {
   #adopt(socket: WebSocket): void {
     this.#dialedAt = this.#timers.now();
     this.#socket = socket;
-    this.#stopTimer = this.#timers.after(this.#timings.welcomeMs, () => this.#abandonSocket(socket));
+    this.#stopTimer = this.#timers.after(this.#slowness * this.#timings.welcomeMs, () => {
+      this.#slowness = Math.min(maxSlowness, 2 * this.#slowness);
+      this.#abandonSocket(socket);
+    });
     socket.onmessage = ({ data }) => {
       this.#hasReceived = true;
       this.#dropSpare();
@@ -401,6 +408,7 @@ export class SignalingClient implements SignalingChannel {
     // A greeting to all peers omits the server's own host, so it suffices only if we contact that host separately.
     this.#relaysToAll = relaysToAll === true && member === this.shared?.member;
     this.#isIncompatible = false;
+    this.#slowness = 1;
     this.#welcomedAt = this.#timers.now();
     this.#name = name;
     this.#state = 'connected';

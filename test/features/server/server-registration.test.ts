@@ -1,5 +1,5 @@
 /** A page requests hosting for its group, and retries until the server accepts. */
-import { createServer, type Server } from 'node:http';
+import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
@@ -94,4 +94,26 @@ test('a hosting request that gets no response times out and is retried', async (
   await expect.poll(() => told.at(-1)?.isKept, { timeout: 10_000 }).toBe(true);
   stop();
   server.closeAllConnections();
+});
+
+test('a hosting request gets more time after a timeout, so that it succeeds on a slow network', async () => {
+  const key = await makeServerKey();
+  const responses: ServerResponse[] = [];
+  const server = createServer((_, response) => void responses.push(response));
+  http = server;
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const clock = new VirtualClock();
+  const told: ServerStatus[] = [];
+  const signaling = signalingOf(`ws://127.0.0.1:${(server.address() as AddressInfo).port}#${key.publicKey}`);
+  const stop = registerWithServer(signaling, key.publicKey, 'invite', clock, (status) => told.push(status));
+  for (const tries of [1, 2]) {
+    await expect.poll(() => responses.length, { timeout: 10_000 }).toBe(tries);
+    clock.pass(15_000);
+    responses.at(-1)?.writeHead(204).end();
+    await expect.poll(() => told.length, { timeout: 10_000 }).toBe(tries);
+    clock.pass(1000);
+  }
+  stop();
+  server.closeAllConnections();
+  expect(told.map(({ isKept }) => isKept)).toEqual([false, true]);
 });

@@ -275,7 +275,7 @@ test('the client keeps retrying a server that never responds, until the client i
   timers.pass(100);
   // The first socket was abandoned, and its event handlers were removed.
   expect(made).toMatchObject([{ onmessage: null, onclose: null, isClosed: true }, { isClosed: false }]);
-  timers.pass(10_100);
+  timers.pass(20_100);
   expect(made.map(({ isClosed }) => isClosed)).toEqual([true, true, false]);
   client.close();
   timers.pass(60_000);
@@ -324,6 +324,16 @@ function scripted() {
     open: () => sockets.map((socket) => !closed.has(socket)),
   };
 }
+
+test('the client connects on a network where the `welcome` takes 25 s', () => {
+  const { timers, client, sockets, welcome } = scripted();
+  timers.until(() => sockets.length === 2, 'the second dial');
+  timers.until(() => sockets.length === 3, 'the third dial');
+  timers.pass(25_000);
+  expect(sockets).toHaveLength(3);
+  welcome();
+  expect(client.isConnected).toBe(true);
+});
 
 test('the first redial after a lasting connection does not use the backoff of an earlier outage', () => {
   const { timers, sockets, welcome, cut, fail } = scripted();
