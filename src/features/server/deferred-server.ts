@@ -10,14 +10,17 @@ export type LoadServer = () => Promise<{ readonly serverFeatures: typeof serverF
 
 export function deferredServer(context: FeatureContext, init: ServerFeaturesInit, load: LoadServer): GroupFeature {
   let loaded: GroupFeature | undefined;
-  const unregistered = init.mayWrite ? { server: { isKept: false, problem: null } } : {};
+  let problem: string | null = null;
   const feature: GroupFeature = {
-    status: () => unregistered,
+    status: () => (init.mayWrite ? { server: { isKept: false, problem } } : {}),
     // The first change follows the attachment at once. A later one retries a failed load.
     onSignalingChanged() {
       load().then(
         (code) => Object.assign(feature, (loaded ??= code.serverFeatures(context, init))),
-        () => undefined,
+        () => {
+          problem = 'the server is not saving this group: reload the page';
+          context.group.changed();
+        },
       );
     },
   };

@@ -1,12 +1,12 @@
 /**
  * Keeps a group registered with the `flotilla serve` server in its address, and reports the result in
- * `status().server`. The code that sends the request is loaded on demand, so a page without a server does not download
- * it.
+ * `status().server`.
  */
 import type { ServerStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { anyVersion } from '../../machine/log-command.ts';
+import { registerWithServer } from './server-registration.ts';
 
 /** Supplies the server's invite in an access-controlled group. */
 export interface ServerInvites {
@@ -95,7 +95,6 @@ export class ServerHosting implements GroupFeature {
     if (attachment.signaling.signaling !== 'connected') return;
     if (!isForced && this.#server.isKept && this.#isConnected) return;
     this.#stopRechecking();
-    const { registerWithServer } = await import('./server-registration.ts');
     const changed = (server: ServerStatus): void => {
       this.#server = server;
       this.#recheckUntilQuorum();

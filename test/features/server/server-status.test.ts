@@ -2,6 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { featuresWith } from '../../../src/features/feature-set.ts';
 import { makeServerKey } from '../../../src/features/server/server-public-key.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
@@ -39,4 +40,16 @@ test('a secondary tab reports the group as kept exactly when the primary tab doe
   await tabs.outcome(primary.members.promote(other.memberId));
   await tabs.until(() => !isKept(primary) && !isKept(secondary), 'both tabs to report the dependence on a browser');
   expect(secondary.status().member.leader).toBe(server.memberId);
+});
+
+test('a group reports that it is not saved if the code for its server fails to load', async () => {
+  const fail = (): Promise<never> => Promise.reject(new Error('the download failed'));
+  const code = { outbox: fail, orphans: fail, recovery: fail, rooms: fail, upgrade: fail, addresses: fail };
+  const features = featuresWith({ ...code, server: fail });
+  const tabs = new Tabs();
+  const host = new TestBrowser(tabs, 0).open(0, { features });
+  const group = await tabs.opened(host.create(list, await acceptingAddress()));
+  await tabs.until(() => group.status().server?.problem !== null, 'the problem to be reported');
+  expect(group.status().server?.isKept).toBe(false);
+  expect(group.status().server?.problem).toContain('reload the page');
 });
