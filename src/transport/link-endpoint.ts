@@ -44,15 +44,15 @@ export abstract class LinkEndpoint implements Link {
   /** Returns whether `lane` has capacity for another frame. */
   protected abstract hasCapacity(lane: Lane): boolean;
 
-  /** Transmits a frame. Called only if the lane has capacity. May close the link if sending fails. */
+  /** Transmits a frame. Called if the lane has capacity or the frame is forced. May close the link if sending fails. */
   protected abstract transmit(frame: Uint8Array, lane: Lane): void;
 
   /** Frees the link's resources. Called once, when the link closes. */
   protected abstract release(end: LinkEnd): void;
 
-  send(frame: Uint8Array, lane: Lane): boolean {
+  send(frame: Uint8Array, lane: Lane, isForced = false): boolean {
     const counts = this.#counts;
-    if (this.#isOpen() && frame.byteLength <= maxFrameBytes && this.hasCapacity(lane)) {
+    if (this.#isOpen() && frame.byteLength <= maxFrameBytes && (isForced || this.hasCapacity(lane))) {
       this.transmit(frame, lane);
       if (this.#isOpen()) {
         counts.framesSent++;

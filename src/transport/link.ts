@@ -132,8 +132,9 @@ export interface Link {
   /**
    * Queues a frame. Returns false if it was not accepted: the link is closed, the lane is full, or the frame is too
    * large.
+   * @param isForced whether to accept the frame on a full lane too. The caller must then limit the queue.
    */
-  send(frame: Uint8Array, lane: Lane): boolean;
+  send(frame: Uint8Array, lane: Lane, isForced?: boolean): boolean;
   /**
    * Closes the link and notifies both ends. Frames that are still queued may be lost. Calling it again has no effect.
    */

@@ -105,8 +105,8 @@ const linkFrameRate = { burst: 1024, perSecond: 16 };
  * at once. `SignalRelay` applies its own per-tick limits.
  */
 const relayFrameRate = { burst: 4096, perSecond: 256 };
-/** The capacity of the control lane that a ping needs, in bytes, including the headers of the batch ahead of it. */
-const keepAliveReserveBytes = 1024;
+/** The most bytes that link messages may bring the control lane to, which is four times its high-water mark. */
+const maxControlBytes = 1024 * 1024;
 /** The limit of frames queued behind a signature check. A slow network can release thousands of them at once. */
 const maxWaitingFrames = { unknown: 256, admitted: 16_384 };
 /** The default deadline of a probe, in milliseconds. */
@@ -271,12 +271,13 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   /**
-   * Sends a frame on the control lane without batching. Closes the link if the lane is full, since it is then unusable.
+   * Sends a frame on the control lane without batching. A full lane refuses group frames, which slows their senders
+   * down, but takes a link message, which nobody would repeat. Closes the link beyond `maxControlBytes`.
    */
   #sendNow(frame: Uint8Array): void {
     if (this.#link.state === 'closed') return;
     this.#keepAlive.sent('control');
-    if (!this.#link.send(frame, 'control')) {
+    if (this.bufferedBytes('control') > maxControlBytes || !this.#link.send(frame, 'control', true)) {
       this.#link.close({ reason: 'failed', detail: "the link's send queue for control frames is full" });
     }
   }
@@ -369,7 +370,7 @@ export class SecureLink implements PeerLink, LinkListener {
   /** Sends a ping or a pong, and returns whether it did. Skips it on a full lane, whose data proves liveness. */
   #sendKeepAlive(message: Extract<LinkMessage, { kind: 'Ping' | 'Pong' }>): boolean {
     if (this.#authenticated === null || this.#isRefused) return false;
-    const hasCapacity = this.bufferedBytes('control') < highWaterBytes.control - keepAliveReserveBytes;
+    const hasCapacity = this.bufferedBytes('control') < highWaterBytes.control;
     if (hasCapacity) this.#send(message);
     else this.#keepAlive.sent('control');
     return hasCapacity;

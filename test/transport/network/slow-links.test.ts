@@ -182,6 +182,31 @@ test('a full control lane does not close a link that is still delivering', async
   expect(client.end()).toBeNull();
 });
 
+describe('a full control lane', () => {
+  async function full() {
+    const network = await slowNetwork();
+    network.set(slow);
+    let accepted = 0;
+    while (network.client.link.send(frameOf(20_000), 'control')) accepted++;
+    return { network, accepted, ...network };
+  }
+
+  test('refuses group frames, but delivers a link message behind them', async () => {
+    const { network, accepted, client, server } = await full();
+    client.link.offer(group, null);
+    expect([client.end(), client.link.send(shortFrame, 'control')]).toEqual([null, false]);
+    client.link.leave(group);
+    await network.run(() => !server.link.shares(group));
+    expect(server.received).toHaveLength(accepted);
+  });
+
+  test('does not queue link messages without limit', async () => {
+    const { client } = await full();
+    for (let i = 0; i < 100_000 && client.end() === null; i++) client.link.offer(group, null);
+    expect(client.end()?.reason).toBe('failed');
+  });
+});
+
 describe('an idle link to a server', () => {
   async function idle(conditions: Conditions = fast) {
     const network = await slowNetwork();
