@@ -49,10 +49,20 @@ const holdTokenMs = 1000;
 
 /**
  * How long a host without the bootstrap token waits for an offer before it creates a group, in case the token holder is
- * frozen, unreachable or malicious. It waits one more period for each connected host with a smaller id, so that only
+ * frozen or malicious. It waits one more period for each connected host with a smaller id, so that only
  * one host goes first. The period is long because creating a group too early results in two groups.
  */
 const offerTimeoutMs = 10_000;
+
+/**
+ * How much of a period counts while a peer responds to signals but is not connected. Such a peer has the room's group,
+ * or is about to. An attempt to connect counts a sixth, because a peer that freezes meanwhile never completes it.
+ */
+const countedMs: Readonly<Partial<Record<ConnectionProblem, number>>> = {
+  'peers-unreachable': 0,
+  'peers-connecting': 1700,
+  'permission-prompt': 1700,
+};
 
 /** The signaling states in which a room has only local tabs, so there is no server that could have restarted. */
 const localOnlyStates: ReadonlySet<SignalingState> = new Set(['none', 'no-webrtc'] as const);
@@ -72,8 +82,8 @@ export class RoomDiscovery {
   #hasToken = false;
   /** Whether the server hosts this room's group. If so, we never create a group, even if the server's offer is late. */
   #isHosted = false;
-  /** The number of `offerTimeoutMs` periods that have elapsed since the signaling state last changed. */
-  #waits = 0;
+  /** The time that counts toward `offerTimeoutMs`, since the signaling state last changed. */
+  #waitedMs = 0;
   #stopHolding: () => void = () => undefined;
   #stopWaiting: () => void = () => undefined;
 
@@ -151,7 +161,7 @@ export class RoomDiscovery {
         },
         tokenChanged: (isOurs, isHosted = false) => {
           // The wait starts over when the server releases the name.
-          if (this.#isHosted) this.#waits = 0;
+          if (this.#isHosted) this.#waitedMs = 0;
           this.#isHosted = isHosted;
           this.#tokenChanged(isOurs);
         },
@@ -176,7 +186,8 @@ export class RoomDiscovery {
   get mayBootstrap(): boolean {
     const { host } = this.#init.connector;
     if (this.#isHosted) return false;
-    return this.#hasToken || this.#waits > [...this.#offers.keys()].filter(({ peer }) => peer < host).length;
+    const rank = 1 + [...this.#offers.keys()].filter(({ peer }) => peer < host).length;
+    return this.#hasToken || this.#waitedMs >= rank * offerTimeoutMs;
   }
 
   #signalingChanged(state: SignalingState): void {
@@ -185,11 +196,11 @@ export class RoomDiscovery {
     const isInRoom = state === 'connected' || localOnlyStates.has(state);
     if (state !== this.signaling) {
       this.#stopWaiting();
-      this.#waits = 0;
+      this.#waitedMs = 0;
       this.signaling = state;
       if (isInRoom) {
         this.#stopWaiting = clock.every(offerTimeoutMs, () => {
-          this.#waits++;
+          this.#waitedMs += (this.problem && countedMs[this.problem]) ?? offerTimeoutMs;
           changed();
         });
       }

@@ -112,6 +112,28 @@ test('a host without the bootstrap token may create a group after a delay that d
   expect(discovery.mayBootstrap).toBe(false);
 });
 
+test('a host does not create a group while a peer that responds to signals is unreachable', async () => {
+  const { discovery, listener, clock } = await enter('ws://h');
+  listener.signalingChanged('connected', 'peers-unreachable');
+  clock.pass(600_000);
+  expect(discovery.mayBootstrap).toBe(false);
+  listener.signalingChanged('connected');
+  clock.pass(10_000);
+  expect(discovery.mayBootstrap).toBe(true);
+});
+
+test.each(['peers-connecting', 'permission-prompt'] as const)(
+  'a host waits a minute before it creates a group in the state %s',
+  async (problem) => {
+    const { discovery, listener, clock } = await enter('ws://h');
+    listener.signalingChanged('connected', problem);
+    clock.pass(59_999);
+    expect(discovery.mayBootstrap).toBe(false);
+    clock.pass(1);
+    expect(discovery.mayBootstrap).toBe(true);
+  },
+);
+
 test('an offer is sent to connected and later peers, and releases the bootstrap token', async () => {
   const { listener, entry, founded, visit } = await enter();
   const [early, late] = [new Link(), new Link()];
