@@ -26,6 +26,11 @@ const maxGreetingLength = 8192;
 const minBytesForLinks = 17 * 1024;
 /** The size of the WebSocket header that the server adds to a message of a link. */
 const maxFrameHeaderBytes = 4;
+/**
+ * The limit on a link's bytes in a socket's send buffer. The link's send windows are far smaller, but they rely on the
+ * client's acknowledgements.
+ */
+export const maxLinkBufferBytes: number = 4 * 1024 * 1024;
 
 /**
  * The errors that do not count toward `maxFaults`, because a correct client can cause them. A host with many groups
@@ -66,7 +71,7 @@ export class Connection implements Peer {
   #closeReason: string | null = null;
   /** Receives the client's link to the server's own host; null if this server accepts no binary messages. */
   readonly #link: LinkReceiver | null;
-  /** The link's bytes in the socket's send buffer. The link's own flow control limits them. */
+  /** The link's bytes in the socket's send buffer. `maxLinkBufferBytes` limits them. */
   #linkBytes = 0;
 
   constructor(socket: WebSocket, address: string, topics: Topics, options: SignalingServerOptions) {
@@ -111,6 +116,12 @@ export class Connection implements Peer {
 
   #sendForLink(message: Uint8Array): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
+    if (this.#linkBytes > maxLinkBufferBytes) {
+      // The close event follows asynchronously, so the caller is not interrupted.
+      this.#closeReason = 'slow-reader';
+      this.#socket.terminate();
+      return;
+    }
     const bytes = message.byteLength + maxFrameHeaderBytes;
     this.#linkBytes += bytes;
     this.#socket.send(message, () => (this.#linkBytes -= bytes));

@@ -7,6 +7,7 @@ import { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { ListenOptions } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { maxLinkBufferBytes } from '../../../signaling-server/connection.ts';
 
 export interface PortDeps {
   readonly http: Server;
@@ -58,6 +59,10 @@ export class Port {
           // Ignore the error: ws closes the connection afterwards.
           webSocket.on('error', () => undefined);
           webSocket.binaryType = 'arraybuffer';
+          // Only acknowledgements open a link's send window, so the buffer cannot grow far between two messages.
+          webSocket.on('message', () => {
+            if (webSocket.bufferedAmount > maxLinkBufferBytes) webSocket.terminate();
+          });
           accept(ticket, webSocket);
         });
       } else {

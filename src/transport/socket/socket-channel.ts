@@ -10,8 +10,11 @@ import type { SharedSocket } from '../signaling/signaling-channel.ts';
 const [opening, carrying, closing] = [0, 1, 2];
 const headerBytes = 2;
 const maxNameBytes = 128;
-/** The limit on messages that arrive before the link has its keys. A correct peer sends a hello and a refusal. */
-const maxEarlyMessages = 4;
+/**
+ * The limit on messages that arrive before the link has its keys. A correct server sends a hello and a refusal. A client
+ * has no keys before the server has, and is not authenticated, so the server buffers nothing.
+ */
+const maxEarlyMessages = { client: 4, server: 0 };
 
 const [open, closed] = [1, 3];
 
@@ -28,8 +31,10 @@ export class SocketChannel {
   readonly #closeListeners: Listener[] = [];
   #messageListener: Listener | null = null;
   readonly #early: Uint8Array[] = [];
+  readonly #maxEarly: number;
 
-  private constructor(send: Send, number: number) {
+  private constructor(end: 'client' | 'server', send: Send, number: number) {
+    this.#maxEarly = maxEarlyMessages[end];
     this.#send = send;
     this.#number = number;
   }
@@ -38,6 +43,7 @@ export class SocketChannel {
   static open(socket: SharedSocket, name: string): SocketChannel {
     const previous = socket.channel;
     const channel = new SocketChannel(
+      'client',
       socket.send,
       previous instanceof SocketChannel ? (previous.#number + 1) % 256 : 0,
     );
@@ -51,7 +57,10 @@ export class SocketChannel {
   static accept(send: Send, message: Uint8Array): { readonly name: string; readonly channel: SocketChannel } | null {
     const [kind, number] = message;
     if (kind !== opening || number === undefined || message.byteLength > headerBytes + maxNameBytes) return null;
-    return { name: new TextDecoder().decode(message.subarray(headerBytes)), channel: new SocketChannel(send, number) };
+    return {
+      name: new TextDecoder().decode(message.subarray(headerBytes)),
+      channel: new SocketChannel('server', send, number),
+    };
   }
 
   #write(kind: number, payload: Uint8Array): void {
@@ -88,7 +97,7 @@ export class SocketChannel {
     else if (this.#messageListener !== null) {
       this.#messageListener({ data });
       return true;
-    } else if (this.#early.push(data) > maxEarlyMessages) this.close();
+    } else if (this.#early.push(data) > this.#maxEarly) this.close();
     return false;
   }
 

@@ -85,3 +85,10 @@ test('messages that no link takes are subject to the signaling rate limit, and f
   deliver();
   expect([atClient, acceptor.takeChannel('key')]).toEqual([['closed'], null]);
 });
+
+test('the server buffers no message of a client whose offer it has not answered', () => {
+  const acceptor = newAcceptor();
+  const { socket } = connect(acceptor);
+  SocketChannel.open(socket, 'key').send(new Uint8Array(100_000));
+  expect(acceptor.takeChannel('key')).toBeNull();
+});
