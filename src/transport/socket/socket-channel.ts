@@ -11,8 +11,8 @@ const [opening, carrying, closing] = [0, 1, 2];
 const headerBytes = 2;
 const maxNameBytes = 128;
 /**
- * The limit on messages that arrive before the link has its keys. A correct server sends a hello and a refusal. A client
- * has no keys before the server has, and is not authenticated, so the server buffers nothing.
+ * The limit on messages that arrive before the link has its keys. A correct server sends a hello and a refusal. A
+ * client has no keys before the server has, and is not authenticated, so the server buffers nothing.
  */
 const maxEarlyMessages = { client: 4, server: 0 };
 
