@@ -166,7 +166,7 @@ export function checkAgreement(healed: LivenessGroup, digest: (state: never) => 
     const applied = new Set(all.map(({ raft }) => raft?.appliedIndex ?? -1));
     return states.size === 1 && applied.size === 1 && !states.has('down');
   };
-  if (untilInTime(healed, isSame)) return;
+  if (untilInTime(healed, isSame, observerProcesses(healed))) return;
   healed.group.fail('L2', `the states are not equal ${equalWithin} election timeouts later: ${appliedBy(healed)}`);
 }
 
@@ -180,12 +180,12 @@ function appliedBy(healed: LivenessGroup): string {
  * Waits until `holds` returns true, for at most 20 election timeouts plus the duration of any snapshot transfers (each
  * counted once) and backlogs. Returns false on timeout.
  */
-function untilInTime(healed: LivenessGroup, holds: () => boolean): boolean {
+function untilInTime(healed: LivenessGroup, holds: () => boolean, observers: readonly AnyProcess[] = []): boolean {
   const { group } = healed;
   const known = new Set<string>();
   let milliseconds = equalWithin * group.electionMs;
   while (milliseconds > 0) {
-    if (untilExceptBacklog(group, holds, milliseconds)) return true;
+    if (untilExceptBacklog(group, holds, milliseconds, undefined, observers)) return true;
     milliseconds = transfersMs(healed, known);
   }
   return false;

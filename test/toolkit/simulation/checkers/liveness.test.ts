@@ -47,7 +47,37 @@ function groupWithBacklog(entries: number) {
   return healed;
 }
 
+/** Creates a group with an observer that has begun to fetch a long log, at one entry per round trip. */
+function groupWithFetchingObserver() {
+  const healed = healthyGroup({ maxMessageBytes: 1, heartbeatTicks: 5 }, 200);
+  const { group, leader, member } = healed;
+  leader.run(() => {
+    for (let id = 1; id <= 140; id++) {
+      member.propose({ id, key: 'key', input: { operation: 'put', value: id } }, () => undefined);
+    }
+  });
+  group.pass(5_000);
+  const observer = group.addProcess('observer');
+  observer.start();
+  expect(group.until(() => (observer.raft?.appliedIndex ?? 0) > 0, 10_000)).toBe(true);
+  return { ...healed, observer };
+}
+
 describe('invariant L2', () => {
+  it('accepts an observer that takes longer than the deadline to fetch its backlog', () => {
+    const healed = groupWithFetchingObserver();
+    const { group } = healed;
+    const start = group.queue.now;
+    checkAgreement(healed, digest);
+    expect(group.queue.now - start).toBeGreaterThan(20 * group.electionMs);
+  });
+
+  it('catches an observer that stops advancing during a backlog', () => {
+    const healed = groupWithFetchingObserver();
+    healed.group.network.isolate(healed.observer.name);
+    expect(() => checkAgreement(healed, digest)).toThrow(/the states are not equal/);
+  });
+
   it('accepts a backlog that takes longer than the deadline to replicate through a small window', () => {
     const healed = groupWithBacklog(140);
     const { group } = healed;
