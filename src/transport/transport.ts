@@ -11,6 +11,7 @@ import type { Generation } from '../identity/group-generation.ts';
 import type { Point } from '../identity/cloned-store.ts';
 import type { InviteKey } from '../identity/stored-keys.ts';
 import type { RefusalReason } from '../identity/refusals.ts';
+import type { HostRun } from '../identity/signaling-seal.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import type { Lane, LinkEnd, LinkPath, LinkProgress, LinkStatistics } from './link.ts';
 import type { GroupMessage, MemberMessage } from './messages.ts';
@@ -181,6 +182,31 @@ export interface Gate {
    * new device, the promise stays pending until the group has admitted it.
    */
   check(host: HostId, pass: string | undefined): Promise<AdmissionDenial | null>;
+  /** Delivers a signaling message if its sender is admitted, and answers a denied hello. See `SignalGate`. */
+  filter<Path>(signal: GatedSignal<Path>): void;
+}
+
+type TurnedAway = AdmissionDenial & { readonly kind: 'turned-away' };
+
+/** A signaling message of a group that has a `Gate`. */
+export interface GatedSignal<Path> {
+  /** The route by which the message has arrived, and by which an answer is sent. */
+  readonly path: Path & {
+    readonly discovery: {
+      readonly isStopped: boolean;
+      send(path: Path, to: string, message: Promise<TurnedAway>): void;
+    };
+  };
+  readonly from: HostRun;
+  /** The fields of a `SignalingMessage` that the gate reads. */
+  readonly message: { readonly kind: 'signal' } | { readonly kind: 'hello'; readonly pass?: string } | TurnedAway;
+  /** False for an unaddressed hello, which may be a replay. */
+  readonly isForUs: boolean;
+  /** Returns the sender's instance whose hello was last accepted, if any. */
+  readonly knownRun: () => string | null | undefined;
+  readonly listener: () => GroupListener | undefined;
+  /** Handles the message, once it has passed the gate. */
+  readonly deliver: () => void;
 }
 
 /** A group's signaling topic, and the key that encrypts the messages exchanged on it. */

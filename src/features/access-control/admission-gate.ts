@@ -22,7 +22,8 @@ import type { Member } from '../../member/member.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { countRecoveries, type Join, readToken, type TokenFields, writeToken } from './admission-token.ts';
 import { joinStatement, type Operation, type SecretName } from './operations.ts';
-import type { Gate, AdmissionDenial } from '../../transport/transport.ts';
+import { SignalGate } from '../../transport/mesh/signal-gate.ts';
+import type { Gate, GatedSignal, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
 import type { ChangeSignal } from './change-signal.ts';
 import type { PeopleTable } from './people-table.ts';
@@ -123,9 +124,14 @@ export class AdmissionGate implements Gate {
   readonly #trusted = new Set<HostId>();
   /** Whether a later generation is known to exist, whose invites we cannot verify. */
   #isSuperseded = false;
+  readonly #signals = new SignalGate(this);
 
   constructor(init: AdmissionGateInit) {
     this.#init = init;
+  }
+
+  filter<Path>(signal: GatedSignal<Path>): void {
+    this.#signals.receive(signal);
   }
 
   #statement(linkHost: HostId): Uint8Array {

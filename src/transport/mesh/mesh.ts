@@ -25,7 +25,6 @@ import type {
   Reach,
   RefusalNotice,
 } from '../transport.ts';
-import { SignalGate } from './signal-gate.ts';
 import { type ConnectionDeps, MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
 import type { SecureLink, SecureLinkListener } from './secure-link.ts';
 import { SignalRelay } from './signal-relay.ts';
@@ -104,7 +103,6 @@ export class Mesh implements Connector {
   readonly #tabs: TabSignaling | null;
   readonly #peerDeps: MeshPeerDeps;
   readonly #signalRelay: SignalRelay;
-  readonly #signalGate: SignalGate;
   readonly #stopTicking: () => void;
   readonly #nextMessage = messageCounter();
   #attempts = 0;
@@ -119,11 +117,6 @@ export class Mesh implements Connector {
       discoveryOf: (group) => this.#groups.get(group)?.publicDiscovery,
       greet: (path) => this.#greet(path),
       removePaths: (isLost) => this.#removePaths(isLost),
-    });
-    this.#signalGate = new SignalGate({
-      runOf: (host) => this.#peers.get(host)?.run ?? null,
-      listenerOf: ({ discovery }) => this.#groups.get(discovery.group)?.listener,
-      deliver: (...args) => this.#handleSignalingMessage(...args),
     });
     this.#peerDeps = {
       ...deps,
@@ -370,8 +363,20 @@ export class Mesh implements Connector {
     const { host } = from;
     if (host === this.#deps.identity.id || (path.kind === 'mesh' && path.host !== host)) return;
     const gate = this.#gateOf(path);
-    if (gate === null) this.#handleSignalingMessage(path, from, message, isForUs);
-    else this.#signalGate.receive(gate, path, from, message, isForUs);
+    const deliver = (): void => this.#handleSignalingMessage(path, from, message, isForUs);
+    if (gate === null) {
+      deliver();
+      return;
+    }
+    gate.filter<SignalPath>({
+      path,
+      from,
+      message,
+      isForUs,
+      knownRun: () => this.#peers.get(host)?.run,
+      listener: () => this.#groups.get(path.discovery.group)?.listener,
+      deliver,
+    });
   }
 
   /**

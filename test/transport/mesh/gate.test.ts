@@ -7,6 +7,7 @@ import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
+import { SignalGate } from '../../../src/transport/mesh/signal-gate.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
 import type { Gate, AdmissionDenial } from '../../../src/transport/transport.ts';
@@ -39,7 +40,9 @@ async function join(url: string, name: string, check: (pass: string | undefined)
   const gate: Gate = {
     createToken: () => Promise.resolve(name),
     check: async (_host, pass) => ((await check(pass)) ? null : { reason: 'invite-ended', detail: `not ${pass}` }),
+    filter: (signal) => signals.receive(signal),
   };
+  const signals: SignalGate = new SignalGate(gate);
   const connectInNode = nodeConnection(webrtc);
   const connect: Connect = (...all) => {
     peer.connections.count++;
