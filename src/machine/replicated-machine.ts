@@ -181,15 +181,6 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     }
   }
 
-  /**
-   * Returns whether the entry, which may come from another replica's log, holds a proposal that has not taken effect in
-   * this state.
-   */
-  lacks({ kind, data }: Entry, lastOf = (session: SessionId): number => this.lastOf(session)): boolean {
-    const head = kind === 'command' ? readHeader(data, null) : null;
-    return head !== null && head.sequence > lastOf(head.session);
-  }
-
   /** Each session, with the sequence number of its last proposal that took effect. */
   get sessionProgress(): Sessions['progress'] {
     return this.#sessions.progress;
@@ -478,6 +469,15 @@ function readHeader(data: Uint8Array, likely: SessionId | null): ReturnType<type
   } catch {
     return null;
   }
+}
+
+/**
+ * Returns whether the entry, which may come from another replica's log, holds a proposal that has not taken effect in a
+ * state whose sessions have reached the sequence numbers that `lastOf` returns.
+ */
+export function isUnapplied({ kind, data }: Entry, lastOf: (session: SessionId) => number): boolean {
+  const head = kind === 'command' ? readHeader(data, null) : null;
+  return head !== null && head.sequence > lastOf(head.session);
 }
 
 /** Decodes the payload of a log command. Returns null if it is malformed. */

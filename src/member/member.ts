@@ -12,22 +12,16 @@ import { isPair } from '../core/two-voters.ts';
 import { isQuorum, quorumIndex } from '../core/quorum.ts';
 import type { RoleName, TraceListener } from '../core/trace.ts';
 import type { TransferResult } from '../core/leadership-transfer.ts';
-import type { Configuration, Entry, Index, NodeId, Term } from '../core/types.ts';
+import type { Configuration, Index, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { encodePayload, type SessionId } from '../machine/log-command.ts';
+import { encodePayload } from '../machine/log-command.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
+import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { MemberMessage, MembershipRequest, StallCause } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
 import type { LearnerKind } from './autopilot.ts';
 import type { MemberMetrics } from './member-metrics.ts';
-import {
-  type GroupStateDigest,
-  type LogEntry,
-  type LogProgress,
-  logTail,
-  memberStatus,
-  type MemberStatus,
-} from './member-status.ts';
+import { type GroupStateDigest, type LogEntry, logTail, memberStatus, type MemberStatus } from './member-status.ts';
 import type { CancelMembershipRequest, MembershipOutcome } from './membership-requests.ts';
 import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './proposal.ts';
 import type { ReadOutcome } from './reads.ts';
@@ -436,32 +430,9 @@ export class Member<State, Command, Result> {
     return logTail(this.#components.raft, count, (entry) => this.#components.machine.commandOf(entry));
   }
 
-  /** How far this member has applied its log. See `missingFrom`. */
-  get progress(): LogProgress {
-    return { applied: this.appliedIndex, commit: this.savedCommit, sessions: this.#components.machine.sessionProgress };
-  }
-
-  /**
-   * Finds the commands that `other`, the replica that this member replaces, has and that never took effect here.
-   * @param entries the log in the store of `other`
-   * @returns the missing commands, or null if nothing is missing. An empty list means that the missing commands have
-   *   been compacted.
-   */
-  missingFrom(other: LogProgress, entries: readonly Entry[]): readonly LogEntry<Command>[] | null {
-    const { machine } = this.#components;
-    const sessions = new Map(other.sessions);
-    // Some of the library's own entries, such as the one that starts access control, are never recorded in a session.
-    const isUnrecorded = (entry: Entry): boolean =>
-      entry.index <= other.applied &&
-      machine.lacks(entry, (session) => sessions.get(session) ?? 0) &&
-      machine.commandOf(entry) === null;
-    const missing = entries.filter((entry) => machine.lacks(entry) && !isUnrecorded(entry));
-    if (missing.length === 0 && other.sessions.every(([session, last]) => last <= machine.lastOf(session as SessionId)))
-      return null;
-    return missing.map((entry) => {
-      const { index, term } = entry;
-      return { index, term, committed: index <= other.commit, command: machine.commandOf(entry) };
-    });
+  /** The sessions and commands of this member's machine, for comparing it with another replica's log. @internal */
+  get machine(): Pick<ReplicatedMachine<State, Command, Result>, 'sessionProgress' | 'lastOf' | 'commandOf'> {
+    return this.#components.machine;
   }
 
   /**

@@ -8,6 +8,7 @@ import { randomOf } from '../../host/platform.ts';
 import { type Generation, isDroppedBy, type Recovery } from '../../identity/group-generation.ts';
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
+import { logComparison, progressOf } from './log-comparison.ts';
 import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
 import { cloneConflict, replaceRecoveredMember } from './retained-logs.ts';
 
@@ -39,7 +40,7 @@ export function stepDown(
   // Entries not known to be committed count too: after a restart, a member does not know which of its last ones are.
   const log: readonly LogEntry<unknown>[] = networked.member.logTail(networked.member.status().lastIndex);
   const lost = log.filter((entry) => recovery !== undefined && entry.command !== null && isDroppedBy(recovery, entry));
-  const { progress } = networked.member;
+  const progress = progressOf(networked.member);
   const losses = recovery === undefined ? [] : [...(policy?.lostBy(recovery) ?? [])];
   if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
   const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
@@ -82,7 +83,7 @@ export async function replaceStaleStore(
   const { database } = platform;
   const stored = (await database.group(record.group)) ?? record;
   await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
-    const missing = member.missingFrom(replicas.visible.member.progress, entries);
+    const missing = logComparison.missingCommands(member, progressOf(replicas.visible.member), entries);
     return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
   });
 }

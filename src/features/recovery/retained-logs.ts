@@ -15,6 +15,7 @@ import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
 import { loadFrom } from '../../storage/storage.ts';
+import { logComparison } from './log-comparison.ts';
 import { replaceClonedMember } from './new-generation.ts';
 
 /**
@@ -64,7 +65,7 @@ export async function compareRetainedLogs(
       const storage = database.storage(storeOf(retained));
       const state = await loadFrom(storage).finally(() => storage.close());
       if (replicas.isStopped()) return;
-      const missing = member.missingFrom(log, state?.entries ?? []);
+      const missing = logComparison.missingCommands(member, log, state?.entries ?? []);
       if (missing === null) await deleteMember(platform, retained);
       else group.reportConflict(log.group, cloneConflict(log.group, missing));
     }

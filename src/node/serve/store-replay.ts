@@ -7,7 +7,7 @@ import { WebCryptoKeys } from '../../features/access-control/device-keys.ts';
 import { recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
-import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
+import { isUnapplied, ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { SectionReader } from '../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../features/access-control/entry-proofs.ts';
@@ -81,7 +81,7 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
   const people = table.isEnabled ? table.encode() : null;
   return {
     checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, people },
-    lacks: (entry) => machine.lacks(entry),
+    lacks: (entry) => isUnapplied(entry, (session) => machine.lastOf(session)),
   };
 }
 

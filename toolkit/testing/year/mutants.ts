@@ -3,6 +3,7 @@
  * Mutants of member rules are in `toolkit/simulation/mutants`.
  */
 import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';
+import { logComparison } from '../../../src/features/recovery/log-comparison.ts';
 import { DeferredRooms } from '../../../src/features/rooms/deferred-rooms.ts';
 import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
@@ -71,7 +72,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'copies-forget',
     'I4',
     'a clone rejoins as a new member, and data that only it holds is deleted',
-    replacing(Member.prototype, 'missingFrom', () => () => null),
+    replacing(logComparison, 'missingCommands', () => () => null),
   ],
   [
     'twins-go-on',

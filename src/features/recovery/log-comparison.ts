@@ -1,0 +1,40 @@
+/** Finds the commands that a member lacks in comparison with the cloned or recovered replica that it replaces (I4). */
+import type { Entry } from '../../core/types.ts';
+import type { SessionId } from '../../machine/log-command.ts';
+import { isUnapplied } from '../../machine/replicated-machine.ts';
+import type { LogEntry, LogProgress } from '../../member/member-status.ts';
+import type { Member } from '../../member/member.ts';
+
+/** Returns how far a member has applied its log. */
+export function progressOf({ appliedIndex, savedCommit, machine }: Member<unknown, never, unknown>): LogProgress {
+  return { applied: appliedIndex, commit: savedCommit, sessions: machine.sessionProgress };
+}
+
+/**
+ * Finds the commands that `other`, the replica that `member` replaces, has and that never took effect in `member`.
+ * @param entries the log in the store of `other`
+ * @returns the missing commands, or null if nothing is missing. An empty list means that the missing commands have been
+ *   compacted.
+ */
+function missingCommands<Command>(
+  { machine }: Member<unknown, Command, unknown>,
+  other: LogProgress,
+  entries: readonly Entry[],
+): readonly LogEntry<Command>[] | null {
+  const sessions = new Map(other.sessions);
+  const lastOf = (session: string): number => machine.lastOf(session as SessionId);
+  // Some of the library's own entries, such as the one that starts access control, are never recorded in a session.
+  const isUnrecorded = (entry: Entry): boolean =>
+    entry.index <= other.applied &&
+    isUnapplied(entry, (session) => sessions.get(session) ?? 0) &&
+    machine.commandOf(entry) === null;
+  const missing = entries.filter((entry) => isUnapplied(entry, lastOf) && !isUnrecorded(entry));
+  if (missing.length === 0 && other.sessions.every(([session, last]) => last <= lastOf(session))) return null;
+  return missing.map((entry) => {
+    const { index, term } = entry;
+    return { index, term, committed: index <= other.commit, command: machine.commandOf(entry) };
+  });
+}
+
+/** An object, so that a mutant of the simulated year can replace the comparison. */
+export const logComparison: { missingCommands: typeof missingCommands } = { missingCommands };
