@@ -8,6 +8,7 @@ import { RaftError } from './errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.ts';
 import type { Group } from './group/group.ts';
 import type { Waiting } from './group/status.ts';
+import { forgetUnused } from './host/forget-unused.ts';
 import type { Host } from './host/host.ts';
 import {
   type GroupOptions,
@@ -182,7 +183,8 @@ const validateJoinOptions = callOptions<JoinOptions<unknown, unknown, unknown>>(
   'machine',
 );
 // The validators of the less common calls are created inside them, so that bundlers can drop them with the call.
-const validateTabCallOptions = object<TabCallOptions>({ ...tabValidators, signal: validateSignal });
+const validateTabCallOptions = (options: TabCallOptions): TabCallOptions =>
+  object<TabCallOptions>({ ...tabValidators, signal: validateSignal })(options);
 
 const hosts = new SharedHosts<BrowserHostOptions>({
   open: openBrowserHost,
@@ -379,12 +381,11 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
   );
   const read = validate(options);
   return changeStores(read, async (host) => {
-    const records = await host.forgetUnused(Date.now() - read.days * dayMs);
+    const dayMs = 24 * 60 * 60 * 1000;
+    const records = await forgetUnused(host, Date.now() - read.days * dayMs);
     return records.map((record) => describe(record, 0));
   });
 }
-
-const dayMs = 24 * 60 * 60 * 1000;
 
 /**
  * Deletes all data that this browser stores for a group. The browser can join again later as a new member. The other

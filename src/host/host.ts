@@ -3,8 +3,8 @@
  * a browser share the identity and the database. The browser and Node entry points use a host to create, join, restore
  * and open groups.
  */
-import { integerInRange, object, orNull } from '../arguments.ts';
-import { RaftError } from '../errors.ts';
+import { object, orNull } from '../arguments.ts';
+import type { RaftError } from '../errors.ts';
 import { Closable } from '../group/closable.ts';
 import type { Group } from '../group/group.ts';
 import { type Invite, readInvite, signalingOf } from '../identity/invite.ts';
@@ -73,8 +73,6 @@ export function typed<State, Command, Result, Value>(
   return group as unknown as Promise<Group<State, Command, Result, Value>>;
 }
 
-const validateTime = integerInRange(0);
-
 export class Host extends Closable {
   readonly id: HostId;
   readonly #deps: HostDeps;
@@ -135,32 +133,6 @@ export class Host extends Closable {
     this.#checkOpen();
     const { group } = validateGroupRecord(record, 'record');
     return this.#deps.database.waiting(group, storeOf(record));
-  }
-
-  /**
-   * Deletes the local data of groups that have not been opened on this host since `before`. To avoid data loss, it
-   * skips groups with pending commands, and groups with no member that this host has seen in another browser. Open
-   * groups are skipped too.
-   * @param before a time in milliseconds since the Unix epoch
-   * @returns the records of the deleted groups
-   */
-  async forgetUnused(before: number): Promise<readonly GroupRecord[]> {
-    this.#checkOpen();
-    validateTime(before, 'before');
-    const forgotten: GroupRecord[] = [];
-    for (const record of await this.groups()) {
-      const { group, usedAt = Infinity, seen = {} } = record;
-      const isElsewhere = Object.values(seen).some(({ isSameBrowser }) => !isSameBrowser);
-      if (usedAt >= before || !isElsewhere || (await this.waiting(record)) > 0) continue;
-      try {
-        await this.forget(group);
-        forgotten.push(record);
-      } catch (error) {
-        // INVALID_ARGUMENT means that the group is open in some tab, so skip it.
-        if (!(error instanceof RaftError) || error.code !== 'INVALID_ARGUMENT') throw error;
-      }
-    }
-    return forgotten;
   }
 
   /**

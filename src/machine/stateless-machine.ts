@@ -6,7 +6,7 @@
 import type { MachineDefinition, MachineInstance } from './machine.ts';
 import { anyVersion } from './log-command.ts';
 
-const noData = new Uint8Array(0);
+const noData = /* @__PURE__ */ new Uint8Array(0);
 
 function refuse(): never {
   throw new TypeError("this member runs without the application's code, so it cannot propose or read commands");

@@ -16,7 +16,6 @@ import {
 import type { Clock } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
-import { Host } from '../host/host.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import type { HostRun } from '../identity/signaling-seal.ts';
@@ -31,6 +30,7 @@ import { plainTimers } from '../transport/timers.ts';
 import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration } from '../transport/network/open-connections.ts';
+import { ProcessHost } from './process-host.ts';
 import { libraryConfiguration, nodeConnection } from './node-connection.ts';
 
 /** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
@@ -134,7 +134,7 @@ export class NodeClock implements Clock {
 export async function openNodeHost(
   options: NodeHostOptions = {},
   listener: NodeHostListener = { idle: () => undefined },
-): Promise<Host> {
+): Promise<ProcessHost> {
   const read: NodeHostOptions = checkStore(readOptions(options));
   readListener(listener, 'listener');
   const { iceServers = [], iceTransportPolicy = 'all' } = read;
@@ -142,7 +142,7 @@ export async function openNodeHost(
   const { connect, openWebSocket } = await loadPackages();
   checkServers(configuration);
   const links = socketConnect({ open: openWebSocket, webRtc: withServers(connect, iceServers) });
-  const openOn = (database: Database, ownListener = listener): Promise<Host> =>
+  const openOn = (database: Database, ownListener = listener): Promise<ProcessHost> =>
     openHostWith(database, { openWebSocket, connect: links, configuration }, ownListener);
   const { directory, database } = read;
   if (directory === undefined) return openOn(database ?? new MemoryDatabase(await makeIdentity()));
@@ -178,7 +178,7 @@ export async function openHostWith(
   database: Database,
   links: HostLinks,
   listener: NodeHostListener = { idle: () => undefined },
-): Promise<Host> {
+): Promise<ProcessHost> {
   if (hosted.has(database)) {
     throw new RaftError('STORAGE_IN_USE', 'another host is using this database: reuse that host, or close it first');
   }
@@ -219,11 +219,11 @@ function hostOf(
   database: Database,
   deps: HostLinks & Pick<MeshDeps, 'identity' | 'owner'>,
   listener: NodeHostListener,
-): Host {
+): ProcessHost {
   const clock = new NodeClock();
   const run = toBase64Url(randomBytes(runBytes));
   deps.identified?.({ host: deps.identity.id, run });
-  return new Host({
+  return new ProcessHost({
     database,
     clock,
     features,

@@ -3,6 +3,7 @@
  * the primary tab closes.
  */
 import { expect, test } from 'vitest';
+import { forgetUnused } from '../../src/host/forget-unused.ts';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -255,7 +256,7 @@ test('stored groups are listed by name, and forgetUnused deletes only closed gro
   expect(await host.waiting(record)).toBe(0);
   const later = tabs.clock.wallTime() + 1000;
   // The group is open, and no other browser has a replica.
-  expect(await host.forgetUnused(later)).toEqual([]);
+  expect(await forgetUnused(host, later)).toEqual([]);
   const elsewhere = await tabs.outcome(tabs.open(5).join(list, decodeInvite(first.invite)));
   await tabs.until(() => running(elsewhere), 'another browser to have it');
   tabs.clock.pass(61_000);
@@ -263,9 +264,9 @@ test('stored groups are listed by name, and forgetUnused deletes only closed gro
     const [stored] = await host.groups();
     return Object.values(stored?.seen ?? {}).some(({ isSameBrowser }) => !isSameBrowser);
   }, 'the sighting to be stored');
-  expect(await host.forgetUnused(later)).toEqual([]);
+  expect(await forgetUnused(host, later)).toEqual([]);
   for (const group of groups) group.close();
-  expect(await host.forgetUnused(later)).toMatchObject([{ name: 'Groceries' }]);
+  expect(await forgetUnused(host, later)).toMatchObject([{ name: 'Groceries' }]);
   expect(await host.groups()).toEqual([]);
 });
 

@@ -2,7 +2,7 @@
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Group } from '../../src/group/group.ts';
-import { Host, type HostDeps } from '../../src/host/host.ts';
+import type { Host, HostDeps } from '../../src/host/host.ts';
 import { deriveCredentials } from '../../src/identity/derived-keys.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -12,6 +12,7 @@ import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
 import { features } from '../../src/features/index.ts';
 import type { Database } from '../../src/storage/database.ts';
+import { ProcessHost } from '../../src/node/process-host.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Durability } from '../../src/storage/storage.ts';
 import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
@@ -65,7 +66,7 @@ export class Tabs {
   }
 
   hostOn(database: Database, links: HostId, more: Partial<HostDeps>): Host {
-    return new Host({
+    return new ProcessHost({
       database,
       clock: this.clock,
       features,

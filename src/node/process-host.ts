@@ -1,0 +1,17 @@
+import { forgetUnused } from '../host/forget-unused.ts';
+import { Host } from '../host/host.ts';
+import type { GroupRecord } from '../storage/database.ts';
+
+/** The host that `openNodeHost` returns. */
+export class ProcessHost extends Host {
+  /**
+   * Deletes the local data of groups that have not been opened on this host since `before`. To avoid data loss, it
+   * skips groups with pending commands, and groups with no member that this host has seen in another browser. Open
+   * groups are skipped too.
+   * @param before a time in milliseconds since the Unix epoch
+   * @returns the records of the deleted groups
+   */
+  forgetUnused(before: number): Promise<readonly GroupRecord[]> {
+    return forgetUnused(this, before);
+  }
+}
