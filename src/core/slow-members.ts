@@ -11,7 +11,10 @@ import type { Leader } from './role-state.ts';
 import { otherVoterOfPair } from './two-voters.ts';
 import type { NodeId } from './types.ts';
 
-/** Restarts a follower's election timer while a large message from its leader is arriving. Called on each tick. */
+/**
+ * Restarts a follower's election timer while a large message is moving from or to its leader. An idle leader sends
+ * slow heartbeats until a command has arrived, but its proposer already uses the normal timeout. Called on each tick.
+ */
 export function tickLeaderLink(replica: RaftState): void {
   const { leader, links, options } = replica;
   if (leader === null) return;
@@ -19,7 +22,7 @@ export function tickLeaderLink(replica: RaftState): void {
   // The link also carries other groups, so it can be busy although this group's leader has stepped down.
   if (replica.ticks - replica.lastContactAt > maxTimeoutFactor * options.electionTicks) return;
   // The timer restarts at 1, because 0 marks a message from the leader.
-  if (links.isTransferring(leader) && links.isReceiving(leader))
+  if (links.isTransferring(leader) && (links.isReceiving(leader) || links.isDelivering(leader)))
     replica.ticksSinceContact = Math.min(replica.ticksSinceContact, 1);
 }
 

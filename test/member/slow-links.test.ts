@@ -241,6 +241,36 @@ describe('E23 heartbeats that wait four seconds behind a large message', () => {
   });
 });
 
+describe('E23 a follower that uploads a large command to an idle leader', () => {
+  function uploading() {
+    const { world, leader, slow } = group();
+    for (const name of world.processes.keys()) world.hidden.add(name);
+    world.clock.pass(20_000);
+    limit(world, slow, rate);
+    world.sent.length = 0;
+    return { world, leader, slow, proposal: world.propose(slow, command()) };
+  }
+
+  const campaigns = ({ sent }: Sums): boolean => sent.some(({ kind }) => kind === 'RequestPreVote');
+
+  test('does not campaign if the slow heartbeats are late', () => {
+    const { world, slow, proposal } = uploading();
+    world.loses = ({ kind, to }) => kind === 'Heartbeat' && to === slow;
+    world.clock.pass(2500);
+    world.loses = () => false;
+    commit(world, proposal);
+    expect(campaigns(world)).toBe(false);
+  });
+
+  test('campaigns after the normal timeout if the leader has stopped', () => {
+    const { world, leader } = uploading();
+    world.isolate(leader);
+    limit(world, leader, 0.001);
+    world.clock.pass(2500);
+    expect(campaigns(world)).toBe(true);
+  });
+});
+
 /** Creates a group of two voters that the log-only member `server` leads. */
 function withServer<State>(
   machine: MachineDefinition<State, Uint8Array, number>,
