@@ -1,4 +1,4 @@
-/** Scripted runs in which a browser changes its network, or reports events without a change. */
+/** Scripted runs in which a browser changes its network, reports false events, or is removed as it connects. */
 import type { Group } from '../../src/group/group.ts';
 import { decodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -12,6 +12,13 @@ import type { SimProcess } from './world/scheduler.ts';
 const counter = defineMachine({
   name: 'counter',
   initial: 0,
+  apply: (sum, add: number) => ({ state: sum + add, result: 0 }),
+});
+
+const guardedCounter = defineMachine({
+  name: 'guarded counter',
+  initial: 0,
+  may: 'editor',
   apply: (sum, add: number) => ({ state: sum + add, result: 0 }),
 });
 
@@ -149,6 +156,50 @@ const moveServerInSecondTab: Scenario = async (stage) => {
   await primary.write();
 };
 
+/** The owner removes an editor at each stage of the editor's reconnect. Only the server can report the removal. */
+const removeWhileConnecting: Scenario = async (stage) => {
+  const { server, scheduler, report } = stage;
+  for (const page of [...stage.pages]) stage.close(page, 'leaves');
+  const open = async (browser: Browser, invite: string | null) => {
+    const process = browser.newTab();
+    return inTab(process, async () => {
+      const host = await browser.openHost(process);
+      const address = signalingOf(server.address);
+      const group = await (invite === null ? host.create(guardedCounter, address) : host.join(guardedCounter, invite));
+      const close = (): Promise<void> => {
+        group.close();
+        return Promise.resolve();
+      };
+      return { process, group, close: () => inTab(process, close) };
+    });
+  };
+  for (let delayMs = 0; delayMs <= 400; delayMs += 50) {
+    const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
+    owners.computer.latencyMs = server.computer.latencyMs = 2;
+    editors.computer.latencyMs = 50;
+    const owner = await open(owners, null);
+    await scheduler.sleep(3000);
+    const { invite } = owner.group;
+    const before = await open(editors, invite);
+    await scheduler.sleep(3000);
+    await before.close();
+    before.process.exit();
+    await scheduler.sleep(3000);
+    const { group } = await open(editors, invite);
+    await scheduler.sleep(delayMs);
+    const editor = owner.group.people.list.find(({ role }) => role === 'editor');
+    if (editor === undefined) throw new Error('the editor has not joined');
+    await inTab(owner.process, async () => {
+      await owner.group.people.remove(editor.id);
+      await owner.group.propose(1);
+    });
+    await owner.close();
+    if (!(await scheduler.until(() => group.status().stopped?.code === 'REMOVED', 10_000)))
+      report.fail('no-silent-failure', `a browser that was removed ${delayMs} ms after its reload is not notified`);
+    if (group.state !== 0) report.fail('rights', 'a removed browser has received a later command');
+  }
+};
+
 /** By name. */
 export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries([
   ...(['a server', 'WebRTC'] as const).flatMap((route): [string, Scenario][] => [
@@ -167,4 +218,5 @@ export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromE
   ]),
   ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
   ['an open tab follows the server when another tab has stored its new address', moveServerInSecondTab],
+  ['a browser that is removed while it connects learns of its removal', removeWhileConnecting],
 ]);

@@ -2,11 +2,12 @@
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import type { AdmissionDenial, GroupEntry } from '../../transport/transport.ts';
+import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
 import { GroupPeople } from './group-people.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms } from '../../group/people.ts';
@@ -90,7 +91,8 @@ export class AccessControlFeature implements GroupFeature {
     if (step === 'links-transferred') this.access.reconcile();
   }
 
-  onPeerConnected(): void {
+  onPeerConnected({ link }: AdmittedLink): void {
+    this.access.recheck.connected(link.peer);
     this.access.reconcile();
   }
 
@@ -98,11 +100,16 @@ export class AccessControlFeature implements GroupFeature {
     this.access.reconcile();
   }
 
+  onRefused(notice: RefusalNotice): void {
+    this.access.recheck.refused(notice);
+  }
+
   /**
    * Reports a recovery that has left this browser out. Rejoining is left to the user: it discards this side's commands
    * and restrictions, and the role that an invite grants may differ from the current one.
    */
   onAdmissionDenied(denial: AdmissionDenial): void {
+    this.access.recheck.denied(denial);
     const { group } = this.#context;
     const report = (isLeftOut: boolean): void => {
       if (isLeftOut) group.reportConflict(group.id, new RaftError('RECOVERED_TWICE', leftOutMessage));

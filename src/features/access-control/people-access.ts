@@ -16,6 +16,7 @@ import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, Connector, Gate, Rendezvous } from '../../transport/transport.ts';
 import { accessPolicy } from './access-policy.ts';
 import { AdmissionGate } from './admission-gate.ts';
+import { AdmissionRecheck } from './admission-recheck.ts';
 import { Calendar } from './calendar.ts';
 import { type CryptoFailures, WebCryptoKeys } from './device-keys.ts';
 import type { PeopleHost } from './group-people.ts';
@@ -57,6 +58,7 @@ export class PeopleAccess {
   readonly recovery: RecoveryPolicy;
   readonly serverInvite: ServerInvite;
   readonly roomInvites: RoomInvites;
+  readonly recheck: AdmissionRecheck;
   /** Signs and verifies the commands of this tab's members. */
   readonly keys: WebCryptoKeys;
   readonly #replica: ReplicaView;
@@ -124,6 +126,7 @@ export class PeopleAccess {
       people: () => replica.table,
       isOpen: ({ id, endedBy, uses }) => endedBy === null && uses !== 0 && !this.#calendar.hasExpired(id),
     });
+    this.recheck = new AdmissionRecheck(replica);
     this.recovery = new RecoveryPolicy(replica, store, record, generation);
     this.serverInvite = new ServerInvite({ replica, record, invites: this.#invites, clock, hasMay });
     this.roomInvites = new RoomInvites(replica, group, () => this.gate !== null);
@@ -135,9 +138,10 @@ export class PeopleAccess {
     await this.#secrets.restore(this.#init.record.keys?.secrets ?? []);
   }
 
-  /** Has this browser admitted if it joins by an original link while access control is being enabled. */
+  /** Reconnects whenever peers must repeat the admission check, to admit this browser or to report its removal. */
   ensureAdmission(reconnect: () => void): void {
     const { hasMay, record } = this.#init;
+    void this.recheck.run(reconnect);
     if (hasMay && record.keys === undefined) void requestLateAdmission(this.#replica, reconnect);
   }
 
