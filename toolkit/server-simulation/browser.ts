@@ -43,6 +43,11 @@ export class Browser {
     return (await new MemoryDatabase(this.identity, this.#stores).group(group))?.generation?.length ?? 0;
   }
 
+  /** Whether the browser has given up its stored member, and has not caught up with the group since. */
+  async hasStaleStore(group: GroupId): Promise<boolean> {
+    return (await new MemoryDatabase(this.identity, this.#stores).group(group))?.isCopy === true;
+  }
+
   newTab(): SimProcess {
     const tab = new SimProcess(this.#webRtc.network.scheduler, this.computer);
     this.tabsOpened++;

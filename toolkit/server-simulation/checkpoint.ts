@@ -96,8 +96,9 @@ async function continueInBrowsers(stage: Stage, site: Site): Promise<void> {
 }
 
 /**
- * Returns whether the server reports that it has no data, and only readers have the group's newest generation. The
- * server accepts no entries from a reader (F4), so its log asks the operator to restore a backup.
+ * Returns whether the server reports that it has no data, and only readers have the group's newest generation, or
+ * the browsers that know of it have received none of it. The server accepts no entries from a reader (F4) or from an
+ * earlier generation, so its log asks the operator to restore a backup.
  */
 async function needsBackup(stage: Stage, site: Site): Promise<boolean> {
   const { id } = site;
@@ -106,12 +107,14 @@ async function needsBackup(stage: Stage, site: Site): Promise<boolean> {
     stage.pagesOf(site).map(async ({ browser, group }) => ({
       recoveries: await browser.recoveriesOf(id),
       hasData: group?.status().phase === 'running',
+      isStale: await browser.hasStaleStore(id),
       isReader: group?.me?.role === 'reader',
     })),
   );
   const newest = Math.max(...copies.map(({ recoveries }) => recoveries));
   const holders = copies.filter(({ recoveries, hasData }) => hasData && recoveries === newest);
-  return holders.length > 0 && holders.every(({ isReader }) => isReader);
+  if (holders.length > 0) return holders.every(({ isReader }) => isReader);
+  return newest > 0 && copies.some(({ recoveries, isStale }) => isStale && recoveries === newest);
 }
 
 /** All browsers return. The server must lead the group again, and each member must see a new write. */

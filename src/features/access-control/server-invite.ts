@@ -52,6 +52,7 @@ export class ServerInvite {
     const { replica, record, hasMay } = this.#init;
     if (!hasMay && record.keys === undefined && replica.table?.isEnabled !== true) return null;
     if (!(await this.#awaitRole())) return null;
+    if (this.#awaitsData) return record.keys === undefined ? null : this.#linkWithoutKey;
     const hasServer = replica.table?.people.some(({ role }) => role === 'server') === true;
     const isHosted = (): boolean => this.#isServerConnected && replica.member.hasQuorum;
     // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
@@ -61,26 +62,40 @@ export class ServerInvite {
     const unused = this.#unusedLink;
     if (unused !== null) return unused;
     const isOwner = replica.role === 'owner';
-    if (hasServer && (!isOwner || !replica.member.hasQuorum)) {
-      // The server may have lost its copy. It is admitted by its device key, and only needs to find the group again.
-      const { group, access, signaling } = record;
-      return encodeInvite({ group, access, signaling, key: noInviteKey });
-    }
+    if (hasServer && (!isOwner || !replica.member.hasQuorum)) return this.#linkWithoutKey;
     return isOwner ? this.#create() : needsOwner;
   }
 
   /**
-   * Waits until the table lists this browser, or the group closes. Resolves to false instead if the upgrade that
-   * enables access control lacks a quorum: the missing voter may be a server that has lost its copy.
+   * Waits until the table lists this browser, no peer has data for its stale store, or the group closes. Resolves to
+   * false instead if the upgrade that enables access control lacks a quorum: the missing voter may be a server that has
+   * lost its copy.
    */
   async #awaitRole(): Promise<boolean> {
     const { replica } = this.#init;
     const isListed = (): boolean => replica.role !== null;
     await replica.changes.until(isListed, connectTimeoutMs);
-    await replica.changes.until(() => isListed() || (this.#awaitsUpgrade && !replica.member.hasQuorum));
-    if (!isListed()) return replica.changes.isClosed;
+    await replica.changes.until(
+      () => isListed() || this.#awaitsData || (this.#awaitsUpgrade && !replica.member.hasQuorum),
+    );
+    if (!isListed()) return this.#awaitsData || replica.changes.isClosed;
     await replica.whenApplied();
     return true;
+  }
+
+  /**
+   * Whether this browser has given up its stored member, and has received nothing since. The server may have lost the
+   * only current copy, and cannot report that until a page registers the group.
+   */
+  get #awaitsData(): boolean {
+    const { record, member } = this.#init.replica.current;
+    return record.isCopy === true && member.isEmpty;
+  }
+
+  /** A link that grants no role. A server that has lost its copy finds the group by it, and joins by its device key. */
+  get #linkWithoutKey(): string {
+    const { group, access, signaling } = this.#init.record;
+    return encodeInvite({ group, access, signaling, key: noInviteKey });
   }
 
   /** Whether this code has access control, but the group still runs a version without it. */
