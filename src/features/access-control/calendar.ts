@@ -49,6 +49,8 @@ export class Calendar implements MissedTime {
    */
   #closedMs: number;
   #owners: { readonly table: PeopleTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
+  /** For each part with unsaved changes, the monotonic time at which it must be saved. */
+  readonly #saveAt = new Map<keyof GroupTimes, number>();
   #cancelSave: (() => void) | null = null;
   #isClosed = false;
 
@@ -82,10 +84,10 @@ export class Calendar implements MissedTime {
     if (isServer && isOutdated(this.#lastCommand, lastCommandAt)) {
       this.#lastCommand = { time: lastCommandAt, wallTime: dateOf(clock.wallTime()) };
       this.#closedMs = 0;
-      this.#saveSoon();
+      this.#saveSoon('lastCommand');
     }
     if (people?.isEnabled !== true) return;
-    if (this.#deadlines.update(people, time, role === 'leader')) this.#saveSoon();
+    if (this.#deadlines.update(people, time, role === 'leader')) this.#saveSoon('inviteDeadlines');
     const owner = this.#lastActiveOwner(people);
     if (owner !== null && isOutdated(this.#lastOwnerCommand, owner.seen)) {
       // Use the latest of all clocks, so that a slow clock that is corrected later cannot make the owner look inactive.
@@ -144,16 +146,30 @@ export class Calendar implements MissedTime {
 
   #anchorOwner(time: number, wallTime: number): void {
     this.#lastOwnerCommand = { time, wallTime: dateOf(wallTime) };
-    this.#saveSoon();
+    this.#saveSoon('lastOwnerCommand');
   }
 
-  #saveSoon(): void {
-    if (!this.#isClosed) this.#cancelSave ??= after(this.#init.clock, saveAfterMs, () => this.#save());
+  /**
+   * Schedules a write. An anchor is saved only once it has stopped changing: the next command would outdate it, and an
+   * outdated anchor is discarded after a crash. A busy group thus has no synced writes apart from those of its log.
+   */
+  #saveSoon(part: keyof GroupTimes): void {
+    if (this.#isClosed || (part === 'inviteDeadlines' && this.#saveAt.has(part))) return;
+    this.#saveAt.set(part, this.#init.clock.now() + saveAfterMs);
+    if (this.#cancelSave === null) this.#saveIfDue();
+  }
+
+  #saveIfDue(): void {
+    const { clock } = this.#init;
+    const waitMs = Math.round(Math.min(...this.#saveAt.values()) - clock.now());
+    if (waitMs > 0) this.#cancelSave = after(clock, waitMs, () => this.#saveIfDue());
+    else this.#save();
   }
 
   #save(): void {
     this.#cancelSave?.();
     this.#cancelSave = null;
+    this.#saveAt.clear();
     const anchors = { lastCommand: this.#lastCommand, lastOwnerCommand: this.#lastOwnerCommand };
     // Ignore a failed write: it has the same effect as a crash before the write.
     this.#init.save({ ...anchors, inviteDeadlines: this.#deadlines.stored }).catch(() => undefined);

@@ -1,5 +1,7 @@
 /** Access-control behaviour that depends on elapsed time, not on a change of users or invites. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Calendar } from '../../../src/features/access-control/calendar.ts';
+import type { GroupTimes } from '../../../src/storage/group-times.ts';
 import { Browsers, sayings } from '../../host/people.ts';
 
 test('lastSeen follows a constantly active user, and the list is unchanged while nobody is active', async () => {
@@ -15,6 +17,50 @@ test('lastSeen follows a constantly active user, and the list is unchanged while
   expect(list[0]?.lastSeen).toBe(owner.changedAt);
   browsers.clock.pass(120_000);
   expect(owner.people.list).toBe(list);
+});
+
+test("the date of an owner's last command is written once, after the commands have paused", async () => {
+  const browsers = new Browsers();
+  const [owner = expect.fail()] = await browsers.people(1);
+  browsers.clock.pass(5000);
+  const updates = vi.spyOn(browsers.databases[0] ?? expect.fail(), 'updateGroup');
+  const writes = (): number => updates.mock.calls.filter(([, change]) => 'times' in change).length;
+  for (let i = 0; i < 20; i++) {
+    browsers.clock.pass(500);
+    await browsers.outcome(owner.propose('hello'));
+  }
+  expect(writes()).toBe(0);
+  browsers.clock.pass(2000);
+  expect(writes()).toBe(1);
+});
+
+test('a server writes the date of the last command when the commands pause, and when it closes', () => {
+  const { clock } = new Browsers();
+  const saved: GroupTimes[] = [];
+  let time = 0;
+  const calendar = new Calendar({
+    clock,
+    isServer: true,
+    member: () => ({ role: 'leader', time, lastCommandAt: time, clocks: new Map() }),
+    table: () => null,
+    stored: undefined,
+    save: (times) => Promise.resolve(void saved.push(times)),
+  });
+  const applyCommands = (count: number): void => {
+    for (let i = 0; i < count; i++) {
+      clock.pass(500);
+      time += 500;
+      calendar.update();
+    }
+  };
+  applyCommands(20);
+  expect(saved).toEqual([]);
+  clock.pass(2000);
+  expect(saved).toMatchObject([{ lastCommand: { time: 10_000 } }]);
+  applyCommands(10);
+  calendar.close();
+  clock.pass(5000);
+  expect(saved).toMatchObject([{ lastCommand: { time: 10_000 } }, { lastCommand: { time: 15_000 } }]);
 });
 
 test('an idle group replaces a secret that all members have lost', async () => {
