@@ -114,7 +114,7 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
     progress.roundTrip.sent(round, replica.ticks);
     const { id: from, term } = replica;
     const heartbeat = { kind: 'Heartbeat', from, to, term, commit, round, roundTrip, confirmsReads } as const;
-    replica.send(slowPeriod === null ? heartbeat : { ...heartbeat, slowPeriod });
+    replica.send(slowPeriod === null ? heartbeat : { slowPeriod, ...heartbeat });
   }
 }
 

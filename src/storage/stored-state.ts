@@ -122,7 +122,7 @@ export class StoredState {
   #addToJournal(merged: MergedBatch, record: Omit<JournalRecord, 'change'>): Commit {
     const sum = addAll(this.#startSum, this.#log.sum, record.sum);
     return {
-      changes: this.#journal.add({ ...record, sum, change: merged }),
+      changes: this.#journal.add({ change: merged, ...record, sum }),
       done: () => this.#journal.added(merged),
     };
   }

@@ -73,7 +73,8 @@ export class GroupAdmissions {
 
   /** Whether the remote host is admitted to at least one group. */
   get hasAdmitted(): boolean {
-    return [...this.#groups.values()].some(({ theirs }) => theirs !== null);
+    for (const { theirs } of this.#groups.values()) if (theirs !== null) return true;
+    return false;
   }
 
   has(group: GroupId): boolean {
@@ -89,7 +90,8 @@ export class GroupAdmissions {
   /** Returns the identity and rights with which the remote host was admitted to `group`; null if it was not. */
   admissionTo(group: GroupId): Admission | null {
     const { theirs = null, knownPoint = null } = this.#groups.get(group) ?? {};
-    return theirs && { ...theirs, knownPoint };
+    // With a leading spread, Node 20 would create a hidden class for each frame.
+    return theirs && { knownPoint, ...theirs };
   }
 
   #stateOf(group: GroupId): AdmissionState {

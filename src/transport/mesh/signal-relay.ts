@@ -67,6 +67,8 @@ export class SignalRelay {
     for (const [link, linkedPeer] of this.#linkedPeers) {
       linkedPeer.relayed = 0;
       linkedPeer.greetings = 0;
+      // Most links of a server are idle, and clearing a set allocates. A deferred group is always a processed one.
+      if (linkedPeer.processed.size === 0 && linkedPeer.toGreet.length === 0) continue;
       linkedPeer.processed.clear();
       const unread = [...linkedPeer.deferred];
       linkedPeer.deferred.clear();

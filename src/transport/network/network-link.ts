@@ -56,7 +56,8 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   readonly #queues: Readonly<Record<Lane, SendQueue>>;
   /** For each lane, the bytes received but not yet acknowledged. */
   readonly #unconfirmedBytes: Record<Lane, number> = { control: 0, bulk: 0 };
-  readonly #received = { receivedBytes: 0, receivedBulkBytes: 0 };
+  #receivedBytes = 0;
+  #receivedBulkBytes = 0;
   readonly #bulkWindow: SendWindow;
   #ping: (() => void) | null = null;
   #bytesSincePing = 0;
@@ -96,11 +97,11 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   }
 
   override progress(): LinkProgress {
-    const { pendingBytes } = this.#queues.bulk;
     return {
-      ...super.progress(),
-      ...this.#received,
-      pendingBytes,
+      sentBytes: super.progress().sentBytes,
+      pendingBytes: this.#queues.bulk.pendingBytes,
+      receivedBytes: this.#receivedBytes,
+      receivedBulkBytes: this.#receivedBulkBytes,
       isReceiving: this.#reassembler.isIncomplete('bulk'),
     };
   }
@@ -131,7 +132,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       bytes = plainBytes(message);
       if (isCloseMessage(bytes)) this.ended({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
       if (this.state === 'closed') return;
-      this.#received.receivedBytes += bytes.byteLength;
+      this.#receivedBytes += bytes.byteLength;
       const confirmed = confirmedBytes(bytes);
       if (confirmed !== null) {
         this.#acknowledged(confirmed, laneOf(bytes));
@@ -144,7 +145,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       return;
     }
     const lane = laneOf(bytes);
-    if (lane === 'bulk') this.#received.receivedBulkBytes += bytes.byteLength;
+    if (lane === 'bulk') this.#receivedBulkBytes += bytes.byteLength;
     this.#confirm(bytes.byteLength, lane);
     if (frame === null) this.noteProgress();
     else this.receive(frame, lane);

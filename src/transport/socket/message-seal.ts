@@ -23,13 +23,15 @@ const nonceBytes = 12;
 
 /**
  * Returns a generator of counter nonces for one direction. With these, decryption fails if a message is dropped,
- * replayed or reordered.
+ * replayed or reordered. Each call overwrites the previous nonce.
  */
 function countedNonces(): () => Uint8Array {
-  let count = 0n;
+  let count = 0;
+  const nonce = new Uint8Array(nonceBytes);
+  const view = new DataView(nonce.buffer);
   return () => {
-    const nonce = new Uint8Array(nonceBytes);
-    new DataView(nonce.buffer).setBigUint64(nonceBytes - 8, count++);
+    view.setUint32(nonceBytes - 8, count / 2 ** 32);
+    view.setUint32(nonceBytes - 4, count++);
     return nonce;
   };
 }
