@@ -76,15 +76,23 @@ async function readGroup(folder: BackupFolder, group: GroupId, stores: readonly 
   return { manifest, newest, problems };
 }
 
+/** Returns whether the database has a record of the group, even an unreadable one. A failed read proves nothing. */
+const isStored = (database: LevelDatabase, group: GroupId): Promise<boolean> =>
+  database.group(group).then(
+    (record) => record !== null,
+    async () => (await database.groupIds()).includes(group),
+  );
+
 /**
  * Reserves the groups and room names of a backup folder in a new database, until the operator restores them. A browser
  * that returns before that can neither start a second group in a room nor have its group recovered from an older copy.
+ * @throws RaftError if the database fails. Skipping the group would free its names, because this runs only once.
  */
 export async function awaitRestore(folder: BackupFolder, database: LevelDatabase, index: GroupIndex): Promise<void> {
   for (const [group, stores] of await folder.groups()) {
     const manifest = await folder.intactManifest(group, () => undefined);
     const secrets = manifest ?? (await readGroup(folder, group, stores)).newest?.record;
-    if (secrets === undefined || (await database.group(group).catch(() => undefined)) !== null) continue;
+    if (secrets === undefined || (await isStored(database, group))) continue;
     await index.retainCheckpoint(group, manifest?.checkpoint ?? null);
     if (manifest?.isDeleted === true) continue;
     const { access, rooms = [] } = secrets;

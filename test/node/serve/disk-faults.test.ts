@@ -9,6 +9,7 @@ import { diskFiles } from '../../../src/node/serve/disk-files.ts';
 import type { Level } from '../../../src/storage/leveldb-connection.ts';
 import { LevelDatabase } from '../../../src/storage/leveldb.ts';
 import {
+  addEmptyGroup,
   addGroup,
   groupId,
   inviteOf,
@@ -112,4 +113,37 @@ test('backs up a new generation before loading it, if the restore could not', as
   expect(await generations()).not.toContain(1);
   await core.keep(await inviteOf(database, group), null);
   expect(await generations()).toContain(1);
+});
+
+/** A backup folder with the keys of a server and one group, which has a room. */
+async function backedUpRoom() {
+  const database = await openDatabase();
+  const group = await addGroup(database);
+  const room = { id: groupId('Q'), access: fullAccess(), changes: 0 };
+  await database.updateGroup(group, { rooms: [room] });
+  const backups = { directory: temporaryFolder(), everyMs: hourMs, kept: 3 };
+  const core = await openCore(database, { backups });
+  await expect.poll(() => readdirSync(backups.directory), polling).toContain(`${group}.manifest`);
+  await core.close();
+  return { backups, group, topic: await deriveTopic(room.id, room.access) };
+}
+
+test('a new data directory does not start before it has reserved the room names of all backups', async () => {
+  const { backups, group, topic } = await backedUpRoom();
+  const { database, faults } = await faultyDatabase();
+  faults.unreadable = group;
+  await expect(openCore(database, { backups })).rejects.toThrow('IO error');
+  faults.unreadable = null;
+  const core = await openCore(database, { backups });
+  expect(core.readiness().status).toBe('needs-restore');
+  expect(await (await openIndex(database)).groupIn(topic)).toBe(group);
+});
+
+test('an unreadable group that the data directory has does not stop the first start', async () => {
+  const { backups, group } = await backedUpRoom();
+  const { database, faults } = await faultyDatabase();
+  await addEmptyGroup(database, group);
+  faults.unreadable = group;
+  const core = await openCore(database, { backups });
+  expect(core.readiness().problems?.['needs-restore']).toBeUndefined();
 });
