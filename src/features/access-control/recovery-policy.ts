@@ -6,6 +6,7 @@ import type { Index } from '../../core/types.ts';
 import { type Generation, isDroppedBy, isLostBy, type Recovery } from '../../identity/group-generation.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
+import { tableAtLogEndOf } from './access-policy.ts';
 import type { KeyStore } from './key-store.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
 import type { PeopleTable } from './people-table.ts';
@@ -32,21 +33,24 @@ export class RecoveryPolicy {
   /**
    * Waits for the access-control table that reflects everything this browser has stored. Resolves to null if the member
    * stops or the group closes first.
+   * @param source has the member to read; by default, the one that owns the links
    */
-  async #tableAtLogEnd(): Promise<PeopleTable | null> {
-    const replica = this.#replica;
+  async #tableAtLogEnd(source: Pick<ReplicaView, 'member'> = this.#replica): Promise<PeopleTable | null> {
     let table: PeopleTable | null = null;
-    await replica.changes.until(() => (table = replica.tableAtLogEnd) !== null || replica.member.stopped !== null);
+    const isSettled = (): boolean =>
+      (table = tableAtLogEndOf(source.member)) !== null || source.member.stopped !== null;
+    await this.#replica.changes.until(isSettled);
     return table;
   }
 
   /**
    * Checks that this browser may force a recovery, which only an owner or the group's server may do (P14).
+   * @param source has the member whose table decides; by default, the one that owns the links
    * @throws RaftError NOT_ALLOWED
    */
-  async checkMayRecover(): Promise<void> {
+  async checkMayRecover(source?: Pick<ReplicaView, 'member'>): Promise<void> {
     const { device } = this.#replica;
-    const people = await this.#tableAtLogEnd();
+    const people = await this.#tableAtLogEnd(source);
     if (people?.isEnabled !== true || people.mayRecover(device)) return;
     people.check(people.authorOf(device)?.role ?? null, 'manage');
   }

@@ -60,7 +60,11 @@ export class GenerationChanges {
       await this.#tabs?.takeOver();
       checkMayRecover(replicas.networked);
     }
+    // A recovery starts from the store. If that is stale, only the visible replica has its table of people.
+    if (replicas.visible.isCopy) await this.#policy?.checkMayRecover(replicas.visible);
     await this.#policy?.checkMayRecover();
+    // The policy's wait for a table also ends, without a decision, when the group stops.
+    replicas.checkOpen();
     await forceRecover(this.#context);
   }
 

@@ -14,7 +14,7 @@ import { cloneConflict, replaceRecoveredMember } from './retained-logs.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
 export interface RecoveryPolicy {
-  checkMayRecover(): Promise<void>;
+  checkMayRecover(source?: { readonly member: Member<unknown, never, unknown> }): Promise<void>;
   acceptsGeneration(theirs: Generation): Promise<boolean>;
   lostBy(recovery: Recovery): readonly string[];
   retainLost(recovery: Recovery): () => Promise<void>;
