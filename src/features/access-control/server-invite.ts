@@ -33,6 +33,8 @@ export class ServerInvite {
   #choosing: Promise<string | ServerStatus | null> | null = null;
   /** The last invite that this tab created for a server, or null. */
   #created: { readonly id: InviteId; readonly link: string } | null = null;
+  /** What the last choice lacked, and another choice should follow: the group's data, or an owner with a quorum. */
+  #lacked: 'data' | 'owner' | null = null;
 
   constructor(init: ServerInviteInit) {
     this.#init = init;
@@ -48,11 +50,22 @@ export class ServerInvite {
     return (this.#choosing ??= this.#choose().finally(() => (this.#choosing = null)));
   }
 
+  /** Whether the last result of `forServer` granted no role, and this page can now make a better choice. */
+  get isOutdated(): boolean {
+    const { replica } = this.#init;
+    if (this.#lacked === null || !replica.member.hasQuorum) return false;
+    return this.#lacked === 'data' ? replica.role !== null : replica.role === 'owner';
+  }
+
   async #choose(): Promise<string | ServerStatus | null> {
     const { replica, record, hasMay } = this.#init;
+    this.#lacked = null;
     if (!hasMay && record.keys === undefined && replica.table?.isEnabled !== true) return null;
     if (!(await this.#awaitRole())) return null;
-    if (this.#awaitsData) return record.keys === undefined ? null : this.#linkWithoutKey;
+    if (this.#awaitsData) {
+      this.#lacked = 'data';
+      return record.keys === undefined ? null : this.#linkWithoutKey;
+    }
     const hasServer = replica.table?.people.some(({ role }) => role === 'server') === true;
     const isHosted = (): boolean => this.#isServerConnected && replica.member.hasQuorum;
     // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
@@ -61,9 +74,9 @@ export class ServerInvite {
     if (isHosted()) return { isKept: true, problem: null };
     const unused = this.#unusedLink;
     if (unused !== null) return unused;
-    const isOwner = replica.role === 'owner';
-    if (hasServer && (!isOwner || !replica.member.hasQuorum)) return this.#linkWithoutKey;
-    return isOwner ? this.#create() : needsOwner;
+    if (replica.role === 'owner' && (!hasServer || replica.member.hasQuorum)) return this.#create();
+    this.#lacked = 'owner';
+    return hasServer ? this.#linkWithoutKey : needsOwner;
   }
 
   /**

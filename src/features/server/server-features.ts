@@ -10,7 +10,8 @@ export interface ServerFeaturesInit {
   readonly serverKey: string;
   /** Whether this host registers the group. A reader does not, and has no `status().server`. */
   readonly mayWrite: boolean;
-  readonly invites: ServerInvites | null;
+  /** `isOutdated` is true when the last result of `forServer` granted no role, and the page has caught up since. */
+  readonly invites: (ServerInvites & { readonly isOutdated: boolean }) | null;
 }
 
 /** Combines the features into one, and reports to them what has happened while this code was loading. */
@@ -19,7 +20,8 @@ export function serverFeatures(
   { serverKey, mayWrite, invites }: ServerFeaturesInit,
 ): GroupFeature {
   const list: GroupFeature[] = [followServerMoves(context), trackServerWatermark(context)];
-  if (mayWrite) list.push(new ServerHosting(context, serverKey, invites));
+  const hosting = mayWrite ? new ServerHosting(context, serverKey, invites) : null;
+  if (hosting !== null) list.push(hosting);
   for (const feature of list) {
     for (const peer of context.attachment.connections.links) feature.onPeerConnected?.(peer);
     feature.onOptionsMerged?.(context.options);
@@ -30,7 +32,11 @@ export function serverFeatures(
     onOptionsMerged: (options) => list.forEach((feature) => feature.onOptionsMerged?.(options)),
     onPeerConnected: (peer) => list.forEach((feature) => feature.onPeerConnected?.(peer)),
     onPeerDisconnected: (peer) => list.forEach((feature) => feature.onPeerDisconnected?.(peer)),
-    onMemberChanged: () => list.forEach((feature) => feature.onMemberChanged?.()),
+    onMemberChanged() {
+      for (const feature of list) feature.onMemberChanged?.();
+      // Register again, as after a reconnect: the server may be waiting for an invite that admits it.
+      if (invites?.isOutdated === true) hosting?.onSignalingChanged();
+    },
     onDetached: () => list.forEach((feature) => feature.onDetached?.()),
     onSignalingChanged: () => list.forEach((feature) => feature.onSignalingChanged?.()),
   };
