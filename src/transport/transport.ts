@@ -82,6 +82,8 @@ export interface PeerLink {
   readonly minor?: number;
   /** Whether the remote host is a tab of this browser, or runs in this process. */
   readonly isSameBrowser: boolean;
+  /** Whether the link connects a client to `flotilla serve`. */
+  readonly isServerLink?: boolean | undefined;
   /**
    * Returns the identity and rights with which the remote host was admitted to `group`. Returns null if it has not been
    * admitted, in which case its messages for that group must be ignored.

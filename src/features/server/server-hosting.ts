@@ -2,6 +2,7 @@
  * Keeps a group registered with the `flotilla serve` server in its address, and reports the result in
  * `status().server`.
  */
+import type { NodeId } from '../../core/types.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
@@ -19,6 +20,8 @@ export interface ServerInvites {
 
 /** The interval at which a page asks a reachable server why its member is missing from the group. */
 const recheckMs = 5000;
+/** How long the first registration waits to learn the group's leader, which may make it unnecessary. */
+const leaderWaitMs = 5000;
 
 export class ServerHosting implements GroupFeature {
   readonly #context: FeatureContext;
@@ -28,6 +31,10 @@ export class ServerHosting implements GroupFeature {
   #wasConnected = false;
   #cancelRegistration: () => void = () => undefined;
   #stopRechecking: () => void = () => undefined;
+  /** The wait for a leader that precedes the first registration; null before it starts. */
+  #leaderWait: Promise<void> | null = null;
+  /** Ends that wait; null unless it is pending. */
+  #endLeaderWait: (() => void) | null = null;
 
   /** @param serverKey the public key in the server's address */
   constructor(context: FeatureContext, serverKey: string, invites: ServerInvites | null) {
@@ -44,6 +51,10 @@ export class ServerHosting implements GroupFeature {
     this.#register().catch(() => undefined);
   }
 
+  onMemberChanged(): void {
+    if (this.#endLeaderWait !== null && this.#leader !== null) this.#endLeaderWait();
+  }
+
   onPeerConnected(): void {
     this.#reconcileLink();
   }
@@ -55,11 +66,23 @@ export class ServerHosting implements GroupFeature {
   onDetached(): void {
     this.#cancelRegistration();
     this.#stopRechecking();
+    this.#endLeaderWait?.();
   }
 
   get #isConnected(): boolean {
     const { links } = this.#context.attachment.connections;
     return [...links].some(({ admission }) => admission.machineVersion === anyVersion);
+  }
+
+  get #leader(): NodeId | null {
+    return this.#context.replicas.networked.member.status().leader;
+  }
+
+  /** Whether the leader is the server itself, as opposed to a page or another log-only member. */
+  get #isLedByServer(): boolean {
+    const leader = this.#leader;
+    const { links } = this.#context.attachment.connections;
+    return [...links].some(({ link, admission }) => link.isServerLink === true && admission.member === leader);
   }
 
   /** Repeats the registration when the link to the server closes, or when it opens after a failed registration. */
@@ -100,7 +123,7 @@ export class ServerHosting implements GroupFeature {
       this.#recheckUntilQuorum();
       group.changed();
     };
-    const invite = (await this.#invites?.forServer()) ?? group.invite;
+    const invite = (await this.#invites?.forServer()) ?? (await this.#ordinaryInvite());
     this.#cancelRegistration();
     if (!attachment.isAttached) return;
     if (typeof invite !== 'string') changed(invite);
@@ -108,5 +131,26 @@ export class ServerHosting implements GroupFeature {
       const address = record.signaling ?? '';
       this.#cancelRegistration = registerWithServer(address, this.#serverKey, invite, platform.clock, changed);
     }
+  }
+
+  /**
+   * Resolves with the group's ordinary invite, or with a status if the server leads the group when this page opens it.
+   * Such a server evidently hosts the group, and the request would only cost it a connection and a key agreement.
+   */
+  async #ordinaryInvite(): Promise<string | ServerStatus> {
+    const isFirst = (): boolean => !this.#server.isKept && this.#server.problem === null;
+    if (isFirst() && this.#leader === null) await (this.#leaderWait ??= this.#awaitLeader());
+    return isFirst() && this.#isLedByServer ? { isKept: true, problem: null } : this.#context.group.invite;
+  }
+
+  #awaitLeader(): Promise<void> {
+    return new Promise((resolve) => {
+      const stopTimer = this.#context.platform.clock.every(leaderWaitMs, () => this.#endLeaderWait?.());
+      this.#endLeaderWait = () => {
+        this.#endLeaderWait = null;
+        stopTimer();
+        resolve();
+      };
+    });
   }
 }

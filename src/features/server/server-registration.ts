@@ -1,7 +1,7 @@
 /**
  * Registers a group with its server (`POST /keep`), which then hosts it while all browsers are closed. Every tab with
- * full access registers after opening the group, so a server that has lost its data soon gets the group back.
- * Called by `ServerHosting`.
+ * full access registers after opening the group, unless the server is its leader, so a server that has lost its data
+ * soon gets the group back. Called by `ServerHosting`.
  */
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';

@@ -205,6 +205,10 @@ export class SecureLink implements PeerLink, LinkListener {
     return this.#link.binding.local === '';
   }
 
+  get isServerLink(): boolean | undefined {
+    return this.#init.isServerLink;
+  }
+
   get isAuthenticated(): boolean {
     return this.#authenticated !== null;
   }

@@ -9,9 +9,9 @@ import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { list, type List, Tabs } from '../../host/tabs.ts';
 
-/** Starts an HTTP server that accepts every registration, and returns its signaling address. */
-async function acceptingAddress(): Promise<string> {
-  const http = createServer((_request, response) => void response.writeHead(204).end());
+/** Starts an HTTP server that responds to every registration with `status`, and returns its signaling address. */
+async function serverAddress(status = 204): Promise<string> {
+  const http = createServer((_request, response) => void response.writeHead(status).end());
   onTestFinished(() => void http.close());
   await new Promise<void>((resolve) => http.listen(0, '127.0.0.1', resolve));
   const { publicKey } = await makeServerKey();
@@ -24,7 +24,7 @@ test('a secondary tab reports the group as kept exactly when the primary tab doe
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
   const fixed = { autopilot: false } as const;
-  const primary = await tabs.opened(browser.open(0).create(list, await acceptingAddress(), fixed));
+  const primary = await tabs.opened(browser.open(0).create(list, await serverAddress(), fixed));
   const secondary = await tabs.outcome(browser.open(1).join(list, primary.invite, fixed));
   const server = await tabs.opened(tabs.open(1).join(statelessMachine, primary.invite));
   await tabs.until(() => primary.members.list.length === 2, 'the server to join');
@@ -48,8 +48,20 @@ test('a group reports that it is not saved if the code for its server fails to l
   const features = featuresWith({ ...code, server: fail });
   const tabs = new Tabs();
   const host = new TestBrowser(tabs, 0).open(0, { features });
-  const group = await tabs.opened(host.create(list, await acceptingAddress()));
+  const group = await tabs.opened(host.create(list, await serverAddress()));
   await tabs.until(() => group.status().server?.problem !== null, 'the problem to be reported');
   expect(group.status().server?.isKept).toBe(false);
   expect(group.status().server?.problem).toContain('reload the page');
+});
+
+test('a page registers a group that is led by a log-only member other than the server', async () => {
+  const tabs = new Tabs();
+  const fixed = { autopilot: false } as const;
+  const first = await tabs.opened(tabs.open(0).create(list, await serverAddress(403), fixed));
+  const logOnly = await tabs.opened(tabs.open(1).join(statelessMachine, first.invite));
+  await tabs.until(() => first.members.list.length === 2, 'the log-only member to join');
+  await tabs.outcome(first.members.promote(logOnly.memberId));
+  await tabs.outcome(first.members.transferLeadership(logOnly.memberId));
+  const second = await tabs.opened(tabs.open(2).join(list, first.invite, fixed));
+  await tabs.until(() => second.status().server?.problem?.includes('403') === true, 'the refusal to be reported');
 });

@@ -1,16 +1,19 @@
 /** The port of a server: tokens and origins for signaling and `POST /keep`, and what `/keep` accepts. */
 import { statSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { SignalingServerOptions } from '../../../signaling-server/index.ts';
 import { acceptTokens } from '../../../signaling-server/operations/tokens.ts';
 import { protocolVersion } from '../../../signaling-server/protocol.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
-import { encodeInvite } from '../../../src/identity/invite.ts';
+import { encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { makeServerKey, sealForServer } from '../../../src/features/server/server-public-key.ts';
 import { startServer } from '../../../src/node/serve/server.ts';
 import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { list, type List } from '../../host/tabs.ts';
 import { Client } from '../../signaling-server/client.ts';
+import { until, visitor } from '../server-process.ts';
 import { defaultSettings, groupId, openIndex, temporaryFolder } from './fixture.ts';
 
 const access = fullAccess();
@@ -88,4 +91,22 @@ test('/keep refuses other methods, long bodies, read-only invites and invites fo
   expect(await keep(inviteTo('A'), {}, (await makeServerKey()).publicKey)).toBe(400);
   expect(await keep('no invite')).toBe(400);
   expect(server.members.groups).toEqual([]);
+});
+
+const untilKept = (group: List): Promise<void> => until(group, ({ server }) => server?.isKept === true);
+
+test('a page sends no /keep request for a group that the server leads', async () => {
+  const http = createServer();
+  let requests = 0;
+  http.on('request', () => requests++);
+  const { server } = await start({ http });
+  const created = await (await visitor()).create(list, signalingOf(server.address));
+  await untilKept(created);
+  expect(requests).toBeGreaterThan(0);
+  // A page that is stalled for seconds registers anyway, so one join without a request suffices.
+  for (let attempt = 0; attempt < 5 && requests > 0; attempt++) {
+    requests = 0;
+    await untilKept(await (await visitor()).join(list, created.invite));
+  }
+  expect(requests).toBe(0);
 });
