@@ -1,14 +1,15 @@
 /**
  * The leader's last check before it appends commands, in groups with access control and on servers. It holds commands
- * back while a removed browser is still a voter (P16), and adds elapsed time that the group time has missed (C6, P7).
- * Neither changes how entries are applied, so members of every release compute the same state.
+ * back while a removed browser is still a voter (P16), refuses an incomplete `begin` operation (P15), and adds elapsed
+ * time that the group time has missed (C6, P7). None of this changes how entries are applied, so members of every
+ * release compute the same state.
  */
-import { votersOf } from '../../core/configuration.ts';
+import { membersOf, votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { NodeId } from '../../core/types.ts';
 import { hostOf } from '../../ids.ts';
 import { decodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';
-import { decodeOperation } from './operations.ts';
+import { decodeOperation, type Operation } from './operations.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { PeerReports } from '../../member/peer-reports.ts';
 
@@ -23,7 +24,7 @@ export interface MissedTime {
 export interface CommandGateInit {
   readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
   readonly table: PeopleTable;
-  readonly peers: Pick<PeerReports, 'isAwaitingReportOf'>;
+  readonly peers: Pick<PeerReports, 'isAwaitingReportOf' | 'isAlwaysOn'>;
   readonly missedTime?: MissedTime;
 }
 
@@ -34,6 +35,7 @@ export interface CommandGateInit {
 export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
   const { raft, table, peers, missedTime } = init;
   if (votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)))) return null;
+  if (!table.isEnabled && payloads.some((bytes) => isIncompleteBegin(init, bytes))) return null;
   if (missedTime === undefined) return 0;
   // Missed time belongs before the commands that are already in the log. Added after them, it could expire a lock that
   // was just acquired, or make an owner who just wrote appear inactive.
@@ -51,11 +53,25 @@ function hasUnappliedCommand(raft: CommandGateInit['raft']): boolean {
   return false;
 }
 
-function isTakeOver(bytes: Uint8Array): boolean {
+/**
+ * Returns whether a command would enable access control without a voter or a connected server, because its proposer
+ * does not know the current configuration. The group would lock out a voter that it needs in order to admit anyone, and
+ * a server would rejoin by the original link, as an owner.
+ */
+function isIncompleteBegin({ raft: { configuration }, peers }: CommandGateInit, bytes: Uint8Array): boolean {
+  const operation = operationIn(bytes);
+  if (operation?.kind !== 'begin') return false;
+  const required = [...votersOf(configuration), ...membersOf(configuration).filter((id) => peers.isAlwaysOn(id))];
+  return required.some((id) => !operation.people.some(({ device }) => device === hostOf(id)));
+}
+
+const isTakeOver = (bytes: Uint8Array): boolean => operationIn(bytes)?.kind === 'take-over';
+
+function operationIn(bytes: Uint8Array): Operation | null {
   try {
     const payload = decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
-    return payload.kind === 'people' && decodeOperation(payload.body).kind === 'take-over';
+    return payload.kind === 'people' ? decodeOperation(payload.body) : null;
   } catch {
-    return false;
+    return null;
   }
 }

@@ -115,15 +115,20 @@ export class SignedCommands implements CommandSigning {
 
   /**
    * Returns the `begin` operation, which enables access control for all current members (P15). Null if it is not
-   * needed, this member may not write, or it was proposed less than `enableRetryMs` ago.
+   * needed, this member may not write or does not know the members, or it was proposed less than `enableRetryMs` ago.
    */
   #enableBatch(): ProposalBatch | null {
     const { keys, raft, peers, clock, founding: invites, wasServer } = this.#init;
     if (invites === null || !this.isAwaitingSetup || clock.now() < this.#retryEnableAt) return null;
+    const { configuration, contact } = raft;
+    // The first configuration of a generation is not in the log, so a replica that has joined since knows none until it
+    // changes. Its only member is the leader, and only a link to the leader shows whether that is a server.
+    const members =
+      configuration.voters.length > 0 ? membersOf(configuration) : peers.linked.filter((id) => id === contact?.leader);
+    if (members.length === 0) return null;
     this.#retryEnableAt = clock.now() + enableRetryMs;
-    const { configuration } = raft;
     const roles = new Map<HostId, Role>([[keys.device, 'owner']]);
-    for (const id of membersOf(configuration)) {
+    for (const id of members) {
       const isServer = peers.isAlwaysOn(id) || wasServer?.(id) === true;
       const role = configuration.readers.includes(id) ? 'reader' : isServer ? 'server' : 'owner';
       // A browser may have several members. If any of them may write, the browser becomes an owner.

@@ -1,0 +1,74 @@
+/** P15: a server recovers a group between its upgrade and the `begin` operation that enables access control. */
+import { expect, test } from 'vitest';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
+import type { NodeId } from '../../../src/core/types.ts';
+import { admitCommands } from '../../../src/features/access-control/command-gate.ts';
+import { encodeOperation } from '../../../src/features/access-control/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
+import { randomBytes } from '../../../src/identity/crypto.ts';
+import { hostOf } from '../../../src/ids.ts';
+import { encodePayload } from '../../../src/machine/log-command.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { newMemberId } from '../../../src/storage/new-member.ts';
+import { Browsers } from '../../host/people.ts';
+import { signalingUrl } from '../../host/tabs.ts';
+
+const apply = (state: number, by: number) => ({ state: state + by, result: null });
+const open = defineMachine({ name: 'counter', initial: 0, apply });
+const second = { name: 'counter', initial: 0, apply, version: 2, previous: open };
+/** Leaves the same log as a page that closes right after it has proposed the upgrade to `controlled`. */
+const interrupted = defineMachine(second);
+const controlled = defineMachine({ ...second, may: 'editor' });
+const fixed = { autopilot: false };
+const full = { ...fixed, settings: { maxLearners: 0 } };
+
+test('a browser that enables access control after a recovery lists the server, which is the only voter', async () => {
+  const browsers = new Browsers();
+  const [first, serverHost] = [await browsers.browser(0), await browsers.browser(1)];
+  const created = await browsers.opened(first.create(open, signalingUrl, fixed));
+  const { id, invite } = created;
+  await browsers.outcome(created.propose(1));
+  created.close();
+  const upgrading = await browsers.opened((await browsers.browser(0)).join(interrupted, invite, fixed));
+  await browsers.outcome(upgrading.upgrade());
+  const hosted = await browsers.opened(serverHost.join(statelessMachine, invite, fixed));
+  await browsers.until(() => hosted.status().member.applied >= upgrading.status().member.applied, 'the join');
+  upgrading.close();
+  serverHost.close();
+  const database = browsers.databases[1] ?? expect.fail();
+  await browsers.outcome(forceNewGeneration(database, (await database.group(id)) ?? expect.fail(), randomBytes));
+
+  // A full group keeps the browser outside the configuration, where every browser is until the leader has added it.
+  await browsers.opened((await browsers.browser(1)).join(statelessMachine, invite, full));
+  const owner = await browsers.opened((await browsers.browser(2)).join(controlled, invite, fixed));
+  await browsers.until(() => owner.me !== null, 'access control to begin');
+  expect(owner.people.list.map((person) => [person.id, person.role])).toEqual([
+    [browsers.person(2), 'owner'],
+    [browsers.person(1), 'server'],
+  ]);
+  await browsers.outcome(owner.propose(2));
+  expect(owner.state).toBe(3);
+});
+
+test('the leader refuses a `begin` operation that omits a voter or a connected server', async () => {
+  const browsers = new Browsers();
+  const newMember = async (number: number): Promise<NodeId> =>
+    newMemberId((await browsers.browser(number)).id, randomBytes);
+  const [proposer, voter, server] = [await newMember(0), await newMember(1), await newMember(2)];
+  const configuration = { ...bootstrapConfiguration([voter]), learners: [server] };
+  const leader = {
+    raft: { configuration, entryAt: () => undefined, appliedIndex: 0, lastIndex: 0 },
+    table: new PeopleTable(),
+    peers: { isAwaitingReportOf: () => false, isAlwaysOn: (id: NodeId) => id === server },
+  };
+  const isAdmitted = (...members: NodeId[]): boolean => {
+    const people = members.map((id) => ({ device: hostOf(id), role: 'owner' as const }));
+    const body = encodeOperation({ kind: 'begin', people, invites: [] });
+    return admitCommands(leader, proposer, [encodePayload({ kind: 'people', version: 1, body })]) !== null;
+  };
+  expect(isAdmitted(proposer, server)).toBe(false);
+  expect(isAdmitted(proposer, voter)).toBe(false);
+  expect(isAdmitted(proposer, voter, server)).toBe(true);
+});
