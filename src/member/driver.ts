@@ -3,11 +3,8 @@
  * none is left. Output is processed after the current event, so that inputs that arrive together are batched. Storage
  * writes and messages are issued in parallel, and committed entries are applied to the machine.
  */
-import type { Clock } from '../clock.ts';
-import { isOnlyVoter } from '../core/configuration.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import type { Ready, Write } from '../core/effects.ts';
-import { isPair } from '../core/two-voters.ts';
 import type { Entry, Message } from '../core/types.ts';
 import { errorFactoryFor, RaftError, type RaftErrorCode } from '../errors.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
@@ -15,23 +12,20 @@ import type { Storage } from '../storage/storage.ts';
 import type { Applier } from './applier.ts';
 import { ChangeNotifier } from './change-notifier.ts';
 import type { CommandVersions } from './command-versions.ts';
-import type { PeerServices } from './peer-services.ts';
 import type { Forwarding } from './forwarding.ts';
 import type { GroupClock } from './group-clock.ts';
 import type { MemberListener } from './member-status.ts';
 import type { MemberMeter } from './member-metrics.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
-import type { PeerDeps } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
 import type { Snapshots } from './snapshots.ts';
-import { Ticker } from './ticker.ts';
+import { TickPacer, type TickPacerDeps, type TickTarget } from './tick-pacer.ts';
 import { CommitFlusher, CommitSaver, StorageWriter } from './storage-writer.ts';
 import type { AttachedPolicy } from './member-policy.ts';
 
-export interface DriverDeps<State, Command, Result> extends PeerDeps {
+export interface DriverDeps<State, Command, Result> extends TickPacerDeps {
   readonly storage: Storage;
-  readonly clock: Clock;
   readonly groupClock: GroupClock;
   readonly machine: ReplicatedMachine<State, Command, Result>;
   readonly applier: Applier<State, Command, Result>;
@@ -41,18 +35,9 @@ export interface DriverDeps<State, Command, Result> extends PeerDeps {
   readonly policy: AttachedPolicy;
   readonly versions: CommandVersions;
   readonly reads: Reads;
-  readonly peerServices: PeerServices;
   readonly meter: MemberMeter;
   readonly listener: MemberListener;
-  readonly tickMs: number;
-  /** The configured minimum election timeout in ticks, before the core extends it for slow links or idle groups. */
-  readonly electionTicks: number;
 }
-
-/** The number of election timeouts without activity after which a member counts as idle. */
-const timeoutsUntilIdle = 2;
-/** The same for a dormant member. It exceeds the delays of the last commit write and the last report. */
-const timeoutsUntilDormant = 8;
 
 /** The error codes that stop a member permanently: it never rejoins, even if its store still exists. */
 const permanentErrorCodes: readonly RaftErrorCode[] = ['REMOVED', 'BANNED'];
@@ -66,29 +51,15 @@ export const rulesViolatedByClones: string[] = ['R3', 'R7', 'R8'];
 const clonedStoreError = (): RaftError =>
   new RaftError('COPIED', 'the store of this member was cloned or rolled back: rejoin as a new member');
 
-export class Driver<State, Command, Result> {
+export class Driver<State, Command, Result> implements TickTarget {
   readonly #deps: DriverDeps<State, Command, Result>;
   readonly #writer: StorageWriter;
   readonly #outgoing: OutgoingMessages;
   readonly #commitSaver: CommitSaver;
   readonly #commitFlusher: CommitFlusher;
-  readonly #ticker: Ticker;
+  readonly #pacer: TickPacer;
   readonly #changeNotifier: ChangeNotifier<State>;
-  #stopTicking: () => void = () => undefined;
-  /** The current timer interval in ticks: 1 normally, more while the group is idle. */
-  #timerTicks = 0;
   #isScheduled = false;
-  /** The number of ticks since the last activity. Heartbeats and their responses do not count as activity. */
-  #idleTicks = 0;
-  /**
-   * The number of ticks delivered to the core but not yet to the other components, which are ticked less often when
-   * idle.
-   */
-  #deferredTicks = 0;
-  /** Whether the page was hidden when `#tickComponents` last ran. */
-  #wasHidden = false;
-  /** The tick of the last new link or configuration, and a number that grows with each of them. */
-  #lastChange = { changes: 0, tick: 0 };
   #hasStarted = false;
   /** The configuration version under which this member last campaigned during startup; null if it has not. */
   #campaignedUnder: number | null = null;
@@ -99,7 +70,7 @@ export class Driver<State, Command, Result> {
   #lastMessages: readonly Message[] = [];
 
   constructor(parts: DriverDeps<State, Command, Result>) {
-    const { raft, storage, clock, machine, forwarding, listener, tickMs, electionTicks } = parts;
+    const { raft, storage, clock, machine, forwarding, listener } = parts;
     this.#deps = parts;
     this.#writer = new StorageWriter({
       storage,
@@ -116,18 +87,7 @@ export class Driver<State, Command, Result> {
     this.#commitSaver = new CommitSaver(raft);
     this.#commitFlusher = new CommitFlusher(raft, storage);
     this.#changeNotifier = new ChangeNotifier(parts, listener, machine.state);
-    // E20: a pause of the process counts as a bounded number of ticks, here half an election timeout.
-    this.#ticker = new Ticker(tickMs, Math.max(1, Math.floor(electionTicks / 2)), clock.now());
-    this.#tickEvery(1);
-  }
-
-  /** Sets the timer interval to `ticks` ticks. Idle members use a longer one: wakeups are a hidden page's main cost. */
-  #tickEvery(ticks: number): void {
-    if (ticks === this.#timerTicks || this.#hasRetired) return;
-    const { clock, tickMs } = this.#deps;
-    this.#stopTicking();
-    this.#timerTicks = ticks;
-    this.#stopTicking = clock.every(ticks * tickMs, () => this.#tick());
+    this.#pacer = new TickPacer(parts, this);
   }
 
   /**
@@ -137,7 +97,7 @@ export class Driver<State, Command, Result> {
   leave(): void {
     const { raft, applier } = this.#deps;
     if (applier.isStarting) return;
-    this.#guard(() => {
+    this.guard(() => {
       this.#commitFlusher.seal();
       raft.leave();
       this.#lastMessages = [...this.#lastMessages, ...(raft.ready()?.messages ?? [])];
@@ -192,7 +152,7 @@ export class Driver<State, Command, Result> {
   /** Stops the timer, closes the store and ignores further events, but leaves calls pending. See `Member.retire`. */
   retire(): void {
     this.#hasRetired = true;
-    this.#stopTicking();
+    this.#pacer.stop();
     this.#commitFlusher.closeStorage();
   }
 
@@ -236,7 +196,7 @@ export class Driver<State, Command, Result> {
    */
   call<Answer>(operation: () => Answer): Answer {
     if (this.stopped !== null) throw this.stopped;
-    this.#deliverDeferredTicks();
+    this.#pacer.deliverDeferredTicks();
     const answer = operation();
     this.schedule();
     return answer;
@@ -244,22 +204,22 @@ export class Driver<State, Command, Result> {
 
   /** Runs `action` immediately as an input to the core, and processes the core's output after the current event. */
   react(action: () => void): void {
-    this.#deliverDeferredTicks();
-    this.#guard(action);
+    this.#pacer.deliverDeferredTicks();
+    this.guard(action);
     this.schedule();
   }
 
   /** Like `react`, but does not count as activity. Used for heartbeats and ticks, which also occur in an idle group. */
   reactPassively(action: () => void): void {
-    this.#guard(action);
-    this.#workLater();
+    this.guard(action);
+    this.workLater();
   }
 
   /**
    * Runs `action` unless this member has retired. An invariant violation is not thrown: it stops the member, or only
    * retires it if the store is a clone and the listener provides a replacement replica.
    */
-  #guard(action: () => void): void {
+  guard(action: () => void): void {
     if (this.#hasRetired) return;
     try {
       action();
@@ -274,55 +234,12 @@ export class Driver<State, Command, Result> {
 
   /** Ends the idle state, and schedules the processing of the core's output after the current event. */
   schedule(): void {
-    this.#wake();
-    this.#workLater();
+    this.#pacer.wake();
+    this.workLater();
   }
 
-  #wake(): void {
-    this.#idleTicks = 0;
-    this.#adjustTimer();
-  }
-
-  /** Slows the timer down while nothing depends on single ticks: the timeouts are long, and no read is waiting. */
-  #adjustTimer(): void {
-    const { raft, electionTicks } = this.#deps;
-    const hasLongTimeouts = raft.slowPeriod !== null || raft.electionTicks > 2 * electionTicks;
-    const isSlow = (this.#isSettledServer && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
-    this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / (this.#isDormant ? 2 : 4))) : 1);
-  }
-
-  /** Whether this is a server's member that has long been idle. A server has many, so they wake up half as often. */
-  get #isDormant(): boolean {
-    return this.#idleTicks > timeoutsUntilDormant * this.#deps.electionTicks && this.#isSlowLeader && this.#isIdle;
-  }
-
-  /** Whether this member leads with slow heartbeats, and no member has connected or changed for an election timeout. */
-  get #isSettledServer(): boolean {
-    const { raft, peers, electionTicks } = this.#deps;
-    const changes = peers.arrivals + raft.configuration.version;
-    if (changes !== this.#lastChange.changes) this.#lastChange = { changes, tick: raft.ticks };
-    return this.#isSlowLeader && raft.ticks - this.#lastChange.tick >= electionTicks;
-  }
-
-  get #isSlowLeader(): boolean {
-    const { raft } = this.#deps;
-    return raft.role === 'leader' && raft.slowPeriod !== null;
-  }
-
-  /**
-   * Whether slow heartbeats are allowed (E22). A server with at most one other voter cannot be replaced without its
-   * vote. A follower expects the leader to respond once its commands have been delivered.
-   */
-  get #allowsSlowHeartbeats(): boolean {
-    const { id, raft, peers, proposals, transport } = this.#deps;
-    const { leader, configuration } = raft;
-    if (leader === null) return false;
-    if (leader !== id) return !proposals.isAwaitingOutcome || (transport.progress?.(leader)?.pendingBytes ?? 0) > 0;
-    const isIrreplaceable = isPair(configuration) || isOnlyVoter(configuration, id);
-    return isIrreplaceable && peers.isAlwaysOn(id) && peers.supportSlowHeartbeats;
-  }
-
-  #workLater(): void {
+  /** Schedules the processing of the core's output after the current event, without ending the idle state. */
+  workLater(): void {
     if (this.#isScheduled || this.#hasRetired) return;
     this.#isScheduled = true;
     this.#deps.clock.defer(this.#workOnce);
@@ -333,80 +250,24 @@ export class Driver<State, Command, Result> {
     this.#work();
   };
 
-  #tick(): void {
-    const { raft, clock, applier, electionTicks } = this.#deps;
-    const ticks = this.#ticker.advance(clock.now(), this.#timerTicks);
-    if (ticks === 0 || applier.isStarting) return;
-    this.#guard(() => {
-      raft.allowSlowHeartbeats(this.#allowsSlowHeartbeats);
-      for (let i = ticks - 1; i >= 0; i--) raft.tick(this.#ticker.number - i);
-    });
-    this.#idleTicks += ticks;
-    this.#deferredTicks += ticks;
-    this.#adjustTimer();
-    if (!this.#isIdle || this.#deferredTicks >= (this.#isDormant ? 2 : 1) * electionTicks) this.#tickComponents();
-    else if (raft.hasReady()) this.#workLater();
-  }
-
-  /**
-   * Whether this member is idle: only the core needs regular ticks. A host may have a hundred mostly unused groups
-   * open, so an idle member ticks its other components only once per election timeout.
-   */
-  get #isIdle(): boolean {
-    const { raft, proposals, peers, electionTicks } = this.#deps;
-    if (this.#idleTicks <= timeoutsUntilIdle * electionTicks || peers.isHidden !== this.#wasHidden) return false;
-    const { autopilot, stateComparison } = this.#deps.peerServices;
-    const isWorking = autopilot.isWaiting || stateComparison.isBusy;
-    return raft.upstream !== null && proposals.pending === 0 && !isWorking;
-  }
-
-  /**
-   * Delivers the ticks that were deferred while idle. Called before every event except heartbeats, so that all
-   * components see the current time. A busy server skips this, and ticks them only from its timer.
-   */
-  #deliverDeferredTicks(): void {
-    if (this.#isSettledServer && this.#deferredTicks === 0) return;
-    if (this.#timerTicks !== 1) this.#tick();
-    this.#tickComponents();
-  }
-
-  #tickComponents(): void {
-    if (this.#deferredTicks === 0) return;
+  /** Ticks all components except the core, which `TickPacer` ticks itself. */
+  tickComponents(ticks: number, isSlowLeader: boolean): void {
     const { raft, forwarding, proposals, reads, snapshots, peers, peerServices, transport } = this.#deps;
-    const ticks = this.#deferredTicks;
-    this.#deferredTicks = 0;
-    this.#wasHidden = peers.isHidden;
-    this.reactPassively(() => {
-      this.#commitSaver.tick(ticks, this.#isSlowLeader && raft.savedCommit >= raft.configuration.version);
-      forwarding.tick(ticks);
-      peerServices.tick(ticks);
-      proposals.tick(this.#isCommittingAlone);
-      reads.tick(ticks);
-      snapshots.takeIfDue();
-      peers.tick();
-      peers.sendReport(transport);
-      raft.rest(this.#isIdle && this.#toleratesSlowFailover);
-    });
-  }
-
-  /**
-   * Whether slow detection of a failed leader is acceptable: either all pages are hidden, or the leader is a server and
-   * the other of two voters could not take over anyway (W1). Fewer heartbeats let a server host five times as many idle
-   * visitors.
-   */
-  get #toleratesSlowFailover(): boolean {
-    const { raft, peers } = this.#deps;
-    // Slow heartbeats supersede the idle mode, which remains for groups with tabs of earlier releases.
-    if (raft.role === 'leader' ? this.#allowsSlowHeartbeats : raft.slowPeriod !== null) return false;
-    if (raft.leader !== null && peers.isAlwaysOn(raft.leader) && isPair(raft.configuration)) return true;
-    return this.#wasHidden && peers.areAllHidden;
+    this.#commitSaver.tick(ticks, isSlowLeader && raft.savedCommit >= raft.configuration.version);
+    forwarding.tick(ticks);
+    peerServices.tick(ticks);
+    proposals.tick(this.#isCommittingAlone);
+    reads.tick(ticks);
+    snapshots.takeIfDue();
+    peers.tick();
+    peers.sendReport(transport);
   }
 
   /** Executes all pending output of the core, then notifies the listener of changes. */
   #work(): void {
     const { raft, applier, proposals } = this.#deps;
     if (applier.isStarting) return;
-    this.#guard(() => {
+    this.guard(() => {
       this.#forwardToLeader();
       for (let ready = raft.ready(); ready !== null; ready = raft.ready()) {
         this.#performEffects(ready);
@@ -455,7 +316,7 @@ export class Driver<State, Command, Result> {
       peerServices.autopilot.awaitsVote,
       peerServices.stallWatch.problem,
     ];
-    if (this.#changeNotifier.notify(applier.state, this.stopped, others)) this.#wake();
+    if (this.#changeNotifier.notify(applier.state, this.stopped, others)) this.#pacer.wake();
   }
 
   /**
