@@ -3,9 +3,8 @@
  * host with the smaller id sends the offer, so offers never collide. Failed attempts are retried with exponential
  * backoff.
  *
- * The offering side also chooses the transport: a BroadcastChannel to a tab of the same browser (which replaces an
- * existing network link), a WebSocket to a server (always opened by the client), and WebRTC otherwise. Two hosts
- * therefore never end up with two links, and hosts without a common transport make no attempt.
+ * The offering side also chooses the transport (`transport-choice.ts`), and a link between tabs replaces an existing
+ * network link. Two hosts therefore never end up with two links, and hosts without a common transport make no attempt.
  *
  * A host's identity is certain only after the handshake. An existing link is therefore retained until a newer link to
  * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a
@@ -36,6 +35,7 @@ import type { Connect, ConnectionConfiguration } from '../network/connection.ts'
 import type { SharedSocket } from '../signaling/signaling-channel.ts';
 import { LinkProbe } from './link-probe.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
+import { mayOffer, offered, selectTransport, type TransportChoice } from './transport-choice.ts';
 
 const firstRetryMs = 250;
 const longestRetryMs = 15_000;
@@ -96,14 +96,6 @@ interface OpenedLink {
   readonly run: string | null;
 }
 
-/** The transport that can connect two hosts, and whether the local host sends the offer (`isOurs`). */
-interface TransportChoice {
-  readonly kind: LinkAttempt['kind'];
-  readonly isOurs: boolean;
-}
-
-const offered = { offer: 'webrtc', 'tab-offer': 'tab', 'socket-offer': 'socket' } as const;
-
 export class MeshPeer {
   readonly id: HostId;
   /** The peer through which we first learned of this host; null if we discovered it on a signaling channel. */
@@ -154,16 +146,8 @@ export class MeshPeer {
     return this.#deps.link.identity.id < this.id;
   }
 
-  /**
-   * Selects the transport and the offering side. Returns null if the hosts cannot connect: one lacks WebRTC, and
-   * neither is a server.
-   */
   #selectTransport(path: SignalPath | undefined): TransportChoice | null {
-    const isOurs = this.#hasSmallerId;
-    if (path?.kind === 'tab') return { kind: 'tab', isOurs };
-    const ways = [this.#ownCapability, this.#capability];
-    if (ways.includes('door')) return { kind: 'socket', isOurs: ways[0] !== 'door' || (ways[1] === 'door' && isOurs) };
-    return ways.includes('dial') ? null : { kind: 'webrtc', isOurs };
+    return selectTransport(path, this.#ownCapability, this.#capability, this.#hasSmallerId);
   }
 
   get #ownCapability(): TransportCapability {
@@ -409,8 +393,9 @@ export class MeshPeer {
   signaled(path: SignalPath, number: number, signal: ConnectionSignal | TabOffer): void {
     if (signal.type === 'offer' || signal.type === 'tab-offer' || signal.type === 'socket-offer') {
       const kind = offered[signal.type];
+      const isAllowed = mayOffer(kind, path, this.#ownCapability, this.#hasSmallerId, this.#deps.tabLocks);
       // Ignore an offer if the remote host is not allowed to send it, or if it is stale.
-      if (!this.#mayOffer(kind, path) || number <= this.#lastOffered || this.#isClosed) return;
+      if (!isAllowed || number <= this.#lastOffered || this.#isClosed) return;
       this.#lastOffered = number;
       this.#abandon();
       this.#startAttempt(number, kind, false, signal.type === 'tab-offer' ? signal.channel : null);
@@ -420,13 +405,6 @@ export class MeshPeer {
       this.#abandon();
     if (this.#attempt?.number === number) this.#attempt.signal(signal);
     else if (number <= this.#failedOffer && signal.type.endsWith('answer')) this.#slowDown();
-  }
-
-  #mayOffer(kind: LinkAttempt['kind'], path: SignalPath): boolean {
-    if (kind === 'socket') return this.#ownCapability === 'door';
-    if (this.#hasSmallerId) return false;
-    // Accept a tab offer only if it arrived over the tab-to-tab signaling channel.
-    return kind === 'tab' ? path.kind === 'tab' && this.#deps.tabLocks !== undefined : this.#ownCapability === 'webrtc';
   }
 
   #opened(attempt: LinkAttempt, link: Link): LinkListener {

@@ -14,7 +14,6 @@ import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-c
 import type { SignalingMessage } from '../signaling/signals.ts';
 import { TabSignaling } from '../tabs/tab-signaling.ts';
 import type {
-  ConnectionProblem,
   Connector,
   FrameListener,
   Gate,
@@ -25,6 +24,7 @@ import type {
   Reach,
   RefusalNotice,
 } from '../transport.ts';
+import { discoveriesOf, droppedIn, type JoinedGroup, problemOf, signalingOf } from './joined-group.ts';
 import { type ConnectionDeps, MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
 import type { SecureLink, SecureLinkListener } from './secure-link.ts';
 import { SignalRelay } from './signal-relay.ts';
@@ -43,12 +43,6 @@ export interface MeshDeps extends ConnectionDeps {
 
 const tickMs = 500;
 
-/** How long after joining a topic its hosts may take to reply to our hello. Until then, none counts as absent. */
-const greetingMs = 2000;
-
-/** The results of `MeshPeer.problemIn`, by priority. A peer that is still connecting may make the others irrelevant. */
-const peerProblems = ['server-unreachable', 'peers-connecting', 'permission-prompt', 'peers-unreachable'] as const;
-
 /**
  * The maximum number of hosts tracked per group. The limit is needed because an invite holder can invent any number of
  * host ids.
@@ -58,42 +52,6 @@ const maxPeers = 512;
 const maxIntroduced = 16;
 /** The number of recent refusals retained per group for `diagnose`. */
 const maxRefusals = 32;
-
-interface JoinedGroup {
-  entry: GroupEntry;
-  readonly listener: GroupListener;
-  /**
-   * Discovery on the public topic, which derives from the credentials. Its key also encrypts signals relayed by peers.
-   */
-  readonly publicDiscovery: PeerDiscovery;
-  isOnPublicTopic: boolean;
-  /** Discovery on the private topic of an access-controlled group; null if that topic is unknown or does not exist. */
-  privateDiscovery: PeerDiscovery | null;
-  readonly discoveryAt: (signalingTopic: SignalingTopic) => PeerDiscovery;
-  readonly refusals: RefusalNotice[];
-  /** When the signaling server last accepted this host in a topic, from `Timers.now`. */
-  connectedAt: number;
-  /** The problem last reported to `listener`. */
-  problem?: ConnectionProblem | undefined;
-}
-
-/** Returns the discoveries of the topics that this host has currently joined for the group. */
-const discoveriesOf = ({ publicDiscovery, isOnPublicTopic, privateDiscovery }: JoinedGroup): readonly PeerDiscovery[] =>
-  [privateDiscovery, isOnPublicTopic ? publicDiscovery : null].filter((discovery) => discovery !== null);
-
-/** Returns the group's signaling state and problem. The group counts as connected if any of its topics is connected. */
-const signalingOf = (joined: JoinedGroup): Pick<PeerDiscovery, 'state' | 'problem'> => {
-  const discoveries = discoveriesOf(joined);
-  return discoveries.find(({ state }) => state === 'connected') ?? discoveries[0] ?? joined.publicDiscovery;
-};
-
-function droppedIn(discoveries: readonly PeerDiscovery[]): TransportDiagnosis['dropped'] {
-  const sum = { 'not-sealed': 0, replayed: 0, 'for-another': 0 };
-  for (const { dropped } of discoveries) {
-    for (const fault of ['not-sealed', 'replayed', 'for-another'] as const) sum[fault] += dropped[fault];
-  }
-  return sum;
-}
 
 export class Mesh implements Connector {
   readonly #deps: MeshDeps;
@@ -262,10 +220,7 @@ export class Mesh implements Connector {
 
   async diagnose(group: GroupId): Promise<TransportDiagnosis> {
     const joined = this.#groups.get(group);
-    if (joined === undefined) {
-      const dropped = { 'not-sealed': 0, replayed: 0, 'for-another': 0 };
-      return { signaling: 'closed', dropped, peers: [], refusals: [] };
-    }
+    if (joined === undefined) return { signaling: 'closed', dropped: droppedIn([]), peers: [], refusals: [] };
     const peers = await Promise.all(this.#peersIn(group).map((peer) => peer.diagnose()));
     const { state: signaling } = signalingOf(joined);
     return { signaling, dropped: droppedIn(discoveriesOf(joined)), peers, refusals: [...joined.refusals] };
@@ -302,26 +257,15 @@ export class Mesh implements Connector {
   }
 
   #reportSignaling(joined: JoinedGroup): void {
-    joined.problem = this.#problemOf(joined);
+    joined.problem = problemOf(joined, this.#peers, this.#deps);
     joined.listener.signalingChanged(signalingOf(joined).state, joined.problem);
   }
 
   /** Notifies the groups whose problem has changed, which happens as attempts advance and as time passes. */
   #reportProblems(): void {
     for (const joined of this.#groups.values()) {
-      if (joined.problem !== this.#problemOf(joined)) this.#reportSignaling(joined);
+      if (joined.problem !== problemOf(joined, this.#peers, this.#deps)) this.#reportSignaling(joined);
     }
-  }
-
-  /** Returns why this host is not connected to all hosts that are online in a group. */
-  #problemOf(joined: JoinedGroup): ConnectionProblem | undefined {
-    const { connect, timers } = this.#deps;
-    const { state, problem } = signalingOf(joined);
-    // A server only accepts connections, so it skips this scan of all peers for each of its groups.
-    if (state === 'connecting' || connect.way === 'door') return problem;
-    if (timers.now() - joined.connectedAt < greetingMs) return 'peers-connecting';
-    const problems = [...this.#peers.values()].map((peer) => peer.problemIn(joined.publicDiscovery.group));
-    return peerProblems.find((each) => problems.includes(each));
   }
 
   /** Sends a hello that requests a reply, on a path whose host instance is not known yet. */
