@@ -52,8 +52,10 @@ const changed =
     }
   };
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
+/** Resolves once `channel` is open. If it is still connecting, its earlier `open` handlers have run by then. */
+async function untilOpen(channel: RTCDataChannel): Promise<void> {
+  if (channel.readyState === 'open') return;
+  await new Promise((resolve) => channel.addEventListener('open', resolve, { once: true }));
 }
 
 /** Sends a message on simple-peer's default data channel, which links do not use. Returns why the link closed. */
@@ -66,7 +68,7 @@ async function useUnusedChannel(): Promise<LinkEnd> {
   let ended: (end: LinkEnd) => void = () => undefined;
   const end = new Promise<LinkEnd>((resolve) => (ended = resolve));
   await networkPair([chatty, simplePeer])(silent, { ...silent, closed: ended });
-  await until(() => own.every(({ readyState }) => readyState === 'open'));
+  await Promise.all(own.map(untilOpen));
   for (const channel of own) channel.send('nothing goes here');
   return end;
 }
@@ -103,9 +105,18 @@ async function openWithLateDescriptions(): Promise<LateOpening> {
     });
   });
   const opened = { isOpen: false };
-  const opening = networkPair([late, nativeConnection])(silent, silent).finally(() => (opened.isOpen = true));
-  await until(() => channels.length === 2 && channels.every(({ readyState }) => readyState === 'open'));
-  for (let i = 0; i < 50; i++) await new Promise((resolve) => setTimeout(resolve, 0));
+  const observed: Connect = (initiator, configuration, listener) =>
+    late(initiator, configuration, {
+      ...listener,
+      opened: (lanes) => {
+        opened.isOpen = true;
+        return listener.opened(lanes);
+      },
+    });
+  const opening = networkPair([observed, nativeConnection])(silent, silent);
+  if (channels.length !== 2) throw new Error(`expected two data channels, but found ${channels.length}`);
+  // A connection that ignored the descriptions would report `opened` from the `open` handler of its last channel.
+  await Promise.all(channels.map(untilOpen));
   const isEarly = opened.isOpen;
   shown.are = true;
   for (const connection of connections) connection.dispatchEvent(new Event('signalingstatechange'));
