@@ -19,7 +19,7 @@ import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMemb
 import { withConfiguration } from '../../storage/restore-backup.ts';
 import { loadFrom, resultOf } from '../../storage/storage.ts';
 
-/** The committed state in a backup file. */
+/** The state in a backup file or store. Its log may extend beyond its commit index. */
 export interface Backup extends CommittedState {
   /** The generation in which the backup was made. */
   readonly generation: Generation;
@@ -73,7 +73,7 @@ export async function forceNewGeneration(
 }
 
 /**
- * Replaces this host's member with a new one that has the committed state in `backup` and is not yet in any
+ * Replaces this host's member with a new one that has the state in `backup` and is not yet in any
  * configuration.
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */

@@ -20,13 +20,14 @@ import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { type Backup, configurationIn, replaceMember } from '../../features/recovery/new-generation.ts';
 import { newMemberId, storeNewMember } from '../../storage/new-member.ts';
 import { BackupFolder, inWriteOrder, type Manifest, openStoreFile } from './backup-folder.ts';
-import { type Checkpoint, isAhead, latestOf } from './checkpoint.ts';
+import { latestOf } from './checkpoint.ts';
 import { type GroupIndex, isIncomplete } from './group-index.ts';
 import { reopenNote, startGeneration } from './recovery.ts';
 import { backedUpServerKey } from './server-keys.ts';
 import type { ServerDeps } from './server-deps.ts';
 import { messageOf } from './server-settings.ts';
-import { lastIndexOf, readFile, readStore, replay } from './store-replay.ts';
+import { readFile, readStore, replay } from './store-replay.ts';
+import { isMoreUpToDate, withoutOverwrittenTail } from './uncommitted-tail.ts';
 
 export interface RestoreResult {
   /** The report for the operator, which may have several lines. */
@@ -38,11 +39,6 @@ export interface RestoreResult {
 interface OpenedBackup extends Backup {
   readonly record: GroupRecord;
 }
-
-const positionOf = (backup: Backup): Pick<Checkpoint, 'generation' | 'index'> => ({
-  generation: backup.generation,
-  index: lastIndexOf(backup),
-});
 
 async function openBackup({ files }: Pick<BackupFolder, 'files'>, path: string): Promise<OpenedBackup> {
   const file = await openStoreFile(files, path);
@@ -68,7 +64,7 @@ async function readGroup(folder: BackupFolder, group: GroupId, stores: readonly 
       const backup = await openBackup(folder, folder.pathOf(name));
       if (backup.record.group !== group || backup.record.access !== (manifest ?? backup.record).access) {
         problems.push(`skipped ${name}: it belongs to another group`);
-      } else if (newest === null || isAhead(positionOf(backup), positionOf(newest))) newest = backup;
+      } else if (newest === null || isMoreUpToDate(backup, newest)) newest = backup;
     } catch (error) {
       problems.push(`skipped ${name}: ${messageOf(error)}`);
     }
@@ -246,9 +242,11 @@ async function importGroup(
     ...contents.map((content) => content.manifest?.checkpoint ?? null),
   );
   for (const { newest } of contents) {
-    if (newest !== null && newest !== backup)
-      known = latestOf(known, (await replay(database, group, newest)).checkpoint);
+    if (newest === null || newest === backup) continue;
+    const log = await withoutOverwrittenTail(database, group, newest, known);
+    known = latestOf(known, (await replay(database, group, log)).checkpoint);
   }
+  const source = backup && (await withoutOverwrittenTail(database, group, backup, known));
   await index.retainCheckpoint(group, known);
   // If the process is killed during the import, the group is still reported as waiting for it.
   await index.add({ group, access, rooms }, { restore: 'awaited', ...(manifest && { owner }) });
@@ -266,11 +264,11 @@ async function importGroup(
       const member = newMemberId(stores.host, random);
       const record = { group, member, access, signaling: null, generation: backup?.generation ?? [], ...change };
       if (before?.store !== undefined) await stores.removeGroup(before.store);
-      await storeNewMember(stores, record, backup?.state ?? emptyState([]), backup?.read);
+      await storeNewMember(stores, record, source?.state ?? emptyState([]), source?.read);
       return record;
     }
-    if (backup !== null && isAhead(positionOf(backup), positionOf(stored))) {
-      await replaceMember(stores, before, random, backup);
+    if (source !== null && isMoreUpToDate(source, stored)) {
+      await replaceMember(stores, before, random, source);
     }
     await stores.updateGroup(group, change);
     return before;

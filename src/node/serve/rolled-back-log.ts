@@ -10,7 +10,7 @@ import type { GroupId } from '../../ids.ts';
 import { decodeLogCommand, decodePayload, type DecodedPayload } from '../../machine/log-command.ts';
 import { committedPart } from '../../storage/cross-tab-database.ts';
 import { CarriedRights } from './carried-rights.ts';
-import { replay } from './store-replay.ts';
+import { logUpTo, replay } from './store-replay.ts';
 
 /** Returns the kind of an entry's payload, or null if it has none. */
 export function payloadKindOf({ kind, data }: Entry): DecodedPayload['kind'] | null {
@@ -24,6 +24,8 @@ export function payloadKindOf({ kind, data }: Entry): DecodedPayload['kind'] | n
 /**
  * Returns the committed log without its last terms, as far as they have no command, upgrade, ban or change of
  * permissions. Dropping such a term loses nothing, and it is fetched again if the browsers have it too.
+ * If the uncommitted tail has a command, which may have been acknowledged, those terms and the tail remain as
+ * uncommitted entries instead, which a browser's entries can overwrite.
  */
 export async function withoutIdleTerms(identity: HostIdentity, group: GroupId, stored: Backup): Promise<Backup> {
   const rightsIn = async (backup: Backup): Promise<CarriedRights | null> => {
@@ -45,5 +47,7 @@ export async function withoutIdleTerms(identity: HostIdentity, group: GroupId, s
     if (kinds.has('people') && rights !== null && (await rightsIn(shorter))?.hasSamePermissions(rights) !== true) break;
     kept = shorter;
   }
-  return kept;
+  const tail = stored.state.entries.filter(({ index }) => index > hardState.commit);
+  if (!tail.some((entry) => payloadKindOf(entry) === 'command')) return kept;
+  return { ...kept, state: logUpTo({ ...stored.state, hardState: kept.state.hardState }, Number.POSITIVE_INFINITY) };
 }
