@@ -24,7 +24,7 @@ export function isMoreUpToDate(one: Backup, other: Backup): boolean {
 }
 
 /**
- * Drops the tail of a backup if a checkpoint within it has other permissions, which shows that the tail was overwritten.
+ * Drops the tail of a backup if a checkpoint within it has other permissions: the tail was then overwritten.
  * Its length would otherwise let its permissions take precedence over that checkpoint.
  */
 export async function withoutOverwrittenTail(
