@@ -208,7 +208,8 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   }
 
   get hasState(): boolean {
-    return this.#wasMember || (this.isSecondary && this.hasJoined && this.#isSynced);
+    // A sync source with an empty log, such as a primary tab that is still joining, has no state to pass on.
+    return this.#wasMember || (this.isSecondary && this.hasJoined && this.#isSynced && this.#firstSyncIndex !== 0);
   }
 
   get isUnannounced(): boolean {

@@ -137,3 +137,15 @@ test('joining an access-controlled group waits until the browser is admitted', a
   const third = enter(2);
   expect(await isWaiting(browsers, third)).toBe(true);
 });
+
+test('a secondary tab that closes while its primary tab is joining does not open with the initial state', async () => {
+  const tabs = new Tabs();
+  const { invite } = await left(tabs);
+  const browser = new TestBrowser(tabs, 1);
+  await tabs.outcome(join(browser.open(0), invite, { atOnce: true }));
+  const secondary = browser.open(1);
+  const joining = join(secondary, invite);
+  expect(await isWaiting(tabs, joining)).toBe(true);
+  secondary.close();
+  await expect(tabs.outcome(joining)).rejects.toMatchObject({ code: 'CLOSED' });
+});
