@@ -46,6 +46,10 @@ export class ReplicaSwitch {
   readonly transitions: TransitionQueue = new TransitionQueue((reason) => this.visible.stop(reason));
   readonly #owner: SwitchOwner;
   #state: SwitchState;
+  /** The replicas that a resynchronization has filled: no part of their log comes from this host's store. */
+  readonly #resynced = new WeakSet<GroupReplica>();
+  /** Ends the wait for the latest successor to start. */
+  #endStartup: (() => void) | undefined;
 
   /**
    * @param lock the group's store lock, or null if another tab holds it
@@ -142,8 +146,12 @@ export class ReplicaSwitch {
     const isStale = features.map((feature) => feature.isStoreStale?.(stored)).includes(true);
     // This tab may have released or lost the lock during the awaits above.
     if (!this.isPrimary()) return;
-    if (isStale || stored.isCopy === true) await this.resync();
-    else await this.#startSuccessor(await loadMember(this.#owner, stored, () => this.isPrimary()));
+    if (isStale || stored.isCopy === true) return this.resync();
+    // Another tab has replaced the store from which the visible replica started, so their logs may have diverged.
+    if (!this.#resynced.has(this.visible) && storeOf(this.visible.record) !== storeOf(stored)) this.#markStale();
+    // The stored member starts even if this tab is stale: the group may have no quorum without it.
+    await this.#startSuccessor(await loadMember(this.#owner, stored, () => this.isPrimary()));
+    if (this.visible.isCopy) this.#replaceStaleWhenCurrent(false);
   }
 
   /** Switches to an in-memory replica outside the configuration. Call it in a transition. */
@@ -160,12 +168,16 @@ export class ReplicaSwitch {
   abandonStore({ isSecondary }: Pick<GroupReplica, 'isSecondary'>): boolean {
     const { record, platform, proposals } = this.#owner;
     if (this.isStopped()) return false;
+    // An abandoned successor never starts, and the wait for it would block the transition below.
+    if (!isSecondary) this.#endStartup?.();
     this.#announce('store-abandoned');
     proposals.proposals.pauseUntilCaughtUp();
     this.#markStale();
     this.transitions.run(async () => {
       if (!isSecondary) await this.change(() => platform.database.updateGroup(record.group, { isCopy: true }));
-      await this.resync();
+      // If this tab has taken over meanwhile, only its former in-memory replica is stale, and the store is not.
+      if (isSecondary && !this.networked.isSecondary) this.#replaceStaleWhenCurrent(false);
+      else await this.resync();
     });
     return true;
   }
@@ -180,23 +192,31 @@ export class ReplicaSwitch {
    * current, the application still sees the old state, marked as stale, and the store is left unchanged (I4).
    */
   async resync(): Promise<void> {
+    // A tab that acquires the lock later checks the store first (`startPrimary`): another tab may have replaced it.
+    const replacesStore = this.isPrimary();
     this.#markStale();
     await this.#startSuccessor(await newSecondaryReplica(this.#owner.platform, this.#owner.record, true));
+    this.#resynced.add(this.networked);
+    this.#replaceStaleWhenCurrent(replacesStore);
+  }
+
+  /** Makes the networked replica visible in place of the stale one, once a majority confirms that it is current. */
+  #replaceStaleWhenCurrent(replacesStore: boolean): void {
     const { networked } = this;
     networked.member.read(({ kind }) => {
-      if (kind === 'ready') this.transitions.run(() => this.#finishResync(networked));
+      if (kind === 'ready') this.transitions.run(() => this.#finishResync(networked, replacesStore));
     });
   }
 
-  async #finishResync(current: GroupReplica): Promise<void> {
-    if (this.isStopped() || this.networked !== current) return;
-    if (this.isPrimary()) {
+  async #finishResync(current: GroupReplica, replacesStore: boolean): Promise<void> {
+    if (this.isStopped() || this.networked !== current || this.visible === current) return;
+    if (replacesStore && this.isPrimary()) {
       await this.change(async () => {
         for (const feature of this.#owner.features) await feature.replaceStaleStore?.(current.member);
       });
     }
     this.#makeVisible();
-    if (this.isPrimary()) await this.startPrimary();
+    if (replacesStore && this.isPrimary()) await this.startPrimary();
   }
 
   async #startSuccessor(stored: StoredReplica): Promise<void> {
@@ -207,9 +227,13 @@ export class ReplicaSwitch {
     const { visible, networked } = this;
     const successor = this.#newReplica(stored);
     this.#state = { kind: 'starting', visible, networked, successor };
-    // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages.
-    if (!stored.isSecondary) successor.replicateFrom(visible);
-    await successor.ready;
+    // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages. A
+    // stale predecessor would pass a discarded history off as committed (I3).
+    if (!stored.isSecondary && !visible.isCopy) successor.replicateFrom(visible);
+    await new Promise<void>((resolve) => {
+      this.#endStartup = resolve;
+      void successor.ready.then(resolve);
+    });
     if (successor.member.stopped !== null && !this.isStopped()) throw successor.member.stopped;
     this.#transferLinks(successor);
   }

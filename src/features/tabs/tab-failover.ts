@@ -23,6 +23,8 @@ export class TabFailover implements GroupFeature {
   readonly #stores: SharedStores;
   /** Aborts the pending lock request. Null while this tab is not queued for the lock. */
   #lockRequest: AbortController | null = null;
+  /** Resolves when the latest lock request has ended, and the takeover, if any, is queued. */
+  #lockWait: Promise<void> | undefined;
   /** Sends the commands in closed tabs' outboxes. Null unless this tab runs the stored member. */
   #outboxes: { sender?: OrphanedOutboxes } | null = null;
   readonly #loadOrphans: LoadOrphans;
@@ -57,24 +59,32 @@ export class TabFailover implements GroupFeature {
   async takeOver(): Promise<void> {
     const { record, replicas } = this.#context;
     this.#stores.locks.preempt(record.group);
+    await this.#lockWait;
     await replicas.transitions.whenIdle();
     replicas.checkOpen();
   }
 
-  /** Queues for the store lock, and takes over as the primary when it is acquired. */
+  /**
+   * Queues for the store lock, and takes over as the primary when it is acquired. The wait is not a transition, because
+   * it would block the tab's other transitions, such as a resynchronization, for as long as the primary stays open.
+   */
   #queueForLock(): void {
     const { replicas } = this.#context;
-    if (replicas.transitions.isSuspended) return;
+    const { transitions } = replicas;
+    if (transitions.isSuspended || replicas.isPrimary() || replicas.isStopped() || this.#lockRequest !== null) return;
     const acquired = this.#acquireLock();
-    replicas.transitions.run(async () => {
-      if (await acquired) await replicas.startPrimary();
-    });
+    // A failed request is reported by the transition too.
+    const takeOver = (): void => {
+      transitions.run(async () => {
+        if (await acquired) await replicas.startPrimary();
+      });
+    };
+    this.#lockWait = acquired.then(takeOver, takeOver);
   }
 
   /** Waits until the primary releases the lock or becomes unresponsive. Resolves to whether this call acquired it. */
   async #acquireLock(): Promise<boolean> {
     const { record, replicas } = this.#context;
-    if (replicas.isPrimary() || replicas.isStopped() || this.#lockRequest !== null) return false;
     this.#lockRequest = new AbortController();
     const lock = await this.#stores.locks.waitFor(record.group, this.#lockRequest.signal);
     this.#lockRequest = null;
