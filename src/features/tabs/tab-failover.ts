@@ -69,26 +69,19 @@ export class TabFailover implements GroupFeature {
    * it would block the tab's other transitions, such as a resynchronization, for as long as the primary stays open.
    */
   #queueForLock(): void {
-    const { replicas } = this.#context;
+    const { record, replicas } = this.#context;
     const { transitions } = replicas;
     if (transitions.isSuspended || replicas.isPrimary() || replicas.isStopped() || this.#lockRequest !== null) return;
-    const acquired = this.#acquireLock();
-    // A failed request is reported by the transition too.
-    const takeOver = (): void => {
-      transitions.run(async () => {
-        if (await acquired) await replicas.startPrimary();
-      });
-    };
-    this.#lockWait = acquired.then(takeOver, takeOver);
-  }
-
-  /** Waits until the primary releases the lock or becomes unresponsive. Resolves to whether this call acquired it. */
-  async #acquireLock(): Promise<boolean> {
-    const { record, replicas } = this.#context;
     this.#lockRequest = new AbortController();
-    const lock = await this.#stores.locks.waitFor(record.group, this.#lockRequest.signal);
-    this.#lockRequest = null;
-    return lock !== null && replicas.ownership.hold(lock);
+    const request = this.#stores.locks.waitFor(record.group, this.#lockRequest.signal);
+    this.#lockWait = request.then(
+      (lock) => {
+        this.#lockRequest = null;
+        if (lock !== null && replicas.ownership.hold(lock)) transitions.run(() => replicas.startPrimary());
+      },
+      // A failed request stops the group, like a failed transition.
+      () => transitions.run(() => request.then(() => undefined)),
+    );
   }
 
   /**
