@@ -25,6 +25,7 @@ import { GroupSecrets } from './group-secrets.ts';
 import { inviteKeys, linkKeys } from './invite-key.ts';
 import { InviteLinks } from './invite-links.ts';
 import { requestLateAdmission } from './late-admission.ts';
+import { stopOnKnownRemoval } from './known-removal.ts';
 import { KeyStore } from './key-store.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import { accessByRole } from './people-links.ts';
@@ -142,6 +143,10 @@ export class PeopleAccess {
   ensureAdmission(reconnect: () => void): void {
     const { hasMay, record } = this.#init;
     void this.recheck.run(reconnect);
+    // The removal is handled like a denial, so a standby invite still applies.
+    void stopOnKnownRemoval(this.#replica, () =>
+      this.#replica.current.connections.access.admissionDenied({ reason: 'removed-incarnation', detail: '' }),
+    );
     if (hasMay && record.keys === undefined) void requestLateAdmission(this.#replica, reconnect);
   }
 

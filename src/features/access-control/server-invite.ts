@@ -62,7 +62,7 @@ export class ServerInvite {
     this.#lacked = null;
     if (!hasMay && record.keys === undefined && replica.table?.isEnabled !== true) return null;
     if (!(await this.#awaitRole())) return null;
-    if (this.#awaitsData) {
+    if (this.#awaitsData || this.#isRemoved) {
       this.#lacked = 'data';
       return record.keys === undefined ? null : this.#linkWithoutKey;
     }
@@ -80,7 +80,7 @@ export class ServerInvite {
   }
 
   /**
-   * Waits until the table lists this browser, no peer has data for its stale store, or the group closes. Resolves to
+   * Waits until the table lists this browser, `#awaitsData` or `#isRemoved` holds, or the group closes. Resolves to
    * false instead if the upgrade that enables access control lacks a quorum: the missing voter may be a server that has
    * lost its copy.
    */
@@ -88,10 +88,9 @@ export class ServerInvite {
     const { replica } = this.#init;
     const isListed = (): boolean => replica.role !== null;
     await replica.changes.until(isListed, connectTimeoutMs);
-    await replica.changes.until(
-      () => isListed() || this.#awaitsData || (this.#awaitsUpgrade && !replica.member.hasQuorum),
-    );
-    if (!isListed()) return this.#awaitsData || replica.changes.isClosed;
+    const isStranded = (): boolean => this.#awaitsData || this.#isRemoved;
+    await replica.changes.until(() => isListed() || isStranded() || (this.#awaitsUpgrade && !replica.member.hasQuorum));
+    if (!isListed()) return isStranded() || replica.changes.isClosed;
     await replica.whenApplied();
     return true;
   }
@@ -103,6 +102,15 @@ export class ServerInvite {
   get #awaitsData(): boolean {
     const { record, member } = this.#init.replica.current;
     return record.isCopy === true && member.isEmpty;
+  }
+
+  /**
+   * Whether the table marks this browser as removed, and no leader completes the removal. Only a registration can then
+   * reveal that the server does not host the group.
+   */
+  get #isRemoved(): boolean {
+    const { table, device, member } = this.#init.replica;
+    return !member.hasQuorum && table?.wasRemoved(device) === true;
   }
 
   /** A link that grants no role. A server that has lost its copy finds the group by it, and joins by its device key. */

@@ -1,0 +1,46 @@
+/**
+ * Stops a member whose browser is removed according to its own log. Normally the configuration change that follows the
+ * removal does that, or a peer's denial. Both need a leader, which a page that has closed in between may never find.
+ */
+import { isMember, votersOf } from '../../core/configuration.ts';
+import type { HostId } from '../../ids.ts';
+import type { Member } from '../../member/member.ts';
+import type { ChangeSignal } from './change-signal.ts';
+import type { PeopleTable } from './people-table.ts';
+
+/** The part of `ReplicaView` that shows a removal. */
+interface WatchedReplica {
+  readonly device: HostId;
+  readonly changes: ChangeSignal;
+  readonly member: Pick<Member<unknown, never, unknown>, 'id' | 'hasQuorum' | 'configuration'> & {
+    status(): { readonly applied: number };
+  };
+  readonly table: Pick<PeopleTable, 'wasRemoved'> | null;
+  readonly tableAtLogEnd: Pick<PeopleTable, 'wasRemoved'> | null;
+}
+
+/** How long the member waits for a leader, whose log may readmit this browser. */
+const leaderWaitMs = 5000;
+
+/**
+ * Returns whether our member is a non-voter without a leader, and its browser's removal is committed and not undone by
+ * a later entry. A removed voter keeps running, because the group may need its vote (P17). A member outside the
+ * configuration may have rejoined, and be replaying an earlier removal.
+ */
+function isRemovedWithoutLeader(replica: WatchedReplica): boolean {
+  const { id, hasQuorum, configuration } = replica.member;
+  if (hasQuorum || replica.table?.wasRemoved(replica.device) !== true) return false;
+  if (!isMember(configuration, id) || votersOf(configuration).includes(id)) return false;
+  // Until its demotion is committed, a former voter may still be needed.
+  if (replica.member.status().applied < configuration.version) return false;
+  return replica.tableAtLogEnd?.wasRemoved(replica.device) === true;
+}
+
+/** Calls `stop` whenever the member has known of its removal for `leaderWaitMs`. Runs until the group is closed. */
+export async function stopOnKnownRemoval(replica: WatchedReplica, stop: () => void): Promise<void> {
+  const { changes } = replica;
+  while (await changes.until(() => !changes.isClosed && isRemovedWithoutLeader(replica))) {
+    if (await changes.until(() => changes.isClosed || !isRemovedWithoutLeader(replica), leaderWaitMs)) continue;
+    stop();
+  }
+}
