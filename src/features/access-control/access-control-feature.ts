@@ -41,7 +41,6 @@ export class AccessControlFeature implements GroupFeature {
   constructor(context: FeatureContext, keys: AccessControlKeys, generation: () => Generation) {
     const { machine, record, credentials, platform, connector } = context;
     const hasMay = machine.hasPeople !== undefined;
-    const networked = (): GroupReplica => context.replicas.networked;
     this.#context = context;
     this.access = new PeopleAccess({
       ...keys,
@@ -51,7 +50,7 @@ export class AccessControlFeature implements GroupFeature {
       connector,
       hasMay,
       generation,
-      networked,
+      replicas: () => context.replicas,
     });
     this.people = hasMay
       ? new GroupPeople({

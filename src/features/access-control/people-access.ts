@@ -4,7 +4,6 @@
  */
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import type { GroupReplica } from '../../host/group-replica.ts';
 import { type Platform, randomOf } from '../../host/platform.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
 import type { AccessKind, Credentials } from '../../identity/derived-keys.ts';
@@ -14,7 +13,7 @@ import type { HostId } from '../../ids.ts';
 import type { MemberPolicy } from '../../member/member-policy.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, Connector, Gate, Rendezvous } from '../../transport/transport.ts';
-import { accessPolicy } from './access-policy.ts';
+import { accessPolicy, tableOf } from './access-policy.ts';
 import { AdmissionGate } from './admission-gate.ts';
 import { AdmissionRecheck } from './admission-recheck.ts';
 import { Calendar } from './calendar.ts';
@@ -31,7 +30,7 @@ import type { InviteTerms } from '../../group/people.ts';
 import { accessByRole } from './people-links.ts';
 import { PeopleTable } from './people-table.ts';
 import { RecoveryPolicy } from './recovery-policy.ts';
-import { ReplicaView } from './replica-view.ts';
+import { type Replicas, ReplicaView } from './replica-view.ts';
 import { RoomInvites } from './room-invites.ts';
 import { ServerInvite } from './server-invite.ts';
 import { StandbyInvite } from './standby-invite.ts';
@@ -51,8 +50,7 @@ export interface PeopleAccessInit {
   /** The invites to create when access control is enabled. See `firstInvites` in `invite-links.ts`. */
   readonly firstInvites: readonly InviteTerms[];
   readonly generation: () => Generation;
-  /** Returns the replica that currently owns the group's links. */
-  readonly networked: () => GroupReplica;
+  readonly replicas: () => Replicas;
 }
 
 export class PeopleAccess {
@@ -75,7 +73,7 @@ export class PeopleAccess {
     const { group } = record;
     const { clock } = platform;
     const random = randomOf(platform);
-    const replica = new ReplicaView(browser.id, init.networked, clock);
+    const replica = new ReplicaView(browser.id, init.replicas, clock);
     const store = new KeyStore(platform.database, group);
     const common = { group, clock, member: () => replica.member, table: () => replica.table, act: replica.act };
     const failures: CryptoFailures = {
@@ -221,7 +219,11 @@ export class PeopleAccess {
    * `GroupEntry.accessOf`.
    */
   accessOf(browser: HostId): AccessKind | null | undefined {
-    const people = this.#replica.table;
+    const { table: people, stale, device } = this.#replica;
+    // A stale store still restricts other browsers. It grants nothing, because the group may have revoked that since.
+    const stored = stale === null || browser === device ? null : tableOf(stale.member);
+    if (stored?.wasRemoved(browser) === true) return null;
+    if (accessByRole(stored, browser) === 'read-only' && people?.wasRemoved(browser) !== true) return 'read-only';
     const right = accessByRole(people, browser);
     // A removed voter stays connected until it is demoted (P17). `PeopleLinks` limits what it receives.
     if (right === null && people?.wasRemoved(browser) === true && this.#gate.isVoter(browser)) return 'full';

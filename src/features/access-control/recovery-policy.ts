@@ -6,7 +6,7 @@ import type { Index } from '../../core/types.ts';
 import { type Generation, isDroppedBy, isLostBy, type Recovery } from '../../identity/group-generation.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import { tableAtLogEndOf } from './access-policy.ts';
+import { tableAtLogEndOf, tableOf } from './access-policy.ts';
 import type { KeyStore } from './key-store.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
 import type { PeopleTable } from './people-table.ts';
@@ -58,29 +58,35 @@ export class RecoveryPolicy {
   /**
    * Returns whether, according to our table, every recovery between our generation and `theirs` was forced by an owner
    * or the group's server (P14). A recovery that has entries which we lack is also accepted from any other user whom we
-   * do not know to be removed or demoted. Always true without access control.
+   * do not know to be removed or demoted. A stale store may lack any entry. Always true without access control.
    */
   async acceptsGeneration(theirs: Generation): Promise<boolean> {
-    const people = await this.#tableAtLogEnd();
+    const { stale } = this.#replica;
+    const people = await this.#tableAtLogEnd(stale ?? this.#replica);
     if (people?.isEnabled !== true) return true;
     const [last = null] = this.#replica.member.logTail(1);
     for (let count = this.#generation().length + 1; count <= theirs.length; count++) {
       const began = theirs.slice(0, count);
       const [browser, recovery] = [await recoveredBy(this.#record.group, began), began.at(-1)];
-      const hasUnknownEntries = last !== null && recovery !== undefined && isLostBy(last, recovery);
+      const hasUnknownEntries = stale !== null || (last !== null && recovery !== undefined && isLostBy(last, recovery));
       if (browser === null || !people.mayRecover(browser, hasUnknownEntries)) return false;
     }
     return true;
   }
 
+  /** The member that knows most about permissions. */
+  get #informed(): ReplicaView['member'] {
+    return (this.#replica.stale ?? this.#replica).member;
+  }
+
   /** Describes the removals and demotions that `recovery` has lost, for the RECOVERED error message. */
   lostBy(recovery: Recovery): readonly string[] {
-    const names = this.#replica.tableAtLogEnd?.namesLost(this.#isLostBy(recovery)) ?? [];
+    const names = tableAtLogEndOf(this.#informed)?.namesLost(this.#isLostBy(recovery)) ?? [];
     return names.length === 0 ? [] : [`the removal or demotion of ${names.join(', ')} was lost`];
   }
 
   #isLostBy(recovery: Recovery): (index: Index) => boolean {
-    const { member } = this.#replica;
+    const member = this.#informed;
     const entries = new Map(member.logTail(member.status().lastIndex).map((entry) => [entry.index, entry]));
     return (index) => isDroppedBy(recovery, entries.get(index) ?? { index, term: recovery.term, committed: true });
   }
@@ -90,15 +96,18 @@ export class RecoveryPolicy {
    * Returns a function that persists them.
    */
   retainLost(recovery: Recovery): () => Promise<void> {
-    const people = this.#replica.tableAtLogEnd ?? this.#replica.table;
+    const people = tableAtLogEndOf(this.#informed) ?? tableOf(this.#informed);
     const isOwner = people?.authorOf(this.#replica.device)?.role === 'owner';
     const found = isOwner ? restrictionsIn(people, recovery.index, this.#isLostBy(recovery)) : null;
     return async () => {
       if (found === null || found.operations.length === 0) return;
-      await this.#store.update((keys) => ({
-        ...keys,
-        lost: { ...found, operations: [...(keys.lost?.operations ?? []), ...found.operations] },
-      }));
+      const addedTo = (lost?: LostRestrictions | null): LostRestrictions => ({
+        ...found,
+        operations: [...(lost?.operations ?? []), ...found.operations],
+      });
+      await this.#store.update((keys) => ({ ...keys, lost: addedTo(keys.lost) }));
+      // An empty member enters the new generation without reopening the group.
+      if (this.#replica.member.isEmpty) this.#lost = addedTo(this.#lost);
     };
   }
 

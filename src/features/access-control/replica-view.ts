@@ -15,21 +15,40 @@ import type { Role } from '../../machine/author.ts';
 /** The longest wait for committed entries to be applied. In a busy group, some may always be pending. */
 const applyTimeoutMs = 1000;
 
+/** The part of `ReplicaSwitch` that access control reads. */
+export interface Replicas {
+  readonly visible: GroupReplica;
+  readonly networked: GroupReplica;
+}
+
 export class ReplicaView {
   /** The id of this browser's device key. */
   readonly device: HostId;
   /** Notified after each change of the member, its links or the group secrets. Closed with the group. */
   readonly changes: ChangeSignal;
-  readonly #networked: () => GroupReplica;
+  readonly #replicas: () => Replicas;
 
-  constructor(device: HostId, networked: () => GroupReplica, clock: Pick<Clock, 'every'>) {
+  constructor(device: HostId, replicas: () => Replicas, clock: Pick<Clock, 'every'>) {
     this.device = device;
     this.changes = new ChangeSignal(clock);
-    this.#networked = networked;
+    this.#replicas = replicas;
   }
 
   get current(): GroupReplica {
-    return this.#networked();
+    return this.#replicas().networked;
+  }
+
+  /**
+   * The replica with the data of a stale store, while it knows more about permissions than `current`, which starts
+   * empty (I4). Null once `current` has applied as much or has seen a later recovery, and in a browser that was
+   * removed, which rejoins as a newcomer.
+   */
+  get stale(): GroupReplica | null {
+    const { visible, networked } = this.#replicas();
+    if (!visible.isCopy || networked.member.appliedIndex >= visible.member.appliedIndex) return null;
+    const [stored, { table }] = [tableOf(visible.member), this];
+    if (stored?.isEnabled !== true || stored.authorOf(this.device) === null) return null;
+    return table !== null && table.recoveryNotedAt > stored.recoveryNotedAt ? null : visible;
   }
 
   get member(): GroupReplica['member'] {

@@ -83,16 +83,20 @@ export class GenerationChanges {
   }
 
   async #onNewerGeneration(theirs: Generation): Promise<boolean> {
-    const { networked } = this.#context.replicas;
-    if (networked.member.isEmpty) {
-      this.#adoptGeneration(theirs);
-    } else if (this.#policy === null || (await this.#policy.acceptsGeneration(theirs))) {
-      if (this.#isSteppingDown || this.#context.replicas.isStopped()) return false;
-      this.#isSteppingDown = true;
-      stepDown(this.#context, this.#policy, this.#generations.current, theirs);
-    } else {
+    const { replicas } = this.#context;
+    // While a store is stale, the networked replica starts empty, but the browser is no newcomer.
+    const isNewcomer = replicas.networked.member.isEmpty && !replicas.visible.isCopy;
+    if (!isNewcomer && this.#policy !== null && !(await this.#policy.acceptsGeneration(theirs))) {
       this.#reportRecoveredTwice();
       return true;
+    }
+    const { current } = this.#generations;
+    if (this.#isSteppingDown || replicas.isStopped() || relationOf(current, theirs) !== 'later') return false;
+    if (replicas.networked.member.isEmpty) {
+      this.#adoptGeneration(theirs);
+    } else {
+      this.#isSteppingDown = true;
+      stepDown(this.#context, this.#policy, current, theirs);
     }
     return false;
   }
@@ -128,11 +132,15 @@ export class GenerationChanges {
   /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
   #adoptGeneration(generation: Generation): void {
     const { replicas } = this.#context;
+    const recovery = generation[this.#generations.current.length];
+    const storeLost = replicas.visible.isCopy ? recovery && this.#policy?.retainLost(recovery) : undefined;
     this.#context.attachment.detach();
     // Persist the generation before processing any message from its members (M21).
     const entered = replicas.change(async () => {
-      if (replicas.isPrimary())
+      if (replicas.isPrimary()) {
+        if (storeLost !== undefined) await storeLost();
         await this.#context.platform.database.updateGroup(replicas.networked.record.group, { generation });
+      }
       if (replicas.isStopped()) return;
       this.#generations.current = generation;
       this.#context.attachment.attach();

@@ -1,8 +1,9 @@
 /**
  * Handles forced recovery for one open group. After a permanent loss of quorum, one member starts a new generation from
  * its own log. Hosts of different generations do not connect. A member of the older generation stops, and joins the
- * newer one under a new id when the group is reopened. There are two exceptions. A member without log entries always
- * switches, without stopping. Any other member rejects an unauthorized recovery, and reports a conflict.
+ * newer one under a new id when the group is reopened. There are two exceptions. A member without log entries switches
+ * without stopping. A browser with stored data, even stale data, rejects an unauthorized recovery and reports a
+ * conflict.
  */
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';

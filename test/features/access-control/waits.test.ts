@@ -36,6 +36,7 @@ async function observe(browsers: Browsers, number: number) {
   const shown: Record<string | symbol, unknown> = {};
   const member = overlay(real.member, { policy: overlay(real.member.policy, shown) });
   const clock = new CountingClock();
+  const replica = Object.create(real, { member: { value: member } }) as GroupReplica;
   const access = new PeopleAccess({
     record,
     credentials: await deriveCredentials(record.group, record.access),
@@ -45,7 +46,7 @@ async function observe(browsers: Browsers, number: number) {
     hasMay: true,
     firstInvites: [],
     generation: () => [],
-    networked: () => Object.create(real, { member: { value: member } }) as GroupReplica,
+    replicas: () => ({ visible: replica, networked: replica }),
   });
   await access.restore();
   return { access, clock, shown };
