@@ -6,6 +6,7 @@ import type { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
+import type { Invite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
@@ -25,6 +26,8 @@ export interface OpeningGroup {
   /** The record at the time of opening. The stored one may have changed since. */
   readonly record: GroupRecord;
   readonly options: OpeningOptions<unknown>;
+  /** The invite that the application has opened, if any. It can grant less than `record`. */
+  readonly invite?: Invite | undefined;
   readonly credentials: Credentials;
   readonly platform: GroupPlatform;
   readonly connector: Connector;

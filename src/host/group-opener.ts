@@ -23,6 +23,7 @@ export interface OpenRequest {
   readonly machine: AnyMachine;
   readonly options: OpeningOptions<unknown>;
   readonly given: GivenAddress;
+  readonly invite?: Invite;
 }
 
 /** The record of a group that is about to be opened, and whether its member was just created. */
@@ -60,7 +61,7 @@ export class GroupOpener {
   join(request: OpenRequest, invite: Invite, fields: GroupChange = {}): Promise<AnyGroup> {
     const { group, access } = invite;
     const { database } = this.#platform;
-    return this.#openOnce(request, group, async (lock) => {
+    return this.#openOnce({ ...request, invite }, group, async (lock) => {
       // Wait for queued changes: the member may be moving to another generation.
       const stored = await this.#changing.run(() => database.group(group));
       if (stored !== null && stored.access !== access) {

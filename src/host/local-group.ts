@@ -67,7 +67,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
    */
   static async load(
     container: GroupContainer,
-    { machine, record, options }: Pick<OpeningGroup, 'machine' | 'record' | 'options'>,
+    { machine, record, options, invite }: Pick<OpeningGroup, 'machine' | 'record' | 'options' | 'invite'>,
     lock: StoreLock | null,
   ): Promise<LocalGroup> {
     const { platform, connector } = container;
@@ -75,7 +75,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
       throw new RaftError('STORAGE_CORRUPT', 'the stored group has no secret: rejoin with an invite');
     }
     const credentials = await deriveCredentials(record.group, record.access);
-    const opening = { machine, record, options, credentials, platform, connector };
+    const opening = { machine, record, options, invite, credentials, platform, connector };
     // A store that was abandoned must never act as a member (I3), so only read it into an in-memory replica.
     const startsInMemory = lock === null || record.isCopy === true;
     const first = await (startsInMemory ? newSecondaryReplica(platform, record) : loadMember(opening, record));

@@ -84,7 +84,10 @@ export class OpenGroups implements GroupContainer {
    * and releases it when the group stops or fails to open.
    * @throws RaftError CLOSED, WRONG_MACHINE, STORAGE_CORRUPT, STORAGE_FAILED
    */
-  async open(request: Pick<OpeningGroup, 'machine' | 'record' | 'options'>, lock: StoreLock | null): Promise<AnyGroup> {
+  async open(
+    request: Pick<OpeningGroup, 'machine' | 'record' | 'options' | 'invite'>,
+    lock: StoreLock | null,
+  ): Promise<AnyGroup> {
     const { machine, record } = request;
     const { observer, database } = this.platform;
     let open: LocalGroup;

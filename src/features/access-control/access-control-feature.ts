@@ -4,11 +4,13 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
+import type { KeyPair } from '../../identity/crypto.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
 import { GroupPeople } from './group-people.ts';
+import { readOnlyLinkKeys } from './invite-key.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import { PeopleAccess } from './people-access.ts';
@@ -21,10 +23,24 @@ export { firstKeys } from './invite-links.ts';
 export interface AccessControlKeys {
   readonly browser: HostSigner;
   readonly firstInvites: readonly InviteTerms[];
+  readonly fallbackInvite: KeyPair | null;
 }
 
-export async function loadKeys({ record, credentials, platform }: OpeningGroup): Promise<AccessControlKeys> {
-  return { browser: await hostSigner(platform.database), firstInvites: await firstInvites(record, credentials) };
+/**
+ * Returns whether the application has opened the group's original read-only link in a browser that has stored the
+ * original full link. That browser presents both, because the full link may have been revoked.
+ */
+function hasBothLinks({ record, credentials, invite }: OpeningGroup): boolean {
+  return record.keys === undefined && credentials.kind === 'full' && invite?.access === credentials.readOnlyAccess;
+}
+
+export async function loadKeys(opening: OpeningGroup): Promise<AccessControlKeys> {
+  const { record, credentials, platform } = opening;
+  return {
+    browser: await hostSigner(platform.database),
+    firstInvites: await firstInvites(record, credentials),
+    fallbackInvite: hasBothLinks(opening) ? await readOnlyLinkKeys(credentials) : null,
+  };
 }
 
 const leftOutMessage =

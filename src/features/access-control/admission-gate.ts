@@ -42,6 +42,8 @@ export interface AdmissionGateInit {
    * control already enabled.
    */
   readonly invite: () => Promise<KeyPair> | null;
+  /** The key pair of a second invite, which admits this browser if the group refuses the first. */
+  readonly fallbackInvite?: KeyPair | null;
   /** Returns whether this browser was removed and is rejoining with another invite. */
   readonly isRejoining: () => boolean;
   /** Whether this browser's stored record marks the group as access-controlled. */
@@ -83,6 +85,8 @@ interface AdmissionToken extends Pick<TokenFields, 'proof' | 'recoveries'> {
   readonly browser: HostId;
   /** The `join` operation to propose for the token's sender, or null if it presents no invite. */
   readonly join: Join | null;
+  /** The `join` operation to propose if the group refuses the first. */
+  readonly fallback: Join | null;
 }
 
 /**
@@ -153,7 +157,7 @@ export class AdmissionGate implements Gate {
   }
 
   async createToken(recipientToken?: string): Promise<string> {
-    const { browser, linkHost, invite, member, secrets, isRejoining } = this.#init;
+    const { browser, linkHost, invite, member, secrets, isRejoining, fallbackInvite = null } = this.#init;
     const signature = await browser.sign(this.#statement(linkHost));
     await this.#init.changes.until(() => this.#expectsTable() !== null);
     const hasPeople = this.#expectsTable() !== false;
@@ -165,10 +169,11 @@ export class AdmissionGate implements Gate {
     const isAdmitted = hasPeople ? !isEmpty : people?.isEnabled === true && people.authorOf(browser.id) !== null;
     const keys = isAdmitted && !isRejoining() ? null : await invite();
     const join = keys && (await this.#join(keys));
+    const fallback = join && fallbackInvite && (await this.#join(fallbackInvite));
     const requestedSecret = recipientToken === undefined ? null : (readToken(recipientToken)?.last ?? null);
     const proof = requestedSecret && (await secrets.proofOf(requestedSecret, linkHost));
     const recoveries = countRecoveries(this.#init.generation());
-    return writeToken({ key: browser.publicKey, signature, join, last: secrets.last, proof, recoveries });
+    return writeToken({ key: browser.publicKey, signature, join, last: secrets.last, proof, recoveries, fallback });
   }
 
   async #join({ privateKey, publicKey }: KeyPair): Promise<TokenFields['join']> {
@@ -184,8 +189,10 @@ export class AdmissionGate implements Gate {
     const fields = text === undefined ? null : readToken(text);
     if (fields === null || !(await verify(fields.key, fields.signature, this.#statement(linkHost)))) return null;
     const browser = await hostIdOf(bufferSource(fields.key));
-    const { join, proof, recoveries } = fields;
-    return { browser, join: join && { kind: 'join', device: browser, name: '', ...join }, proof, recoveries };
+    const { join, fallback, proof, recoveries } = fields;
+    const operationOf = (invite: TokenFields['join']): Join | null =>
+      invite && { kind: 'join', device: browser, name: '', ...invite };
+    return { browser, join: operationOf(join), fallback: operationOf(fallback), proof, recoveries };
   }
 
   /** Returns whether a browser is trusted provisionally because it has proved knowledge of our latest group secret. */
@@ -276,7 +283,7 @@ export class AdmissionGate implements Gate {
     if (pass !== null && this.isInConfiguration(pass.browser)) return this.#admitUnlistedMember(pass);
     // Without a leader, the group may need a removed voter in order to commit that voter's demotion (P17).
     if (pass !== null && !hasQuorum && this.isVoter(pass.browser)) return null;
-    if (pass !== null && pass.join !== null) return this.#requestAdmission(pass.browser, pass.join);
+    if (pass !== null && pass.join !== null) return this.#requestAdmission(pass.browser, pass.join, pass.fallback);
     if (text === undefined && hasOldLinks()) return null;
     if (hasQuorum) return pass !== null && people.wasRemoved(pass.browser) ? removed : uninvited;
     return (await this.#knowsOurSecret(linkHost, pass)) ? null : 'not-yet';
@@ -286,9 +293,9 @@ export class AdmissionGate implements Gate {
    * Admits a browser that has a member in our configuration but is not in our table. If it presents an invite, it may
    * have joined while access control was being enabled, and then still needs a `join` (P15).
    */
-  async #admitUnlistedMember({ browser, join }: AdmissionToken): Promise<AdmissionDenial | null> {
+  async #admitUnlistedMember({ browser, join, fallback }: AdmissionToken): Promise<AdmissionDenial | null> {
     if (join === null) return null;
-    const decision = this.#requestAdmission(browser, join);
+    const decision = this.#requestAdmission(browser, join, fallback);
     if (this.#init.member().hasQuorum && !this.isVoter(browser)) return decision;
     // Committing the `join` may need this member, so it cannot wait for the decision.
     decision.catch(() => undefined);
@@ -324,11 +331,13 @@ export class AdmissionGate implements Gate {
    * Requests admission of a new device. Resolves to null if the group admits it, or to the denial. Concurrent requests
    * for one device share a decision. A request is denied at once if `maxWaiting` other devices are pending.
    */
-  #requestAdmission(browser: HostId, join: Join): Promise<AdmissionDenial | null> {
+  #requestAdmission(browser: HostId, join: Join, fallback: Join | null): Promise<AdmissionDenial | null> {
     const known = this.#waiting.get(browser);
     if (known !== undefined) return known;
     if (this.#waiting.size >= maxWaiting) return Promise.resolve(unavailable);
-    const decision = this.#decide(browser, join).finally(() => this.#waiting.delete(browser));
+    const decision = this.#decide(browser, join)
+      .then((denial) => (denial?.reason === uninvited.reason && fallback ? this.#decide(browser, fallback) : denial))
+      .finally(() => this.#waiting.delete(browser));
     this.#waiting.set(browser, decision);
     return decision;
   }

@@ -26,6 +26,8 @@ export interface TokenFields {
   readonly proof: Uint8Array | null;
   /** Zero in the tokens of earlier releases, which also ignore these trailing fields. */
   readonly recoveries: RecoveryCounts;
+  /** A second invite, to try if the group refuses `join`. Earlier releases ignore it. */
+  readonly fallback: TokenFields['join'];
 }
 
 const proofBytes = 32;
@@ -34,9 +36,10 @@ export function countRecoveries(generation: Generation): RecoveryCounts {
   return { total: generation.length, unsigned: generation.findLastIndex(({ proof }) => proof === undefined) + 1 };
 }
 
-export function writeToken({ key, signature, join, last, proof, recoveries }: TokenFields): string {
+export function writeToken({ key, signature, join, last, proof, recoveries, fallback }: TokenFields): string {
   const { total, unsigned } = recoveries;
-  return toBase64Url(encode([key, signature, join && [join.invite, join.proof], last, proof, total, unsigned]));
+  const fields = [key, signature, join && [join.invite, join.proof], last, proof, total, unsigned];
+  return toBase64Url(encode(fallback === null ? fields : [...fields, [fallback.invite, fallback.proof]]));
 }
 
 /** Returns null if the token is malformed. */
@@ -51,6 +54,7 @@ export function readToken(text: string): TokenFields | null {
       last: fields.textOrNull(isSecret),
       proof: fields.bytesOrNull(proofBytes),
       recoveries: { total: count(), unsigned: count() },
+      fallback: fields.remaining === 0 || fields.takeNull() ? null : fields.record(readJoin),
     };
   } catch {
     return null;

@@ -49,6 +49,8 @@ export interface PeopleAccessInit {
   readonly hasMay: boolean;
   /** The invites to create when access control is enabled. See `firstInvites` in `invite-links.ts`. */
   readonly firstInvites: readonly InviteTerms[];
+  /** See `AdmissionGateInit.fallbackInvite`. */
+  readonly fallbackInvite?: KeyPair | null;
   readonly generation: () => Generation;
   readonly replicas: () => Replicas;
 }
@@ -108,6 +110,7 @@ export class PeopleAccess {
       generation,
       linkHost: connector.host,
       invite: () => this.#invite(),
+      fallbackInvite: init.fallbackInvite ?? null,
       hasOldLinks: () => this.#invites.isOldFullLinkOpen,
       hasPeople: record.keys !== undefined,
       isCreator: record.keys?.cameBy === null && record.keys.made.length > 0,
