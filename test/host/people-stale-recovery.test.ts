@@ -1,4 +1,4 @@
-/** P14 and P19 in a browser whose store is stale, so that the replica which owns its links has no access-control table. */
+/** P14 and P19 in a browser whose store is stale, so that the replica which owns its links has no table of people. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RecoveryPolicy } from '../../src/features/access-control/recovery-policy.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
