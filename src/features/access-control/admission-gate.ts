@@ -43,7 +43,7 @@ export interface AdmissionGateInit {
    */
   readonly invite: () => Promise<KeyPair> | null;
   /** The key pair of a second invite, which admits this browser if the group refuses the first. */
-  readonly fallbackInvite?: KeyPair | null;
+  readonly fallbackInvite?: KeyPair | null | undefined;
   /** Returns whether this browser was removed and is rejoining with another invite. */
   readonly isRejoining: () => boolean;
   /** Whether this browser's stored record marks the group as access-controlled. */
@@ -157,7 +157,7 @@ export class AdmissionGate implements Gate {
   }
 
   async createToken(recipientToken?: string): Promise<string> {
-    const { browser, linkHost, invite, member, secrets, isRejoining, fallbackInvite = null } = this.#init;
+    const { browser, linkHost, invite, member, secrets, isRejoining, fallbackInvite } = this.#init;
     const signature = await browser.sign(this.#statement(linkHost));
     await this.#init.changes.until(() => this.#expectsTable() !== null);
     const hasPeople = this.#expectsTable() !== false;
@@ -169,7 +169,7 @@ export class AdmissionGate implements Gate {
     const isAdmitted = hasPeople ? !isEmpty : people?.isEnabled === true && people.authorOf(browser.id) !== null;
     const keys = isAdmitted && !isRejoining() ? null : await invite();
     const join = keys && (await this.#join(keys));
-    const fallback = join && fallbackInvite && (await this.#join(fallbackInvite));
+    const fallback = join && fallbackInvite ? await this.#join(fallbackInvite) : null;
     const requestedSecret = recipientToken === undefined ? null : (readToken(recipientToken)?.last ?? null);
     const proof = requestedSecret && (await secrets.proofOf(requestedSecret, linkHost));
     const recoveries = countRecoveries(this.#init.generation());

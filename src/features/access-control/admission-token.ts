@@ -54,7 +54,7 @@ export function readToken(text: string): TokenFields | null {
       last: fields.textOrNull(isSecret),
       proof: fields.bytesOrNull(proofBytes),
       recoveries: { total: count(), unsigned: count() },
-      fallback: fields.remaining === 0 || fields.takeNull() ? null : fields.record(readJoin),
+      fallback: fields.remaining > 0 ? fields.record(readJoin) : null,
     };
   } catch {
     return null;

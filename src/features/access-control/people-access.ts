@@ -110,7 +110,7 @@ export class PeopleAccess {
       generation,
       linkHost: connector.host,
       invite: () => this.#invite(),
-      fallbackInvite: init.fallbackInvite ?? null,
+      fallbackInvite: init.fallbackInvite,
       hasOldLinks: () => this.#invites.isOldFullLinkOpen,
       hasPeople: record.keys !== undefined,
       isCreator: record.keys?.cameBy === null && record.keys.made.length > 0,

@@ -47,7 +47,7 @@ export class ReplicaView {
     const { visible, networked } = this.#replicas();
     if (!visible.isCopy || networked.member.appliedIndex >= visible.member.appliedIndex) return null;
     const [stored, { table }] = [tableOf(visible.member), this];
-    if (stored?.isEnabled !== true || stored.authorOf(this.device) === null) return null;
+    if (!stored?.authorOf(this.device)) return null;
     return table !== null && table.recoveryNotedAt > stored.recoveryNotedAt ? null : visible;
   }
 

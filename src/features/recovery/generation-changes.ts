@@ -133,12 +133,12 @@ export class GenerationChanges {
   #adoptGeneration(generation: Generation): void {
     const { replicas } = this.#context;
     const recovery = generation[this.#generations.current.length];
-    const storeLost = replicas.visible.isCopy ? recovery && this.#policy?.retainLost(recovery) : undefined;
+    const storeLost = recovery && this.#policy?.retainLost(recovery);
     this.#context.attachment.detach();
     // Persist the generation before processing any message from its members (M21).
     const entered = replicas.change(async () => {
       if (replicas.isPrimary()) {
-        if (storeLost !== undefined) await storeLost();
+        await storeLost?.();
         await this.#context.platform.database.updateGroup(replicas.networked.record.group, { generation });
       }
       if (replicas.isStopped()) return;
