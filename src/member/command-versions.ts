@@ -7,17 +7,15 @@
  * applied wins. A command of a newer version is briefly held back first, because an upgrade may be imminent.
  */
 import type { Raft } from '../core/raft.ts';
-import type { NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { awaitingUpgrade, convertPayload } from '../machine/command-conversion.ts';
-import { decodePayload, encodePayload, maxVersion, versionOf } from '../machine/log-command.ts';
+import { encodePayload, maxVersion, versionOf } from '../machine/log-command.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { PeerReports } from './peer-reports.ts';
+import type { UpgradingMember } from './pending-upgrades.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposals } from './proposals.ts';
-
-/** How long a command waits for the group to upgrade, in election timeouts. */
-const holdTimeouts = 3;
+import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
 
 /**
  * The payload sent in place of an unconvertible command. No group runs its version, so members of every release reject
@@ -25,35 +23,18 @@ const holdTimeouts = 3;
  */
 const placeholder = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
 
-export interface CommandVersionsInit {
-  readonly raft: Pick<Raft, 'contact' | 'commit' | 'electionTicks'>;
+export interface CommandVersionsInit extends UpgradingMember {
+  readonly raft: UpgradingMember['raft'] & Pick<Raft, 'contact'>;
   readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'conversion'>;
   readonly machine: { readonly version: number | null; readonly stateError: RaftError | null };
-  readonly peers: Pick<PeerReports, 'leadersVersionLimit' | 'leaderForUpgrade'>;
-  readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'firstUpgrade' | 'settledTo' | 'sendAhead'>;
+  readonly peers: UpgradingMember['peers'] & Pick<PeerReports, 'leadersVersionLimit'>;
+  readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'upgrades' | 'settledTo'>;
   readonly maxCommandBytes: number;
   /**
    * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
    * failed.
    */
   readonly untilCaughtUp: (done: (isCaughtUp: boolean) => void) => void;
-  /** Requests a leadership transfer. Returns a function that cancels the request. */
-  readonly requestLeader: (id: NodeId) => () => void;
-}
-
-/**
- * The state of waiting for an upgrade. The wait restarts when the leader's term, the group's version or the leader's
- * version limit changes, and when this member gains or loses a pending upgrade.
- */
-interface UpgradeWait {
-  readonly circumstances: string;
-  ticks: number;
-  isConfirming: boolean;
-  /**
-   * The upgrade sent ahead of the held commands, and the value of `ticks` at which to resend it; null if there is none.
-   */
-  ahead: { readonly batch: ProposalBatch; dueAt: number } | null;
-  cancelTransfer: (() => void) | null;
 }
 
 export class CommandVersions {
@@ -100,15 +81,20 @@ export class CommandVersions {
     const running = this.#running;
     if (running === 0) return payloads;
     const { proposals } = this.#init;
-    const upgrade = proposals.firstUpgrade(running);
+    const { upgrades } = proposals;
+    const upgrade = upgrades?.first(running);
     const isFirst = sequence === proposals.settledTo + 1;
     // An upgrade is sent alone: the commands before it determine whether the state can be migrated, and its outcome
     // determines the version of the commands after it.
-    if (upgrade !== null && (upgrade.sequence ?? sequence) < sequence) return [];
+    if (upgrade !== undefined && (upgrade.sequence ?? sequence) < sequence) return [];
     const ready: Uint8Array[] = [];
     for (const payload of payloads) {
       const isHead = isFirst && ready.length === 0;
-      if (payload === upgrade?.payload) return isHead ? this.#prepareUpgrade(payload) : ready;
+      if (upgrades !== null && payload === upgrade?.payload) {
+        if (!isHead) break;
+        const prepared = upgrades.prepare(payload, this.#init, () => this.#currentWait());
+        return prepared instanceof RaftError ? [this.#refuse(payload, prepared)] : prepared;
+      }
       const converted = versionOf(payload) === running ? payload : this.#convert(payload, running);
       if (!(converted instanceof RaftError)) {
         ready.push(converted);
@@ -142,38 +128,10 @@ export class CommandVersions {
     return placeholder;
   }
 
-  #prepareUpgrade(payload: Uint8Array): readonly Uint8Array[] {
-    const failure = this.#migrationFailure(payload);
-    if (failure === null) return this.#isLeaderReady(payload) ? [payload] : [];
-    return [this.#refuse(payload, new RaftError('REJECTED', failure.message, { cause: failure }))];
-  }
-
-  /**
-   * Returns the error that migrating the current state would cause, or null. An upgrade that would fail must not reach
-   * the log, because members with older code halt at an upgrade regardless of its outcome.
-   */
-  #migrationFailure(upgrade: Uint8Array): RaftError | null {
-    const { definition, machine } = this.#init;
-    return decodePayload(upgrade).version === definition.version ? machine.stateError : null;
-  }
-
-  /**
-   * Returns whether the upgrade can be sent to the current leader. A leader from an earlier release has no
-   * `VersionGuard`, so this first requests a leadership transfer, and returns false until it happens or times out.
-   */
-  #isLeaderReady(upgrade: Uint8Array): boolean {
-    const { peers, raft, requestLeader } = this.#init;
-    const successor = peers.leaderForUpgrade(versionOf(upgrade));
-    if (successor === null) return true;
-    const wait = this.#currentWait();
-    wait.cancelTransfer ??= requestLeader(successor);
-    return wait.ticks >= holdTimeouts * raft.electionTicks - 1;
-  }
-
   #currentWait(): UpgradeWait {
     const { raft, peers, proposals } = this.#init;
     const running = this.#running;
-    const isUpgrading = proposals.firstUpgrade(running) !== null;
+    const isUpgrading = proposals.upgrades?.first(running) !== undefined;
     const circumstances = [raft.contact?.term, running, peers.leadersVersionLimit, isUpgrading].join();
     if (this.#wait?.circumstances !== circumstances) {
       this.#wait?.cancelTransfer?.();
@@ -188,7 +146,7 @@ export class CommandVersions {
   #hold(send: (batch: ProposalBatch) => boolean): void {
     const { raft, proposals, untilCaughtUp } = this.#init;
     const wait = this.#currentWait();
-    this.#sendUpgradeAhead(wait, send);
+    proposals.upgrades?.sendAhead(this.#running, wait, this.#init, send);
     if (wait.ticks < holdTimeouts * raft.electionTicks || wait.isConfirming) return;
     // This member may merely be lagging, so it gives up only after a linearizable read.
     wait.isConfirming = true;
@@ -197,18 +155,5 @@ export class CommandVersions {
       if (!isCaughtUp || this.#currentWait() !== wait) return;
       for (const { payload } of proposals.list) this.#overdue.add(payload);
     });
-  }
-
-  /**
-   * Sends a copy of a pending upgrade in a separate session, because an upgrade queued behind the held command would
-   * otherwise deadlock with it. The duplicate is harmless: upgrades are idempotent.
-   */
-  #sendUpgradeAhead(wait: UpgradeWait, send: (batch: ProposalBatch) => boolean): void {
-    const { raft, proposals } = this.#init;
-    const upgrade = proposals.firstUpgrade(this.#running);
-    if (upgrade === null || this.#migrationFailure(upgrade.payload) !== null) return;
-    if (!this.#isLeaderReady(upgrade.payload)) return;
-    wait.ahead ??= { batch: proposals.sendAhead(upgrade, raft.commit), dueAt: 0 };
-    if (wait.ticks >= wait.ahead.dueAt && send(wait.ahead.batch)) wait.ahead.dueAt = wait.ticks + raft.electionTicks;
   }
 }

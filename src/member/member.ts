@@ -27,6 +27,7 @@ import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './propos
 import type { ReadOutcome } from './reads.ts';
 import { createComponents, type MemberInit, type MemberComponents } from './member-components.ts';
 import type { AttachedPolicy } from './member-policy.ts';
+import type { PendingUpgrades } from './pending-upgrades.ts';
 
 export class Member<State, Command, Result> {
   readonly id: NodeId;
@@ -135,9 +136,11 @@ export class Member<State, Command, Result> {
    * Proposes to upgrade the group to this code's machine version, and calls `settle` once with the outcome. Members
    * with older code halt at the upgrade. Has no effect if the group already runs this version. Fails with REJECTED if
    * `migrate` throws, or if the version is above the leader's `versionLimit` (cause: UPGRADE_TOO_EARLY).
+   * @param Upgrades the class that sends upgrades, which a page downloads on demand
    * @throws RaftError BUSY, or the error that stopped or halted the member. The upgrade was then not proposed.
    */
-  proposeUpgrade(settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
+  proposeUpgrade(settle: (outcome: ProposalOutcome<Result>) => void, Upgrades: typeof PendingUpgrades): ProposalHandle {
+    this.#components.proposals.trackUpgrades(Upgrades);
     return this.#propose(() => this.#components.machine.upgrade, settle, null);
   }
 

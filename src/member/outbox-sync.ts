@@ -11,6 +11,7 @@ import type { RaftError } from '../errors.ts';
 import type { SessionId } from '../machine/log-command.ts';
 import type { StoredProposal } from '../storage/storage.ts';
 import { Outbox, type OutboxInit } from './outbox.ts';
+import { PendingUpgrades } from './pending-upgrades.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 import type { OutboxState, Proposal } from './proposal.ts';
 
@@ -254,10 +255,16 @@ export class OutboxSync<Result> {
   }
 }
 
-/** An outbox, with the class that connects it to a queue. `Proposals` receives both, and so imports neither. */
+/** An outbox, with the classes that its proposals need. `Proposals` receives them, and so imports none of them. */
 export interface BoundOutbox {
   readonly outbox: Outbox;
   readonly Sync: typeof OutboxSync;
+  /** Sends the upgrades that are restored from the outbox. */
+  readonly Upgrades: typeof PendingUpgrades;
 }
 
-export const bindOutbox = (init: OutboxInit): BoundOutbox => ({ outbox: new Outbox(init), Sync: OutboxSync });
+export const bindOutbox = (init: OutboxInit): BoundOutbox => ({
+  outbox: new Outbox(init),
+  Sync: OutboxSync,
+  Upgrades: PendingUpgrades,
+});

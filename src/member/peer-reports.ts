@@ -40,9 +40,6 @@ const maxClockOffsetMs = 60_000;
  */
 const clockStepMs = 1000;
 
-/** Leaders with an earlier minor version of the wire format have no `VersionGuard`. */
-const minorWithVersionGuard = 4;
-
 /** Replicas with an earlier minor version time out between slow heartbeats (E22). */
 export const minorWithSlowHeartbeats = 5;
 
@@ -409,18 +406,6 @@ export class PeerReports {
    */
   hasLeft(id: NodeId): boolean {
     return this.#left.has(id) && !this.linked.some((peer) => haveSameHost(peer, id));
-  }
-
-  /**
-   * Returns a voter that should take over leadership before an upgrade to `version`, because the leader is a page from
-   * a release without `VersionGuard`. Null if the leader is suitable, or no other voter is.
-   */
-  leaderForUpgrade(version: number): NodeId | null {
-    const { leader, configuration } = this.#init.raft;
-    const hasGuard = (id: NodeId): boolean =>
-      (this.#linked.get(id)?.minor ?? minorWithVersionGuard) >= minorWithVersionGuard;
-    if (leader === null || hasGuard(leader) || this.isAlwaysOn(leader)) return null;
-    return configuration.voters.find((id) => hasGuard(id) && (this.machineVersionOf(id) ?? 0) >= version) ?? null;
   }
 
   /** Returns the machine version of a replica's code; null if the replica is disconnected. */

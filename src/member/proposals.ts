@@ -9,9 +9,10 @@ import type { Index } from '../core/types.ts';
 import { type Outcome, RaftError } from '../errors.ts';
 import type { HostId } from '../ids.ts';
 import { reasonForPeople } from '../machine/committed-command.ts';
-import { isUpgrade, type SessionId, sessionId, versionOf } from '../machine/log-command.ts';
+import { type SessionId, sessionId } from '../machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../machine/replicated-machine.ts';
 import type { BoundOutbox, OutboxSync } from './outbox-sync.ts';
+import type { PendingUpgrades } from './pending-upgrades.ts';
 import { type ProposalLimits, checkCapacity } from './member-options.ts';
 import type { ProposalMeter } from './member-metrics.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
@@ -54,8 +55,8 @@ export class Proposals<Result> {
   readonly restored: readonly RestoredProposal<Result>[];
   /** The proposals of closed tabs, which appear in `list` but are sent by other replicas. */
   readonly #orphaned = new Set<Proposals<Result>>();
-  /** The pending proposals that are machine upgrades, in order. */
-  readonly #upgrades = new Set<Proposal<Result>>();
+  /** The pending proposals that are machine upgrades. Null until `trackUpgrades` is called. */
+  upgrades: PendingUpgrades | null = null;
   /** For each payload that was replaced by a placeholder, the error to report to its caller. See `CommandVersions`. */
   readonly refusals: WeakMap<Uint8Array, RaftError> = new WeakMap();
   #list: readonly RestoredProposal<Result>[] = [];
@@ -78,6 +79,7 @@ export class Proposals<Result> {
     this.#clock = clock;
     this.#newSession = newSession;
     this.#limits = limits;
+    if (outbox !== null) this.trackUpgrades(outbox.Upgrades);
     this.#outboxSync = outbox && this.#syncWith(outbox);
     const { session = null, commands = [] } =
       this.#outboxSync?.restore(({ payload, time: wallTime, expires }) =>
@@ -101,26 +103,13 @@ export class Proposals<Result> {
     const expiry =
       expiresInMs === null ? null : { now: this.#clock.now() + expiresInMs, wallTime: wallTime + expiresInMs };
     const proposal = new Proposal<Result>({ payload, time, wallTime, expiry, owner: this });
-    if (isUpgrade(payload)) {
-      this.#upgrades.add(proposal);
-      proposal.whenSettled(() => this.#upgrades.delete(proposal));
-    }
+    this.upgrades?.track(proposal);
     return proposal;
   }
 
-  /** Returns the first pending upgrade to a version above `running`; null if there is none. */
-  firstUpgrade(running: number): ProposalHandle | null {
-    for (const upgrade of this.#upgrades) if (versionOf(upgrade.payload) > running) return upgrade;
-    return null;
-  }
-
-  /**
-   * Returns a batch with a copy of a pending upgrade, in a new session. The upgrade can no longer be withdrawn.
-   * @param opened an index that is known to be committed
-   */
-  sendAhead(upgrade: ProposalHandle, opened: Index): ProposalBatch {
-    for (const proposal of this.#upgrades) if (proposal === upgrade) proposal.isSentAhead = true;
-    return { session: this.#newSession(opened), sequence: 1, known: 0, payloads: [upgrade.payload] };
+  /** Starts to track upgrades. Must be called before an upgrade is added or restored. */
+  trackUpgrades(Upgrades: typeof PendingUpgrades): void {
+    this.upgrades ??= new Upgrades(this.#newSession);
   }
 
   /** The highest sequence number that has an outcome. */
@@ -214,7 +203,7 @@ export class Proposals<Result> {
     if (proposal instanceof Proposal && proposal.isSentAhead) return false;
     const withdrawn = this.#queue.takeUnassigned(proposal);
     if (withdrawn === undefined) return false;
-    this.#upgrades.delete(withdrawn);
+    this.upgrades?.delete(withdrawn);
     const fail = (): void => withdrawn.settle({ kind: 'failed', error });
     if (this.#outboxSync === null) fail();
     else this.#outboxSync.withdraw(withdrawn, fail);

@@ -7,6 +7,7 @@ import type { Group } from '../../src/group/group.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { defaultSessionLimits } from '../../src/machine/sessions.ts';
 import { defaultMemberOptions } from '../../src/member/member-options.ts';
+import { PendingUpgrades } from '../../src/member/pending-upgrades.ts';
 import { Groups, hasEnded, turns } from './groups.ts';
 
 type Words = readonly string[];
@@ -533,7 +534,7 @@ describe('a group that is upgraded', () => {
     let isMoved = false;
     world.member(others[0] ?? '').proposeUpgrade(() => {
       isMoved = true;
-    });
+    }, PendingUpgrades);
     await world.until(() => isMoved, 'the new version');
     world.heal();
     await world.until(() => (tab.status().member.outgrown ?? null) !== null, 'older code to notice');

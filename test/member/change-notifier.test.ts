@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 import type { MemberStatus } from '../../src/member/member-status.ts';
+import { PendingUpgrades } from '../../src/member/pending-upgrades.ts';
 import { type Process, World } from './world.ts';
 
 const initial: readonly string[] = [];
@@ -93,7 +94,7 @@ test('every field of the status notifies the listener when it changes', () => {
     world.reopen(name);
     world.run(3000);
   }
-  world.member(follower).proposeUpgrade(() => undefined);
+  world.member(follower).proposeUpgrade(() => undefined, PendingUpgrades);
   world.run(2000);
   world.close(other);
   world.run(500);
