@@ -2,6 +2,7 @@
 import { parentPort } from 'node:worker_threads';
 import { expiryScenarios } from '../../toolkit/server-simulation/expiry-scenarios.ts';
 import { networkScenarios } from '../../toolkit/server-simulation/network-scenarios.ts';
+import { outboxScenarios } from '../../toolkit/server-simulation/outbox-scenarios.ts';
 import { runSeed } from '../../toolkit/server-simulation/run.ts';
 import { scenarios } from '../../toolkit/server-simulation/scenarios.ts';
 
@@ -9,6 +10,6 @@ parentPort?.on('message', (job: number | { readonly seed: number; readonly scena
   const run =
     typeof job === 'number'
       ? runSeed(job)
-      : runSeed(job.seed, { ...scenarios, ...networkScenarios, ...expiryScenarios }[job.scenario]);
+      : runSeed(job.seed, { ...scenarios, ...networkScenarios, ...expiryScenarios, ...outboxScenarios }[job.scenario]);
   void run.then((result) => parentPort?.postMessage(result));
 });

@@ -117,6 +117,17 @@ async function needsBackup(stage: Stage, site: Site): Promise<boolean> {
   return newest > 0 && copies.some(({ recoveries, isStale }) => isStale && recoveries === newest);
 }
 
+/**
+ * Waits until the outboxes have delivered the removals and role changes whose outcome is unknown. Such a change revokes
+ * the invites that precede it in the log (P8), including those that were created after its tab had closed.
+ */
+async function awaitRoleChanges(stage: Stage, site: Site): Promise<void> {
+  const authors = new Set([...site.unsettledChanges].map(({ author }) => author));
+  const isDrained = ({ browser, isRefused, group }: Page): boolean =>
+    !authors.has(browser) || isRefused || group?.status().member.pending === 0;
+  if (await stage.scheduler.until(() => stage.pagesOf(site).every(isDrained), limitMs)) site.unsettledChanges.clear();
+}
+
 /** All browsers return. The server must lead the group again, and each member must see a new write. */
 async function reunite(stage: Stage, site: Site): Promise<void> {
   const { scheduler, dice } = stage;
@@ -145,6 +156,7 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
   const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);
   await Promise.all(members.map(([browser]) => catchUp(stage, site, browser, write)));
   if (site.deployed >= (site.plan.accessControlFrom ?? Infinity)) {
+    if (site.plan.hasOutbox && site.unsettledChanges.size > 0) await awaitRoleChanges(stage, site);
     const until = Math.floor(scheduler.date) + (dice.chance(0.7) ? hourMs / 2 : 2 * dayMs);
     const terms = { role: 'editor', isSingleUse: false, until } as const;
     site.entrance = await insist(stage, site, 'no owner can make an invite', () => {

@@ -41,6 +41,8 @@ export class Site {
   visitedAt = 0;
   /** Whether a change of roles or invites is in flight. They are made one at a time. */
   isManaging = false;
+  /** The removals and role changes whose outcome is unknown. An outbox may deliver them when their browser returns. */
+  readonly unsettledChanges: Set<{ readonly author: Browser }> = new Set();
   /** Whether a removal or a lower role may have ended the invite behind the room's name. */
   mayBeClosedByName = false;
   /** Of the files that were proposed. */

@@ -1,6 +1,7 @@
 /** What users do with roles, invites and links. */
 import { RaftError } from '../../../src/errors.ts';
 import type { EndedInvite } from '../../../src/group/people.ts';
+import type { Browser } from '../browser.ts';
 import type { Acknowledgement } from '../model/ledger.ts';
 import { type Link, type ModelRole, ranks } from '../model/rights.ts';
 import type { Page, SimGroup } from '../page.ts';
@@ -67,7 +68,12 @@ function addSuccessors({ rights }: Site, ended: readonly EndedInvite[], now: num
 }
 
 /** Gives a person another role, or removes the person. */
-function changeRole(page: Page, stage: Stage, role: ModelRole, among: 'all' | 'voters' = 'all'): boolean {
+export function changeRole(
+  page: Page,
+  stage: Stage,
+  role: ModelRole,
+  among: 'all' | 'voters' | Browser = 'all',
+): boolean {
   const { site, group } = page;
   const { dice, scheduler, report } = stage;
   const candidates = [...site.visitors].flatMap(([browser, visitor]) => {
@@ -77,7 +83,8 @@ function changeRole(page: Page, stage: Stage, role: ModelRole, among: 'all' | 'v
   const voters = stage
     .pagesOf(site)
     .flatMap(({ isVoter, browser }) => (isVoter && browser !== page.browser ? browser : []));
-  const target = dice.pick(candidates.filter(({ browser }) => among === 'all' || voters.includes(browser)));
+  const eligible = among === 'voters' ? voters : [among];
+  const target = dice.pick(candidates.filter(({ browser }) => among === 'all' || eligible.includes(browser)));
   if (target === undefined) return false;
   const { browser, visitor, person } = target;
   const proposedAt = scheduler.now;
@@ -91,7 +98,13 @@ function changeRole(page: Page, stage: Stage, role: ModelRole, among: 'all' | 'v
   const what = role === 'none' ? `remove ${browser.name}` : `make ${browser.name} ${role}`;
   const change = ({ people }: SimGroup): Promise<readonly EndedInvite[]> =>
     role === 'none' ? people.remove(person.id) : people.setRole(person.id, role);
-  void manage(page, stage, what, change, () => settle(scheduler.now)).then((answer) => {
+  const unsettled = { author: page.browser };
+  site.unsettledChanges.add(unsettled);
+  const settled = (): void => {
+    settle(scheduler.now);
+    site.unsettledChanges.delete(unsettled);
+  };
+  void manage(page, stage, what, change, settled).then((answer) => {
     if (answer === null) return;
     const { result, acknowledgement } = answer;
     report.count(role === 'none' ? 'removal' : 'role changed');
