@@ -156,7 +156,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     return stopped === null && exclusion === null && !isActiveObserver && !isMember(configuration, this.record.member);
   }
 
-  #newMember({ record, storage, persistent }: StoredReplica): Member<unknown, never, unknown> {
+  #newMember({ record, storage, persistent, isProvisional }: StoredReplica): Member<unknown, never, unknown> {
     const { machine, options, platform, random, createPolicy } = this.#context;
     const { memberClock, observer, page } = platform;
     const { proposals, changed, storeTaken = () => false, storeOutdated = () => false } = this.#listener;
@@ -170,6 +170,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
         machine,
         policy: createPolicy?.(),
         proposals,
+        isProvisional,
         listener: {
           stateChanged: changed,
           statusChanged: () => this.#memberChanged(),

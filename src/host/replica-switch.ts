@@ -190,12 +190,14 @@ export class ReplicaSwitch {
   /**
    * Replicates the group from scratch into an empty in-memory replica. Until a majority confirms that this replica is
    * current, the application still sees the old state, marked as stale, and the store is left unchanged (I4).
+   * Commands wait for the member that replaces the store.
    */
   async resync(): Promise<void> {
     // A tab that acquires the lock later checks the store first (`startPrimary`): another tab may have replaced it.
     const replacesStore = this.isPrimary();
     this.#markStale();
-    await this.#startSuccessor(await newSecondaryReplica(this.#owner.platform, this.#owner.record, true));
+    const empty = await newSecondaryReplica(this.#owner.platform, this.#owner.record, true);
+    await this.#startSuccessor({ ...empty, isProvisional: replacesStore });
     this.#resynced.add(this.networked);
     this.#replaceStaleWhenCurrent(replacesStore);
   }

@@ -18,6 +18,8 @@ export interface StoredReplica {
   readonly record: GroupRecord;
   /** Whether this is an in-memory replica that never joins the configuration, such as that of a secondary tab. */
   readonly isSecondary: boolean;
+  /** See `MemberInit.isProvisional`. */
+  readonly isProvisional?: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
   /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */

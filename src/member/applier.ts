@@ -24,7 +24,8 @@ export const digestInterval = 1024;
 export interface ApplierInit<State, Command, Result> {
   readonly raft: Raft;
   readonly machine: ReplicatedMachine<State, Command, Result>;
-  readonly proposals: Proposals<Result>;
+  /** The proposals to settle. Null for a provisional replica, which leaves them to its successor. */
+  readonly proposals: Proposals<Result> | null;
   /** Supplies the result of each entry's signature check. */
   readonly signing: Pick<CommandSigning, 'proofOf'>;
   readonly meter: MemberMeter;
@@ -159,7 +160,7 @@ export class Applier<State, Command, Result> {
       if (effect.command !== null) this.#history.add(effect.command);
       // A history that has evicted a command has no room for earlier ones.
       if (this.#skipped !== null && !this.needsReplay(this.#history.first - 1)) this.#skipped = null;
-      proposals.observe(effect, entry.index);
+      proposals?.observe(effect, entry.index);
     }
   }
 
@@ -187,7 +188,7 @@ export class Applier<State, Command, Result> {
     if (this.#frozen?.endsWithSnapshot === true) this.#frozen = null;
     this.#history.restart(last);
     this.lastCommand = Math.max(this.lastCommand, last);
-    proposals.recover(machine);
+    proposals?.recover(machine);
     restored(index);
     this.#advanceTo(index);
     // If the snapshot replaced a diverged state, it may be older than the applied index. Reapply the entries after it.

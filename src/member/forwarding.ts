@@ -52,6 +52,8 @@ export interface ForwardingInit<Result> {
   readonly peers: Pick<PeerReports, 'machineVersionOf' | 'linkTo' | 'minorOf'>;
   /** Returns false while a new member waits for the leader's first report, which has the group's machine version. */
   readonly isVersionKnown: () => boolean;
+  /** See `MemberInit.isProvisional`. */
+  readonly isProvisional?: boolean | undefined;
   readonly maxCommandBytes: number;
   /** Signs commands before they are sent. */
   readonly signing: CommandSigning;
@@ -111,7 +113,7 @@ export class Forwarding<Result> {
     const probe = this.#retries.route(to, leader, term) ? this.#init.proposals.probe : null;
     if (probe !== null && this.#sendTo(to, probe)) this.#retries.sent(to, true);
     if (!this.#init.signing.prepare((batch) => this.#sendTo(to, batch))) return;
-    if (!this.#init.isVersionKnown()) return;
+    if (this.#init.isProvisional || !this.#init.isVersionKnown()) return;
     if (this.#init.proposals.wantsToContinue) {
       this.#catchUp();
       return;
@@ -326,7 +328,7 @@ export class Forwarding<Result> {
 
   #relay(message: Propose): ProposeRefusalReason | null {
     const { upstream: to } = this.#init.raft;
-    if (to === null || !this.#send({ ...message, from: this.#init.id, to })) return 'busy';
+    if (to === null || this.#init.isProvisional || !this.#send({ ...message, from: this.#init.id, to })) return 'busy';
     // Clearing is safe: if a refusal cannot be routed back, the proposer retries after its timeout.
     if (this.#relayed.size >= maxSessions) this.#relayed.clear();
     this.#relayed.set(message.session, message.from);

@@ -52,6 +52,11 @@ export interface MemberInit<State, Command, Result> {
    * outbox.
    */
   readonly proposals?: Proposals<Result>;
+  /**
+   * Whether this replica only catches up so that a stale store can be replaced (I4). It neither sends, relays nor
+   * settles commands: no store would record them, so their loss in a later recovery could not be reported.
+   */
+  readonly isProvisional?: boolean | undefined;
   readonly listener: MemberListener;
   readonly options?: Partial<MemberOptions>;
   readonly trace?: TraceListener;
@@ -82,7 +87,7 @@ export function createComponents<State, Command, Result>(
   init: MemberInit<State, Command, Result>,
 ): MemberComponents<State, Command, Result> {
   const { id, persistent, storage, clock, random, listener, page = () => visiblePage } = init;
-  const { isReadOnly = () => false } = init;
+  const { isReadOnly = () => false, isProvisional } = init;
   const transport = new Deliveries(init.transport);
   const settings = { ...defaultMemberOptions, ...init.options };
   const { tickMs, proposals: limits, snapshots: snapshotOptions, history, maxLogBytes } = settings;
@@ -152,7 +157,7 @@ export function createComponents<State, Command, Result>(
   const applier = new Applier({
     raft,
     machine,
-    proposals,
+    proposals: isProvisional ? null : proposals,
     signing,
     meter,
     history,
@@ -186,6 +191,7 @@ export function createComponents<State, Command, Result>(
     transport,
     groupClock,
     machine,
+    isProvisional,
     isVersionKnown: () => machine.version !== null || !peers.isAwaitingLeader,
     versions,
     peers,
