@@ -182,8 +182,10 @@ export interface Gate {
   /**
    * Verifies another host's admission token. Resolves to null if the host may connect, otherwise to the denial. For a
    * new device, the promise stays pending until the group has admitted it.
+   * @param needsProof called with the name of a secret whenever the check waits and a proof of that secret would end
+   *   the wait (P13)
    */
-  check(host: HostId, pass: string | undefined): Promise<AdmissionDenial | null>;
+  check(host: HostId, pass: string | undefined, needsProof?: (secret: string) => void): Promise<AdmissionDenial | null>;
   /** Delivers a signaling message if its sender is admitted, and answers a denied hello. See `SignalGate`. */
   filter<Path>(signal: GatedSignal<Path>): void;
 }
@@ -209,6 +211,8 @@ export interface GatedSignal<Path> {
   readonly listener: () => GroupListener | undefined;
   /** Handles the message, once it has passed the gate. */
   readonly deliver: () => void;
+  /** Sends the sender a hello that requests a reply, without admitting it. */
+  readonly challenge: (senderToken?: string) => void;
 }
 
 /** A group's signaling topic, and the key that encrypts the messages exchanged on it. */

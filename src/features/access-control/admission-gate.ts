@@ -6,7 +6,7 @@
  * - An unknown device presents a signature made with an invite key. We propose a `join` for it, and admit it when that
  *   command is applied. Until then it receives no group data.
  * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
- *   that it knows our latest group secret (P13).
+ *   that it knows our latest group secret (P13). `SignalGate` asks it for that proof.
  * - A host of a superseded generation denies without stopping the peer, because its table is not the group's.
  */
 import type { Clock } from '../../clock.ts';
@@ -200,10 +200,14 @@ export class AdmissionGate implements Gate {
     return this.#trusted.has(browser);
   }
 
-  async check(linkHost: HostId, text: string | undefined): Promise<AdmissionDenial | null> {
+  async check(
+    linkHost: HostId,
+    text: string | undefined,
+    needsProof?: (secret: SecretName) => void,
+  ): Promise<AdmissionDenial | null> {
     const pass = await this.#verifyToken(linkHost, text);
     if (pass?.browser === this.#init.browser.id) return null;
-    const denial = await this.#findDenial(linkHost, text, pass);
+    const denial = await this.#findDenial(linkHost, text, pass, needsProof);
     if (denial === null) return null;
     const isLater = pass !== null && pass.recoveries.total > this.#init.generation().length;
     if (denial === removed) return isLater ? removedBeforeRecovery : removed;
@@ -234,13 +238,17 @@ export class AdmissionGate implements Gate {
     linkHost: HostId,
     text: string | undefined,
     pass: AdmissionToken | null,
+    needsProof?: (secret: SecretName) => void,
   ): Promise<AdmissionDenial | null> {
     const { changes } = this.#init;
     let isCurrent = false;
+    let requested: SecretName | null = null;
     while (!changes.isClosed) {
       const { version } = changes;
       const answer = await this.#evaluate(linkHost, text, pass);
       if (answer === 'not-yet') {
+        const secret = this.#secretToProve(pass);
+        if (secret !== null && secret !== requested) needsProof?.((requested = secret));
         await changes.until(() => changes.version !== version);
         continue;
       }
@@ -250,6 +258,12 @@ export class AdmissionGate implements Gate {
       if (!isCurrent) await changes.pause(readRetryMs);
     }
     return unavailable;
+  }
+
+  /** Returns the secret whose proof would admit a waiting device, or null if no proof would. */
+  #secretToProve(pass: AdmissionToken | null): SecretName | null {
+    const { secrets, table } = this.#init;
+    return pass === null || table()?.wasRemoved(pass.browser) !== false ? null : secrets.last;
   }
 
   /** Waits until our member has applied all entries committed so far. Resolves to false if that cannot be confirmed. */

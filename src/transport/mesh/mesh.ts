@@ -320,6 +320,7 @@ export class Mesh implements Connector {
       knownRun: () => this.#peers.get(host)?.run,
       listener: () => this.#groups.get(path.discovery.group)?.listener,
       deliver,
+      challenge: (token) => this.#sendHello(path, from.run, true, token, this.#peers.get(host)?.isResponsive !== true),
     });
   }
 

@@ -7,6 +7,14 @@ import type { Gate, GatedSignal } from '../transport.ts';
 
 type Tokens = Pick<Gate, 'check' | 'createToken'>;
 
+/**
+ * How many challenges a host gets for one secret. A challenge or its reply may be lost, but without a limit a host that
+ * lacks the secret would be challenged again for each reply.
+ */
+const maxChallenges = 4;
+/** The maximum number of hosts whose challenges are counted. The least recently challenged is evicted first. */
+const maxChallenged = 256;
+
 export class SignalGate {
   readonly #tokens: Tokens;
   /**
@@ -14,6 +22,7 @@ export class SignalGate {
    * its latest hello.
    */
   readonly #pendingChecks = new Map<string, Promise<void>>();
+  readonly #challenges = new Map<string, { readonly secret: string; readonly count: number }>();
 
   constructor(tokens: Tokens) {
     this.#tokens = tokens;
@@ -31,13 +40,30 @@ export class SignalGate {
     this.#pendingChecks.set(host, pending);
   }
 
-  async #check<Path>({ path, from, message, isForUs, knownRun, listener, deliver }: GatedSignal<Path>): Promise<void> {
+  /** Counts a challenge, and returns whether it may be sent. */
+  #mayChallenge(host: string, secret: string): boolean {
+    const earlier = this.#challenges.get(host);
+    const count = earlier?.secret === secret ? earlier.count + 1 : 1;
+    this.#challenges.delete(host);
+    this.#challenges.set(host, { secret, count });
+    const [oldest] = this.#challenges.keys();
+    if (this.#challenges.size > maxChallenged && oldest !== undefined) this.#challenges.delete(oldest);
+    return count <= maxChallenges;
+  }
+
+  async #check<Path>(signal: GatedSignal<Path>): Promise<void> {
+    const { path, from, message, isForUs, knownRun, listener, deliver, challenge } = signal;
     const { host, run } = from;
     if (message.kind === 'signal') {
       if (knownRun() === run) deliver();
       return;
     }
-    const refusal = await this.#tokens.check(host, message.pass);
+    // An unaddressed hello starts a new exchange, because it is never a reply.
+    if (!isForUs) this.#challenges.delete(host);
+    // A host learns which secret to prove from our token, which it has not seen if it joined the topic after us (P13).
+    const refusal = await this.#tokens.check(host, message.pass, (secret) => {
+      if (message.kind === 'hello' && this.#mayChallenge(host, secret)) challenge(message.pass);
+    });
     if (path.discovery.isStopped) return;
     if (message.kind === 'turned-away') {
       if (refusal === null && isForUs) listener()?.admissionDenied?.(message);

@@ -281,6 +281,21 @@ test.each([
   expect([answer === null, judging.door.trusts(guest.id)]).toEqual([isAdmitted, isAdmitted]);
 });
 
+test.each([
+  ['asks an unknown device to prove its latest secret', false],
+  ['asks a removed device for no proof', true],
+])('P13 a check that waits for a quorum %s', async (_, isRemoved) => {
+  const last = await nameOf(group, newGroupSecret(randomBytes));
+  const member = isRemoved ? await withRemovedGuest() : withOwner().member;
+  const secrets = { last, proofOf: () => Promise.resolve(null) };
+  const inside = side(owner, { ...member, hasQuorum: false }, { secrets });
+  const outside = side(guest, nobody);
+  const requested: SecretName[] = [];
+  void inside.door.check(outside.links, await outside.door.createToken(), (secret) => requested.push(secret));
+  await untilWaiting(inside);
+  expect(requested).toEqual(isRemoved ? [] : [last]);
+});
+
 /** Starts an admission check on a member whose state the test can change, and resolves when the check waits. */
 async function waitingCheck(outside: Side, initial: Asked) {
   const ownClock = new CountingClock();

@@ -22,24 +22,35 @@ afterEach(async () => {
 const until = (holds: () => boolean, what: string): Promise<void> =>
   vi.waitFor(() => expect(holds(), what).toBe(true), { timeout: 20_000, interval: 5 });
 
+type Check = (pass: string | undefined, needsProof?: (secret: string) => void) => Promise<boolean>;
+
 interface Peer {
   readonly signer: HostSigner;
   readonly links: Set<HostId>;
   readonly told: AdmissionDenial[];
   /** The number of WebRTC connections started. Each would reveal this host's IP addresses to the peer. */
   readonly connections: { count: number };
+  isInTopic: boolean;
 }
 
 /**
  * Joins the group with a new host that presents `name` as its admission token.
  * @param check decides from a peer's token whether that peer is admitted
+ * @param reply the token that it presents in reply to another host's token
  */
-async function join(url: string, name: string, check: (pass: string | undefined) => Promise<boolean>): Promise<Peer> {
-  const peer: Peer = { signer: await newSigner(), links: new Set(), told: [], connections: { count: 0 } };
+async function join(url: string, name: string, check: Check, reply = name): Promise<Peer> {
+  const peer: Peer = {
+    signer: await newSigner(),
+    links: new Set(),
+    told: [],
+    connections: { count: 0 },
+    isInTopic: false,
+  };
   const { signer } = peer;
   const gate: Gate = {
-    createToken: () => Promise.resolve(name),
-    check: async (_host, pass) => ((await check(pass)) ? null : { reason: 'invite-ended', detail: `not ${pass}` }),
+    createToken: (theirs) => Promise.resolve(theirs === undefined ? name : reply),
+    check: async (_host, pass, needsProof) =>
+      (await check(pass, needsProof)) ? null : { reason: 'invite-ended', detail: `not ${pass}` },
     filter: (signal) => signals.receive(signal),
   };
   const signals: SignalGate = new SignalGate(gate);
@@ -70,7 +81,7 @@ async function join(url: string, name: string, check: (pass: string | undefined)
       peerDisconnected: (link) => peer.links.delete(link.peer),
       refused: () => undefined,
       admissionDenied: (why) => peer.told.push(why),
-      signalingChanged: () => undefined,
+      signalingChanged: (state) => (peer.isInTopic = state === 'connected'),
     },
   );
   return peer;
@@ -108,4 +119,56 @@ test('no connection to a new host is started until its admission check has succe
   expect([ann.connections.count, newcomer.connections.count]).toEqual([0, 0]);
   open();
   await until(() => areLinked(ann, newcomer), 'the link');
+});
+
+/** Admits only the token 'a proof', and lets any other wait, as a member without a quorum does. */
+const awaitsProof: Check = (pass, needsProof) => {
+  if (pass === 'a proof') return Promise.resolve(true);
+  needsProof?.('the latest secret');
+  return new Promise(() => undefined);
+};
+
+test.each<[string, Check]>([
+  ['knows the member', () => Promise.resolve(true)],
+  ['needs a proof too', awaitsProof],
+])('P13 a member asks for the proof of an unknown device that arrives after it and %s', async (_, check) => {
+  const signaling = await createSignalingServer({ port: 0 });
+  closing.push(signaling);
+  const ann = await join(signaling.url, 'Ann', awaitsProof, 'a proof');
+  await until(() => ann.isInTopic, 'the member to be in the topic');
+  const ben = await join(signaling.url, 'Ben', check, 'a proof');
+  await until(() => areLinked(ann, ben), 'the link');
+});
+
+test('P13 a host that cannot prove a secret is challenged a limited number of times per exchange', async () => {
+  const { id: host } = await newSigner();
+  const challenge = vi.fn();
+  let secret = 'the first secret';
+  const signals = new SignalGate({
+    createToken: () => Promise.resolve('Ann'),
+    check: (_host, _pass, needsProof) => {
+      needsProof?.(secret);
+      return Promise.resolve(null);
+    },
+  });
+  const hello = (isForUs: boolean): Promise<void> =>
+    new Promise((deliver) =>
+      signals.receive({
+        path: { discovery: { isStopped: false, send: () => undefined } },
+        from: { host, run: 'a run' },
+        message: { kind: 'hello', pass: 'no proof' },
+        isForUs,
+        knownRun: () => null,
+        listener: () => undefined,
+        deliver,
+        challenge,
+      }),
+    );
+  for (let i = 0; i < 10; i++) await hello(true);
+  expect(challenge).toHaveBeenCalledTimes(4);
+  secret = 'the second secret';
+  for (let i = 0; i < 10; i++) await hello(true);
+  expect(challenge).toHaveBeenCalledTimes(8);
+  await hello(false);
+  expect(challenge).toHaveBeenCalledTimes(9);
 });
