@@ -170,6 +170,7 @@ export function reportReachable(replica: RaftState, id: NodeId): void {
   const { role } = replica;
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   if (progress === undefined) return;
+  progress.roundTrip.reconnected();
   probe(progress);
   endQuiet(replica);
 }

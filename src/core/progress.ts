@@ -309,6 +309,11 @@ export class RoundTripMeter {
     this.#awaited ??= [round, tick];
   }
 
+  /** Stops timing a heartbeat that was sent before the member reconnected, which would measure its absence. */
+  reconnected(): void {
+    this.#awaited = null;
+  }
+
   acknowledged(round: number, tick: number): void {
     if (this.#awaited === null || round < this.#awaited[0]) return;
     this.#samples = [...this.#samples, tick - this.#awaited[1]].slice(-maxSamples);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { electionTicksFor } from '../../src/core/options.ts';
 import { RoundTripMeter } from '../../src/core/progress.ts';
 import type { Message } from '../../src/core/types.ts';
-import { Cluster } from './cluster.ts';
+import { Cluster, node } from './cluster.ts';
 
 /**
  * Returns the round-trip estimate, in ticks, after the given samples.
@@ -55,6 +55,29 @@ test('E21 a follower with a long round trip lengthens its election timeout', () 
     if (onTheirWay.length > 4) cluster.deliver(...(onTheirWay.shift() ?? []));
   }
   expect(cluster.member('c').raft.electionTicks).toBeGreaterThan(30);
+});
+
+test('E21 the time that a member was offline does not lengthen its election timeout', () => {
+  const cluster = new Cluster({ options: { heartbeatTicks: 1, electionTicks: 10 } });
+  const [leader, returning] = [cluster.member('a').raft, cluster.member('c').raft];
+  const exchange = (isConnected: boolean): void => {
+    for (let messages = cluster.take(); messages.length > 0; messages = cluster.take())
+      cluster.deliver(...messages.filter(({ from, to }) => isConnected || (from !== 'c' && to !== 'c')));
+  };
+  const heartbeat = (isConnected: boolean): void => {
+    leader.tick();
+    cluster.work('a');
+    exchange(isConnected);
+  };
+  leader.campaign();
+  for (let i = 0; i < 50; i++) heartbeat(false);
+  expect(leader.role).toBe('leader');
+  leader.reportReachable(node('c'));
+  for (let i = 0; i < 4; i++) {
+    heartbeat(true);
+    expect(returning.electionTicks).toBe(10);
+  }
+  expect(returning.leader).toBe('a');
 });
 
 test('E21 the election timeout is four round trips, clamped to between one and ten times the configured value', () => {
