@@ -10,9 +10,9 @@ test('a member that missed the promotion of the leader waits for a browser that 
   await browsers.until(() => isRunning(promoted) && absent.people.list.length === 3, 'the reader to be known');
   absent.close();
   await browsers.outcome(owner.people.setRole(browsers.person(2), 'editor'));
-  const isVoter = (): boolean =>
-    owner.members.list.some(({ id, kind }) => id === promoted.memberId && kind === 'voter');
-  await browsers.until(isVoter, 'the promoted reader to vote');
+  const listsVoter = ({ members }: Sayings): boolean =>
+    members.list.some(({ id, kind }) => id === promoted.memberId && kind === 'voter');
+  await browsers.until(() => [owner, promoted].every(listsVoter), 'the promoted reader to vote');
   await browsers.outcome(promoted.members.transferLeadership(promoted.memberId));
   owner.close();
   await browsers.outcome(promoted.propose('one'));
