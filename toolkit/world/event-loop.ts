@@ -118,6 +118,11 @@ export class EventLoop {
     return this.#isFrozen;
   }
 
+  /** The milliseconds until a blocked or slow event ends; 0 if there is none. */
+  get busyMs(): number {
+    return this.#isOver ? 0 : Math.max(0, this.#busyUntil - this.queue.now);
+  }
+
   /** Whether the loop is neither frozen nor ended. */
   get isAwake(): boolean {
     return !this.#isFrozen && !this.#isOver;

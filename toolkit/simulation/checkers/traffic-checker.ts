@@ -58,6 +58,9 @@ const attempts = 4;
 
 export function checkTraffic(healed: LivenessGroup, load: ClientLoad): void {
   const { group } = healed;
+  // A blocked event loop can outlast the faults. Its process then responds to messages whose causes are not counted.
+  const busyMs = Math.max(...group.processes.map(({ clock }) => clock.busyMs));
+  if (busyMs > 0) group.pass(busyMs);
   for (let attempt = 0; attempt < attempts; attempt++) {
     const term = group.leader?.raft?.term;
     // Wait until no member is catching up.
