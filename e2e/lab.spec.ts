@@ -113,12 +113,19 @@ test('keyboard shortcuts freeze, crash and isolate members and step time, and a 
       .boundingBox();
     return [(box?.x ?? 0) + (box?.width ?? 0) / 2, (box?.y ?? 0) + (box?.height ?? 0) / 2];
   };
-  const [[x1, y1], [x2, y2]] = [await middleOf(from), await middleOf(to)];
-  for (let share = 0; (await page.locator('.at-message').count()) === 0 && share < 1; share += 0.02) {
-    await page.mouse.move(x1 + (x2 - x1) * share, y1 + (y2 - y1) * share);
-  }
-  await page.mouse.down();
-  await page.mouse.up();
+  // The layout may still change after the panel has closed, so the search can start again.
+  await expect(async () => {
+    const [[x1, y1], [x2, y2]] = [await middleOf(from), await middleOf(to)];
+    for (let step = 0; step <= 50; step++) {
+      // A click has whole coordinates, so a fractional position could hover over the message's edge and miss it.
+      await page.mouse.move(Math.round(x1 + ((x2 - x1) * step) / 50), Math.round(y1 + ((y2 - y1) * step) / 50));
+      if ((await page.locator('.at-message').count()) > 0) break;
+    }
+    await expect(page.locator('.at-message')).toHaveCount(1, { timeout: 1000 });
+    await page.mouse.down();
+    await page.mouse.up();
+    await expect(message).toHaveCount(1, { timeout: 1000 });
+  }).toPass({ timeout: 60_000 });
   await press(page, 'Drop');
   await expect(message).toHaveCount(0);
 });
