@@ -252,7 +252,14 @@ test('disabling a Raft rule shows a safety violation, and replaying with the rul
   const page = await lab();
   await press(page, 'Break a rule');
   await page.getByRole('menuitem', { name: 'A member votes for every candidate' }).click();
-  await expect(page.getByText('Safety violated')).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Replay with the rule intact' })).toBeVisible();
+  // The run is random, and can take over a minute in slow motion.
+  await expect
+    .poll(async () => {
+      await page.keyboard.press('End');
+      return page.getByText('Safety violated').count();
+    })
+    .toBe(1);
   await press(page, 'Replay with the rule intact');
   await expect(page.getByText('Safety violated')).toHaveCount(0);
   await expect(leader(page)).toHaveCount(1);
