@@ -1,7 +1,7 @@
 /**
  * Checks L10 on links with limited bandwidth: no large payload is queued on a reliable link that is still transmitting
  * an earlier copy of it. One more copy is allowed after the receiver has reported a gap or a refusal, because it will
- * then discard the queued copy, and after another process has connected as the same member.
+ * then discard the queued copy. Copies from before the sender was notified of a disconnection do not count.
  */
 import type { NodeId, Term } from '../../../src/core/types.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
@@ -47,11 +47,12 @@ export class ResendChecker implements TransmissionWatcher {
 
   received(message: MemberMessage): void {
     const isRejection = message.kind === 'AppendEntriesResponse' && message.conflict !== null;
-    if (isRejection || message.kind === 'ProposeRefused') this.abandoned(message.to, message.from);
+    if (!isRejection && message.kind !== 'ProposeRefused') return;
+    for (const copy of this.#queued) copy.isRefused ||= copy.from === message.to && copy.to === message.from;
   }
 
   abandoned(from: NodeId, to: NodeId): void {
-    for (const copy of this.#queued) copy.isRefused ||= copy.from === from && copy.to === to;
+    for (const copy of this.#queued) if (copy.from === from && copy.to === to) this.#queued.delete(copy);
   }
 
   /** Names the large payloads of a message. Data that is sent again under a new leader gets a new name. */

@@ -369,7 +369,10 @@ export class SimProcess<State, Command, Result> implements Station {
       if (others.length === before.length) return;
       if (others.length > 0) this.linked.set(id, others);
       else this.linked.delete(id);
-      if (others.length === 0 && !this.#init.asInThePaper) this.#member?.peerDisconnected(id, hasLeft);
+      if (others.length > 0 || this.#init.asInThePaper) return;
+      // A delayed process may already have sent on a later connection than the one that has closed.
+      this.#init.network.slowLinks?.watcher?.abandoned(this.id, id);
+      this.#member?.peerDisconnected(id, hasLeft);
     });
   }
 
