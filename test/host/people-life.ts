@@ -222,17 +222,11 @@ export async function search(from: number, count: number): Promise<void> {
   }
 }
 
-/**
- * Injects the mutant that breaks `rule`, and checks that the scenario for `seed` fails with `wrong` within three runs.
- * The seed does not fix the keys or the timing of Web Crypto, so a single run occasionally misses the mutant.
- */
+/** Injects the mutant that breaks `rule`, and checks that the scenario for `seed` fails with `wrong`. */
 export async function expectMutantDetected(rule: string, wrong: RegExp, seed: number): Promise<void> {
   const takeOut = peopleMutants.find(({ breaks }) => breaks === rule)?.plant();
   try {
-    const threeRuns = async (): Promise<void> => {
-      for (let run = 0; run < 3; run++) await search(seed, 1);
-    };
-    await expect(threeRuns()).rejects.toThrow(wrong);
+    await expect(search(seed, 1)).rejects.toThrow(wrong);
   } finally {
     takeOut?.();
   }
