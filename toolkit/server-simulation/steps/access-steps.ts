@@ -67,6 +67,18 @@ function addSuccessors({ rights }: Site, ended: readonly EndedInvite[], now: num
   }
 }
 
+/**
+ * A recovery drops the members that are offline, so enabling access control afterwards does not list them. Until such
+ * a browser returns, only its link admits it (docs/guides/access-control.md). Call this before links may be revoked.
+ */
+function excuseUnlisted({ site, group }: Page, mayEnd: (link: Link) => boolean): void {
+  if (site.plan.accessControlFrom !== 2 || site.ledger.rollbacks === 0) return;
+  const listed = group?.people.list.flatMap(({ devices }) => devices) ?? [];
+  for (const [{ identity }, visitor] of site.visitors) {
+    if (!listed.includes(identity.host) && (visitor.link === null || mayEnd(visitor.link))) visitor.admission = null;
+  }
+}
+
 /** Gives a person another role, or removes the person. */
 export function changeRole(
   page: Page,
@@ -93,6 +105,7 @@ export function changeRole(
   // A lower role ends the links that grant more. Those from before access control grant ownership.
   const mayEnd = (link: Link): boolean => ranks[role] < ranks[link.role];
   if (site.entrance !== null && mayEnd(site.entrance.link)) site.entrance = null;
+  excuseUnlisted(page, mayEnd);
   if (site.rights.links.some((link) => link.text === null && mayEnd(link))) site.mayBeClosedByName = true;
   if (ranks[role] < ranks.editor) site.ledger.excuseOutboxes();
   const what = role === 'none' ? `remove ${browser.name}` : `make ${browser.name} ${role}`;
@@ -121,6 +134,7 @@ function revoke(page: Page, stage: Stage): boolean {
   const links = site.rights.links.filter(({ text }) => text === entry?.link);
   if (entry === undefined || links[0] === undefined) return false;
   if (site.entrance?.link.text === entry.link) site.entrance = null;
+  excuseUnlisted(page, (link) => links.includes(link));
   void manage(page, stage, `revoke ${links[0].name}`, ({ invites }) => invites.revoke(entry.id)).then((answer) => {
     if (answer === null) return;
     stage.report.count('revocation');
