@@ -9,6 +9,6 @@ test('P9 P10 P11 P12 P13 in a random scenario, current members converge and outs
 test.each<[rule: string, wrong: RegExp, seed: number]>([
   ['P9', /in by a link that has ended/, 1],
   ['P10', /has the secret/, 1],
-  ['P11', /has the secret/, 1],
+  ['P11', /was sent the secret/, 1],
   ['P12', /to be let in/, 1],
 ])('%s is broken by a mutant, and the randomized test detects it', expectMutantDetected);

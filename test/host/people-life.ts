@@ -49,6 +49,8 @@ class Life {
     this.#members.add(0);
     this.#link = owner.invite;
     for (let i = 0; i < 3; i++) await this.#come();
+    await this.#removeEavesdropper(owner);
+    await this.#come();
     for (let i = 6 + this.#random.below(6); i > 0; i--) {
       const step = this.#random.below(10);
       if (step < 2) await this.#come();
@@ -114,6 +116,31 @@ class Life {
     const member = (): boolean => owner.members.list.some(({ id }) => id.startsWith(this.#browsers.host(number)));
     await this.#until(() => !member(), `the member of ${number} to be removed`);
     await this.#checkSecret(number);
+  }
+
+  /**
+   * P11: removes a browser that stays connected during the rotation, and checks every message that it receives until
+   * the members disconnect it. An ordinary browser does not test this reliably: it leaves as soon as it learns of its
+   * removal. The browser is a learner, because the rotation waits for the demotion of a removed voter.
+   */
+  async #removeEavesdropper(owner: Sayings): Promise<void> {
+    const browsers = this.#browsers;
+    const all = [...this.#members];
+    const learners = (): number[] => all.filter((number) => !this.#isVoter(owner, number));
+    await this.#until(() => learners().length === 1 && browsers.sharePrivateTopic(...all), 'three voters');
+    const [former = -1] = learners();
+    const others = all.filter((number) => number !== former);
+    const messages = browsers.divertMessages(former);
+    await this.#remove(owner, former);
+    await this.#until(() => browsers.sharePrivateTopic(...others), 'the others to have the new secret');
+    const isLinked = (number: number): boolean => browsers.isLinked(number, former);
+    if (!others.every(isLinked)) throw new Error(`${former} was disconnected before the rotation ended`);
+    await this.#until(() => !others.some(isLinked), `${former} to be disconnected`);
+    const current = (await this.#secretsOf(0)).at(-1);
+    const sent = messages.flatMap((message) => (message.kind === 'Secrets' ? message.secrets : []));
+    if (sent.some((secret) => secret === current)) throw new Error(`${former} was removed, and was sent the secret`);
+    this.#open.get(former)?.close();
+    this.#forgetClosed();
   }
 
   /** P9: checks that an invite from before a removal is refused and reveals nothing. */

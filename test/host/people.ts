@@ -1,4 +1,5 @@
 /** Simulated browsers for access-controlled groups, in virtual time. Each has its own signing key. */
+import { expect } from 'vitest';
 import type { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { GroupReplica } from '../../src/host/group-replica.ts';
@@ -9,6 +10,7 @@ import type { Member } from '../../src/member/member.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
+import type { GroupMessage } from '../../src/transport/messages.ts';
 import type { Gate, GroupEntry } from '../../src/transport/transport.ts';
 import { signalingUrl, Tabs } from './tabs.ts';
 import type { LocalGroup } from '../../src/host/local-group.ts';
@@ -35,6 +37,7 @@ export class Browsers extends Tabs {
   /** The group that each browser opened last, by browser number. */
   readonly #open: (LocalGroup | undefined)[] = [];
   readonly #entries: GroupEntry[] = [];
+  readonly #diverted = new Map<number, GroupMessage[]>();
 
   /** Opens a browser, and generates its key on first use. */
   async browser(number: number, more: Partial<HostDeps> = {}): Promise<Host> {
@@ -42,7 +45,11 @@ export class Browsers extends Tabs {
     const connect = this.network.connector(database.host);
     const host: Host = this.open(number, {
       connector: (received) => {
-        const connector = connect(received);
+        const connector = connect((link, frame, lane) => {
+          const diverted = this.#diverted.get(number);
+          if (diverted === undefined) received(link, frame, lane);
+          else diverted.push(link.decode(frame)?.message ?? expect.fail('an invalid frame'));
+        });
         return {
           ...connector,
           join: (entry, listener) => {
@@ -58,6 +65,18 @@ export class Browsers extends Tabs {
       ...more,
     });
     return host;
+  }
+
+  /** Makes a browser ignore all further messages while its links stay open. Returns the list that collects them. */
+  divertMessages(number: number): readonly GroupMessage[] {
+    const messages: GroupMessage[] = [];
+    this.#diverted.set(number, messages);
+    return messages;
+  }
+
+  /** Returns whether a browser has a link to another one in its group. */
+  isLinked(number: number, to: number): boolean {
+    return [...this.replicaOf(number).connections.links].some(({ link }) => link.peer === this.host(to));
   }
 
   async create(): Promise<Sayings> {
