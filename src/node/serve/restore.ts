@@ -248,8 +248,9 @@ async function importGroup(
   }
   const source = backup && (await withoutOverwrittenTail(database, group, backup, known));
   await index.retainCheckpoint(group, known);
-  // If the process is killed during the import, the group is still reported as waiting for it.
-  await index.add({ group, access, rooms }, { restore: 'awaited', ...(manifest && { owner }) });
+  // If the process is killed during the import, the group is reported as waiting for it, unless an earlier one stands.
+  const state = (await index.entry(group))?.restore === 'imported' ? 'imported' : 'awaited';
+  await index.add({ group, access, rooms }, { restore: state, ...(manifest && { owner }) });
   await host.restore(async (stores, random) => {
     const before = await stores.group(group).catch(nullIfCorrupt);
     const stored = before && (await readStore(database, before).catch(nullIfCorrupt));

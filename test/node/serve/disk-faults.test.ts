@@ -147,3 +147,22 @@ test('an unreadable group that the data directory has does not stop the first st
   const core = await openCore(database, { backups });
   expect(core.readiness().problems?.['needs-restore']).toBeUndefined();
 });
+
+test('a failed restore leaves a group waiting for it, unless an earlier restore has imported the group', async () => {
+  const { backups } = await backedUpRoom();
+  const database = await openDatabase();
+  const core = await openCore(database, { backups });
+  const name = readdirSync(backups.directory).find((each) => each.endsWith('.flotilla')) ?? '';
+  const file = join(backups.directory, name);
+  const statusAfterFailure = async (): Promise<string> => {
+    const failing = (['addGroup', 'updateGroup'] as const).map((method) =>
+      vi.spyOn(database, method).mockRejectedValue(new Error('IO error')),
+    );
+    await expect(core.restore(file)).rejects.toThrow('IO error');
+    for (const spy of failing) spy.mockRestore();
+    return core.readiness().status;
+  };
+  expect(await statusAfterFailure()).toBe('needs-restore');
+  await core.restore(file);
+  expect(await statusAfterFailure()).toBe('ok');
+});
