@@ -170,7 +170,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
         machine,
         policy: createPolicy?.(),
         proposals,
-        isProvisional,
+        isProvisional: isProvisional || record.isCopy,
         listener: {
           stateChanged: changed,
           statusChanged: () => this.#memberChanged(),

@@ -190,7 +190,8 @@ export class ReplicaSwitch {
   /**
    * Replicates the group from scratch into an empty in-memory replica. Until a majority confirms that this replica is
    * current, the application still sees the old state, marked as stale, and the store is left unchanged (I4).
-   * Commands wait for the member that replaces the store.
+   * Commands wait for the member that replaces the store. A secondary tab stays stale until the primary tab has
+   * replaced the store, and must then call this method again.
    */
   async resync(): Promise<void> {
     // A tab that acquires the lock later checks the store first (`startPrimary`): another tab may have replaced it.
@@ -199,7 +200,7 @@ export class ReplicaSwitch {
     const empty = await newSecondaryReplica(this.#owner.platform, this.#owner.record, true);
     await this.#startSuccessor({ ...empty, isProvisional: replacesStore });
     this.#resynced.add(this.networked);
-    this.#replaceStaleWhenCurrent(replacesStore);
+    if (replacesStore || !empty.record.isCopy) this.#replaceStaleWhenCurrent(replacesStore);
   }
 
   /** Makes the networked replica visible in place of the stale one, once a majority confirms that it is current. */

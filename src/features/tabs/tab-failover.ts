@@ -130,6 +130,7 @@ export class TabFailover implements GroupFeature {
     const { id, configuration } = replicas.networked.member;
     if (!haveSameHost(member, id)) return;
     void this.#refreshDurability();
+    replicas.transitions.run(() => this.#followStore());
     // The tab with the newest machine version should be the primary, because older code can neither lead nor apply
     // commands after the group is upgraded.
     const isNewer = machineVersion > machine.version && machineVersion !== anyVersion;
@@ -140,6 +141,20 @@ export class TabFailover implements GroupFeature {
   /** Looks for orphaned outboxes, because the peer may have been a tab of this browser that left commands behind. */
   onPeerDisconnected(): void {
     void this.#sendOrphans();
+  }
+
+  /**
+   * Resynchronizes a secondary tab if the primary tab has abandoned or replaced the store, so that no tab acknowledges
+   * a command in between (I4). The primary tab reconnects under a new member id after either step.
+   */
+  async #followStore(): Promise<void> {
+    const { record, replicas, proposals } = this.#context;
+    // After a read error, a tab that waits for the replacement resynchronizes, which reads the record again.
+    const stored = await this.#stores.database.group(record.group).catch(() => null);
+    const hasChanged = stored?.isCopy ? !replicas.visible.isCopy : replicas.networked.record.isCopy;
+    if (!hasChanged || replicas.isPrimary()) return;
+    proposals.proposals.pauseUntilCaughtUp();
+    await replicas.resync();
   }
 
   /** Updates the reported durability, because a tab that connects may be a new primary with another level (D12). */
