@@ -170,7 +170,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
         machine,
         policy: createPolicy?.(),
         proposals,
-        isProvisional: isProvisional || record.isCopy,
+        isProvisional: isProvisional === true || record.isCopy,
         listener: {
           stateChanged: changed,
           statusChanged: () => this.#memberChanged(),
