@@ -6,7 +6,7 @@ import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
-import { outboxStore } from '../storage/cross-tab-database.ts';
+import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import type { OpeningGroup } from './feature.ts';
@@ -69,7 +69,8 @@ export async function loadMember(
 }
 
 /**
- * Creates the in-memory store of a secondary tab, initialized with the committed state in the member's store.
+ * Creates the in-memory store of a secondary tab, initialized with the committed state in the member's store. A host
+ * that starts with a stale store, shared or not, reads it this way too, and so enforces its permissions (P14).
  * @param isEmpty whether to start empty instead, because the member's store is stale, for example a clone (I3)
  */
 export async function newSecondaryReplica(
@@ -79,7 +80,9 @@ export async function newSecondaryReplica(
 ): Promise<StoredReplica> {
   const { shared } = platform;
   const stored = (await shared?.database.group(record.group)) ?? record;
-  const committed = isEmpty ? null : ((await shared?.database.committed(storeOf(stored))) ?? null);
+  // Every `RecordDatabase` has `committed`, whether or not it is shared.
+  const database: Partial<SharedDatabase> = platform.database;
+  const committed = isEmpty ? null : ((await database.committed?.(storeOf(stored))) ?? null);
   let durability = secondaryDurability(shared, stored);
   const refreshDurability = async (): Promise<Durability> => {
     durability = secondaryDurability(shared, (await shared?.database.group(record.group)) ?? stored);

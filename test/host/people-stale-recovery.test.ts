@@ -1,39 +1,51 @@
-/** P14 and P19 in a browser whose store is stale, so that the replica which owns its links has no table of people. */
+/** P14 and P19 on a host whose store is stale, so that the replica which owns its links has no table of people. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RecoveryPolicy } from '../../src/features/access-control/recovery-policy.ts';
+import type { Host } from '../../src/host/host.ts';
+import type { GroupId } from '../../src/ids.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { TestBrowser } from './browser.ts';
 import { Browsers, isRunning, sayings, type Sayings } from './people.ts';
 import { signalingUrl } from './tabs.ts';
 
+/** The tabs of a browser share their database. A Node process does not. */
+const platforms = ['browser', 'process'] as const;
+type Platform = (typeof platforms)[number];
+
+/** Marks a host's store as stale, and opens the host. */
+async function openStale(browsers: Browsers, number: number, group: GroupId, platform: Platform): Promise<Host> {
+  const database = browsers.databases[number];
+  if (!(database instanceof MemoryDatabase)) expect.fail();
+  await database.updateGroup(group, { isCopy: true });
+  return platform === 'browser' ? new TestBrowser(browsers, number).openOn(database) : browsers.browser(number);
+}
+
 /** Closes a group of an owner (browser 0) and an editor (browser 1), and reopens one of them with a stale store. */
-async function reopenStale(browsers: Browsers, number: number): Promise<Sayings> {
+async function reopenStale(browsers: Browsers, number: number, platform: Platform = 'browser'): Promise<Sayings> {
   const groups = await browsers.people(2);
   const [owner = expect.fail()] = groups;
   const { id, invite } = owner;
   await browsers.outcome(owner.propose('before'));
   await browsers.until(() => groups.every(({ state }) => state.length === 1), 'replication');
   for (const group of groups) group.close();
-  const database = browsers.databases[number];
-  if (!(database instanceof MemoryDatabase)) expect.fail();
-  await database.updateGroup(id, { isCopy: true });
-  const reopened = await browsers.outcome(new TestBrowser(browsers, number).openOn(database).join(sayings, invite));
+  const reopened = await browsers.outcome((await openStale(browsers, number, id, platform)).join(sayings, invite));
   expect(reopened.status().phase).toBe('joining');
   return reopened;
 }
 
-test('P14 an editor with a stale store cannot force-recover', async () => {
+test.each(platforms)('P14 an editor with a stale store cannot force-recover (%s)', async (platform) => {
   const browsers = new Browsers();
-  const editor = await reopenStale(browsers, 1);
+  const editor = await reopenStale(browsers, 1, platform);
   await expect(browsers.outcome(editor.recover({ acceptDataLoss: true }))).rejects.toMatchObject({
     code: 'NOT_ALLOWED',
   });
   expect((await browsers.databases[1]?.group(editor.id))?.generation ?? []).toEqual([]);
 });
 
-test('P14 an owner with a stale store can force-recover', async () => {
+test.each(platforms)('P14 an owner with a stale store can force-recover (%s)', async (platform) => {
   const browsers = new Browsers();
-  const owner = await reopenStale(browsers, 0);
+  const owner = await reopenStale(browsers, 0, platform);
   await browsers.outcome(owner.recover({ acceptDataLoss: true }));
   const recovered = await browsers.join(0, owner.invite);
   expect(await browsers.outcome(recovered.propose('after'))).toBe(2);
@@ -59,7 +71,11 @@ const fixed = { autopilot: false };
  * Closes a group of three owners, after browser 0 has restricted browser 2, which is offline. Browser `recoverer`
  * has missed that too, and force-recovers. Browser 0 then returns with a stale store.
  */
-async function returnAfterRecovery(recoverer: 1 | 2, restriction: 'removed' | 'editor' | 'reader') {
+async function returnAfterRecovery(
+  recoverer: 1 | 2,
+  restriction: 'removed' | 'editor' | 'reader',
+  platform: Platform | 'log-only member',
+) {
   const browsers = new Browsers();
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
   const { id, invite } = owner;
@@ -82,36 +98,41 @@ async function returnAfterRecovery(recoverer: 1 | 2, restriction: 'removed' | 'e
   await browsers.outcome(outdated.recover({ acceptDataLoss: true }));
   const recovered = await open(recoverer);
   await browsers.outcome(recovered.propose('recovered'));
-  const database = browsers.databases[0];
-  if (!(database instanceof MemoryDatabase)) expect.fail();
-  await database.updateGroup(id, { isCopy: true });
-  const stale = await browsers.outcome(new TestBrowser(browsers, 0).openOn(database).join(sayings, invite, fixed));
+  const host = await openStale(browsers, 0, id, platform === 'browser' ? platform : 'process');
+  const machine = platform === 'log-only member' ? (statelessMachine as unknown as typeof sayings) : sayings;
+  const stale = await browsers.outcome(host.join(machine, invite, fixed));
   const conflicts: string[] = [];
   stale.on('conflict', ({ code }) => void conflicts.push(code));
-  const generation = async () => (await database.group(id))?.generation ?? [];
+  const generation = async () => (await browsers.databases[0]?.group(id))?.generation ?? [];
   return { browsers, recovered, stale, conflicts, generation };
 }
 
-test('P14 a browser with a stale store rejects a recovery by an owner whom it knows to be demoted', async () => {
-  const { browsers, conflicts, generation } = await returnAfterRecovery(2, 'editor');
-  await browsers.until(() => conflicts.length > 0, 'a conflict');
-  expect(conflicts[0]).toBe('RECOVERED_TWICE');
-  expect(await generation()).toEqual([]);
-});
+test.each([...platforms, 'log-only member'] as const)(
+  'P14 a %s with a stale store rejects a recovery by an owner whom it knows to be demoted',
+  async (platform) => {
+    const { browsers, conflicts, generation } = await returnAfterRecovery(2, 'editor', platform);
+    await browsers.until(async () => conflicts.length > 0 || (await generation()).length > 0, 'a decision');
+    expect(await generation()).toEqual([]);
+    expect(conflicts[0]).toBe('RECOVERED_TWICE');
+  },
+);
 
-test.each(['removed', 'reader'] as const)(
-  'P14 a browser with a stale store sends no commands to a recovery by a former owner (%s)',
-  async (restriction) => {
-    const { browsers, recovered, stale, generation } = await returnAfterRecovery(2, restriction);
+test.each(platforms.flatMap((platform) => [[platform, 'removed'] as const, [platform, 'reader'] as const]))(
+  'P14 a %s with a stale store sends no commands to a recovery by a former owner (%s)',
+  async (platform, restriction) => {
+    const { browsers, recovered, stale, generation } = await returnAfterRecovery(2, restriction, platform);
     await expect(browsers.outcome(stale.propose('secret', { timeoutMs: 20_000 }))).rejects.toThrow();
     expect(recovered.state.map(({ text }) => text)).toEqual(['before', 'recovered']);
     expect(await generation()).toEqual([]);
   },
 );
 
-test('P19 an owner with a stale store follows a recovery, repeats the lost removal and reports lost commands', async () => {
-  const { browsers, recovered, stale, conflicts } = await returnAfterRecovery(1, 'removed');
-  await browsers.until(() => isRunning(stale) && conflicts.length > 0, 'the store to be replaced');
-  expect(conflicts).toEqual(['COPIED']);
-  await browsers.until(() => recovered.people.list.every(({ id }) => id !== browsers.person(2)), 'the removal');
-});
+test.each(platforms)(
+  'P19 an owner with a stale store follows a recovery, repeats the lost removal and reports lost commands (%s)',
+  async (platform) => {
+    const { browsers, recovered, stale, conflicts } = await returnAfterRecovery(1, 'removed', platform);
+    await browsers.until(() => isRunning(stale) && conflicts.length > 0, 'the store to be replaced');
+    expect(conflicts).toEqual(['COPIED']);
+    await browsers.until(() => recovered.people.list.every(({ id }) => id !== browsers.person(2)), 'the removal');
+  },
+);

@@ -113,6 +113,16 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       stage.server.run?.process.stall(15_000);
     },
   }),
+  'the server restarts after it has detected the rollback': rollBackVolume({
+    async afterStart(stage) {
+      const { server } = stage;
+      const isDetected = (): boolean => [...server.advice.values()].some((advice) => advice.includes('rolled back'));
+      await waitFor(stage, 'the log reports the rollback', isDetected);
+      server.run?.process.exit();
+      server.trouble(0);
+      await server.untilServing();
+    },
+  }),
   'a newcomer writes before the page connects': rollBackVolume({
     isForked: true,
     async afterStart(stage, page) {
