@@ -159,6 +159,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   #status: GroupStatus | null = null;
   readonly #quorum: QuorumWatch;
   #hasStopped = false;
+  /** Whether a call of `whenLoaded` has succeeded. */
+  #isLoaded = false;
   /** The trace listeners, each with the function that unsubscribes it from the current member. */
   readonly #tracers = new Map<TraceListener, () => void>();
   /** The reference count: how many callers have opened the group in this tab and not yet closed it. */
@@ -251,8 +253,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @internal
    */
   async whenLoaded(waiting: WaitingListener): Promise<void> {
-    const hasState = (): boolean => this.#replica.hasState;
-    if (hasState()) return;
+    // Check `hasState` only here: a replica that takes over later may start from an incomplete store.
+    this.#isLoaded ||= this.#replica.hasState;
+    if (this.#isLoaded) return;
     const newcomer = this.#replica.isUnannounced ? this.#replica.member : null;
     let previous: Cause | undefined;
     const report = (): void => {
@@ -263,7 +266,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     const stopReporting = this.#observables.status.on(report);
     this.#clock.defer(report);
     try {
-      const isAdmitted = (): boolean => hasState() || this.#replica.hasJoined;
+      const isAdmitted = (): boolean => this.#replica.hasJoined;
       await new Promise<void>((resolve, reject) => {
         this.#calls.when(isAdmitted, (error) => (error === null ? resolve() : reject(error)));
       });
@@ -273,7 +276,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       const { id, configuration, appliedIndex, refusal } = member;
       const isAdded = isMember(configuration, id) && appliedIndex >= configuration.version;
       const isCurrent = member === newcomer && isAdded && refusal === null;
-      if (!hasState() && !isCurrent) await this.barrier({ timeoutMs: Infinity });
+      if (!isCurrent) await this.barrier({ timeoutMs: Infinity });
+      this.#isLoaded = true;
     } catch (error) {
       // These errors do not fail the open call. The `outgrown` event and the status report them, as they would later
       // on.

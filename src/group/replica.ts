@@ -39,7 +39,7 @@ export interface Replica<State, Command, Result> {
    * while the member waits to become the second voter.
    */
   readonly hasJoined: boolean;
-  /** Whether the replica has loaded the group's state, even a stale one. A new member only has `initial` until then. */
+  /** Whether the replica has started from a stored state, even a stale one, that an opening call may return. */
   readonly hasState: boolean;
   /**
    * Whether the member is new and has not asked to join yet. The log entry that adds it will then follow every command

@@ -34,6 +34,8 @@ export interface ReplicaContext {
   readonly options: OpeningOptions<unknown>;
   readonly platform: GroupPlatform;
   readonly random: Random;
+  /** The browser's member when the group was opened. */
+  readonly storedMember: NodeId;
   /** Creates the policy for a new member. Null for the default policy, which allows everything. */
   readonly createPolicy: (() => MemberPolicy) | null;
 }
@@ -209,8 +211,11 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   }
 
   get hasState(): boolean {
-    // A sync source with an empty log, such as a primary tab that is still joining, has no state to pass on.
-    return this.#wasMember || (this.isSecondary && this.hasJoined && this.#isSynced && this.#firstSyncIndex !== 0);
+    const { configuration, hasQuorum, isMajorityLinked } = this.member;
+    // A log that lacks the admission of the browser's member may be the beginning of its first catch-up. An observer
+    // has such a log too, so it counts as long as the rest is out of reach; `status()` then has a cause.
+    const isAdmitted = isMember(configuration, this.#context.storedMember);
+    return this.#wasMember && (isAdmitted || !(hasQuorum || isMajorityLinked));
   }
 
   get isUnannounced(): boolean {
@@ -237,12 +242,8 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     this.#checkSynced();
   }
 
-  get #isSynced(): boolean {
-    return this.#firstSyncIndex !== null && this.member.appliedIndex >= this.#firstSyncIndex;
-  }
-
   #checkSynced(): void {
-    if (this.#isSynced) this.#resolveSynced();
+    if (this.#firstSyncIndex !== null && this.member.appliedIndex >= this.#firstSyncIndex) this.#resolveSynced();
   }
 
   /**

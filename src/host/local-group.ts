@@ -116,7 +116,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     const { list, capabilities, createPolicy } = loaded.features.create(this);
     this.features = list;
     this.attachment = new GroupAttachment(this, list);
-    const replicaContext = { machine, options, platform, random, createPolicy };
+    const replicaContext = { machine, options, platform, random, createPolicy, storedMember: record.member };
     this.replicas = new ReplicaSwitch(this, replicaContext, first, loaded.lock);
     const { visible: replica } = this.replicas;
     this.group = new Group({ id: record.group, clock: platform.clock, machine, replica, capabilities, owner: this });

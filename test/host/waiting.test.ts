@@ -2,8 +2,9 @@
  * Calls that open a group wait until its state has arrived, and report why they wait. A new member must not mistake the
  * machine's `initial` state for the group's state.
  */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Waiting } from '../../src/group/status.ts';
+import { GroupReplica } from '../../src/host/group-replica.ts';
 import type { Host } from '../../src/host/host.ts';
 import { type InviteOptions, joinByInvite } from '../../src/host/public-api.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
@@ -148,4 +149,81 @@ test('a secondary tab that closes while its primary tab is joining does not open
   expect(await isWaiting(tabs, joining)).toBe(true);
   secondary.close();
   await expect(tabs.outcome(joining)).rejects.toMatchObject({ code: 'CLOSED' });
+});
+
+/** Opens a new browser's first tab. Until `proceed` is called, replicas receive only the first half of the log. */
+async function withSlowDownload() {
+  const tabs = new Tabs();
+  const created = await tabs.opened(tabs.open(0).create(list, signalingUrl, { autopilot: false }));
+  await tabs.outcome(join(tabs.open(7), created.invite));
+  const total = 12;
+  for (let i = 0; i < total; i++) await tabs.outcome(created.propose('x'.repeat(40_000)));
+  const receive = Reflect.get(GroupReplica.prototype, 'receive');
+  const slow = vi.spyOn(GroupReplica.prototype, 'receive').mockImplementation(function (this: GroupReplica, message) {
+    const isLate = 'entries' in message && message.entries.some(({ index }) => index > total / 2);
+    if (!isLate) receive.call(this, message);
+  });
+  const proceed = (): void => slow.mockRestore();
+  onTestFinished(proceed);
+  const browser = new TestBrowser(tabs, 1);
+  const open = (tab: number, more?: Options): Promise<List> => join(browser.open(tab), created.invite, more);
+  const primary = await tabs.opened(open(0, { atOnce: true }));
+  const isPartlyStored = async (): Promise<boolean> =>
+    primary.state.length > 0 && ((await browser.database.committed(created.id))?.state.hardState.commit ?? 0) > 0;
+  return { tabs, open, primary, total, proceed, partlyStored: () => tabs.until(isPartlyStored, 'a part of the log') };
+}
+
+test.each(['before', 'during'])('a tab that opens %s the first catch-up of its browser waits for it', async (when) => {
+  const { tabs, open, total, proceed, partlyStored } = await withSlowDownload();
+  if (when === 'during') await partlyStored();
+  const length = open(1).then(({ state }) => state.length);
+  expect(await isWaiting(tabs, length)).toBe(true);
+  proceed();
+  expect(await tabs.outcome(length)).toBe(total);
+});
+
+test('a waiting tab that takes over an incomplete first catch-up waits for the rest', async () => {
+  const { tabs, open, primary, total, proceed, partlyStored } = await withSlowDownload();
+  const length = open(1).then(({ state }) => state.length);
+  await partlyStored();
+  primary.close();
+  expect(await isWaiting(tabs, length)).toBe(true);
+  proceed();
+  expect(await tabs.outcome(length)).toBe(total);
+});
+
+test('a tab that reopens the store of an incomplete first catch-up reports a cause', async () => {
+  const { tabs, open, primary, total, partlyStored } = await withSlowDownload();
+  await partlyStored();
+  primary.close();
+  await tabs.until(() => primary.status().phase === 'stopped', 'the close');
+  const group = await tabs.outcome(open(1, { atOnce: true }));
+  const end = tabs.clock.now() + 5000;
+  await tabs.until(() => group.status().cause === undefined || tabs.clock.now() > end, '5 s', 25);
+  expect(group.state.length).toBeLessThan(total);
+  expect(group.status().cause).toBeDefined();
+});
+
+test('a secondary tab of an observer opens the stored state while the group is offline', async () => {
+  const tabs = new Tabs();
+  const created = await tabs.opened(
+    tabs.open(0).create(list, signalingUrl, { autopilot: false, settings: { maxLearners: 1 } }),
+  );
+  await tabs.outcome(join(tabs.open(7), created.invite));
+  const browser = new TestBrowser(tabs, 1);
+  const observer = await tabs.outcome(join(browser.open(0), created.invite));
+  await tabs.outcome(observer.propose('a'));
+  created.close();
+  await tabs.until(() => !observer.status().quorum.reached, 'the loss of the quorum');
+  expect((await tabs.outcome(join(browser.open(1), created.invite))).state).toEqual(['a']);
+});
+
+test('a further call opens a loaded group while it is offline', async () => {
+  const tabs = new Tabs();
+  const created = await tabs.opened(tabs.open(0).create(list, signalingUrl, { autopilot: false }));
+  const host = tabs.open(1);
+  const group = await tabs.outcome(join(host, created.invite));
+  created.close();
+  await tabs.until(() => !group.status().quorum.reached, 'the loss of the quorum');
+  expect(await isWaiting(tabs, join(host, created.invite))).toBe(false);
 });
