@@ -39,10 +39,15 @@ interface Restriction {
 
 const lower = (one: ModelRole, other: ModelRole): ModelRole => (ranks[one] < ranks[other] ? one : other);
 
+const hasOneBefore = (changes: readonly Acknowledgement[], time: number): boolean =>
+  changes.some(({ mayBeLost, at }) => !mayBeLost && at < time);
+
 export class Rights {
   readonly links: Link[] = [];
   readonly #grants: Grant[] = [];
   readonly #restrictions: Restriction[] = [];
+  /** The acknowledged demotions to editor that revoked the owners' links. A room's name then admits only editors. */
+  readonly #nameDemotions: Acknowledgement[] = [];
   /** The browsers that each single-use link has admitted. */
   readonly #admitted = new Map<Link, Map<string, Acknowledgement>>();
   /** Without a correct clock, the group cannot know that a link has expired. */
@@ -71,21 +76,24 @@ export class Rights {
     this.#restrictions.push(restriction);
     const { role, proposedAt, acknowledgement } = restriction;
     for (const link of this.links) {
-      if (endsLinks && link.knownAt < proposedAt && ranks[link.role] > ranks[role]) link.endings.push(acknowledgement);
+      if (!endsLinks || link.knownAt >= proposedAt || ranks[link.role] <= ranks[role]) continue;
+      // A name from before access control has given full access, but its invite is one for editors.
+      (link.text === null && role === 'editor' ? this.#nameDemotions : link.endings).push(acknowledgement);
     }
   }
 
   #isVoid({ link, at, isExpired }: Grant): boolean {
     if (isExpired && this.areClocksTrusted) return true;
-    return link?.endings.some((ending) => !ending.mayBeLost && ending.at < at) === true;
+    return link !== null && hasOneBefore(link.endings, at);
   }
 
   #roleBy(grant: Grant, asOf: number): ModelRole {
     if (this.#isVoid(grant)) return 'none';
+    const granted = grant.link?.text === null && hasOneBefore(this.#nameDemotions, grant.at) ? 'editor' : grant.role;
     return this.#restrictions
       .filter(({ browser, proposedAt }) => browser === grant.browser && proposedAt > grant.at)
       .filter(({ acknowledgement }) => !acknowledgement.mayBeLost && acknowledgement.at < asOf)
-      .reduce((role, restriction) => lower(role, restriction.role), grant.role);
+      .reduce((role, restriction) => lower(role, restriction.role), granted);
   }
 
   #grantsOf(browser: string): readonly Grant[] {
