@@ -48,11 +48,14 @@ export function handleAppendEntries(replica: RaftState, message: AppendEntries):
       `entry ${missing.index} from ${message.from} conflicts with a committed entry (commit index ${log.commit})`,
     );
   }
-  if (rules.isKnownToAgree({ index: prevIndex, commit: log.commit })) {
+  const verified = prevIndex + entries.length;
+  const isKnown = rules.isKnownToAgree({ index: prevIndex, commit: log.commit });
+  // Entries beyond the commit index are accepted below. Discarding them would make the leader send them again (R24).
+  if (isKnown && verified <= log.commit) {
     acceptAppend(replica, message, log.commit);
     return;
   }
-  if (!rules.extendsLog({ prevTerm, ownTermAtPrev: log.termAt(prevIndex) })) {
+  if (!isKnown && !rules.extendsLog({ prevTerm, ownTermAtPrev: log.termAt(prevIndex) })) {
     if (message.isHeld === true) {
       const held = `entry ${prevIndex} was acknowledged to ${message.from} but is missing from this log: data was lost`;
       throw new InvariantViolation('R7', held);
@@ -62,7 +65,6 @@ export function handleAppendEntries(replica: RaftState, message: AppendEntries):
     return;
   }
 
-  const verified = prevIndex + entries.length;
   takeEntries(replica, message, missing);
   commitTo(replica, rules.followerCommit({ leaderCommit: message.commit, verified }));
   acceptAppend(replica, message, verified);

@@ -28,6 +28,8 @@ export class Progress {
   #probeSent = false;
   /** Whether a probe has been sent from the current `next`, so that a further probe repeats it. */
   #hasProbedNext = false;
+  /** The last index and the size of a large probe that its link may still be delivering; null if there is none. */
+  largeProbe: readonly [lastIndex: Index, bytes: number] | null = null;
   /** True after the transport has refused an append. No more entries are sent until the member responds. */
   #isHeld = false;
   #transfer: SnapshotProgress | null = null;
@@ -140,8 +142,17 @@ export class Progress {
     this.#reset('probe', Math.max(next, this.#match + 1));
   }
 
+  /**
+   * Switches to the `replicate` state. The acknowledgement that causes this may respond to something other than the
+   * probe, such as a snapshot, so `largeProbe` counts as in flight (R24). If the member rejects that probe or never
+   * receives it, replication recovers as it does for any other append (R15).
+   */
   becomeReplicate(): void {
+    const probe = this.largeProbe;
     this.#reset('replicate', this.#match + 1);
+    if (probe === null || probe[0] <= this.#match) return;
+    this.#next = probe[0] + 1;
+    this.inflights.add(...probe);
   }
 
   becomeSnapshot(transfer: SnapshotProgress): void {
@@ -168,6 +179,7 @@ export class Progress {
       throw new InvariantViolation('R10', `next index ${next} must exceed match index ${this.#match}`);
     this.#next = next;
     this.#hasProbedNext = false;
+    this.largeProbe = null;
     this.#sentCommit = Math.min(this.#sentCommit, next - 1);
   }
 
@@ -176,6 +188,7 @@ export class Progress {
     this.budget.sent(bytes);
     if (this.#state === 'probe') {
       this.#probeSent = this.#hasProbedNext = true;
+      if (bytes > maxRepeatedBytes) this.largeProbe = [this.#next - 1 + entries, bytes];
     } else if (entries > 0) {
       this.#next += entries;
       this.inflights.add(this.#next - 1, bytes);
@@ -198,7 +211,7 @@ export class Progress {
   unsent(prevIndex: Index, bytes: number): void {
     if (this.#state === 'probe') {
       this.budget.unsent(bytes);
-      if (bytes > 0) this.#hasProbedNext = false;
+      if (bytes > 0) this.#moveNext(this.#next);
     }
     if (this.#state !== 'replicate' || prevIndex >= this.#next) return;
     this.#isHeld = true;

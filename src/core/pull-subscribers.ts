@@ -111,10 +111,11 @@ export function hasResponsesForSubscribers(replica: RaftState): boolean {
 /**
  * Returns whether a subscriber's pending `Fetch` needs a response now: it is the first, there are new entries and the
  * send budget allows them, or it has waited for an election timeout. An empty response shows that this source is
- * online, and reports its leader contact.
+ * online, and reports its leader contact. No response is built until the term is durable: it would be held back (D1),
+ * and a repeated request would add a second copy.
  */
-function isDue({ log, options }: RaftState, subscriber: Subscriber): boolean {
-  if (!subscriber.isWaiting || subscriber.isHeldBack || subscriber.transfer !== null) return false;
+function isDue({ log, options, isTermDurable }: RaftState, subscriber: Subscriber): boolean {
+  if (!isTermDurable || !subscriber.isWaiting || subscriber.isHeldBack || subscriber.transfer !== null) return false;
   if (!subscriber.isAnswered || subscriber.ticksSinceRequest >= options.electionTicks) return true;
   return log.commit > subscriber.commit && !subscriber.budget.isSpent();
 }
@@ -139,7 +140,7 @@ function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   for (const entry of entries) budget.sent(entryBytes(entry));
   subscriber.sentIndex = prevIndex + entries.length;
   const contact = advertiseContact(replica);
-  replica.sendWhenTermDurable({
+  replica.send({
     kind: 'CommittedEntries',
     from,
     to,
@@ -204,14 +205,15 @@ function resetSubscriber(subscriber: Subscriber): void {
 
 /**
  * Advances the subscribers' timers by one tick: aborts failed snapshot transfers, and removes subscribers that have
- * stopped fetching. The timers of a subscriber pause while its link is delivering our response.
+ * stopped fetching. The timers of a subscriber pause while its link is delivering our response, and while the response
+ * waits for the term to become durable.
  */
 export function tickSubscribers(replica: RaftState): void {
   const { role, options, links } = replica;
   for (const [id, subscriber] of replica.subscribers) {
     const { transfer, budget } = subscriber;
     budget.tick();
-    const isDelivering = links.isDelivering(id);
+    const isDelivering = links.isDelivering(id) || !replica.isTermDurable;
     if (!isDelivering) subscriber.ticksSinceRequest++;
     tickCatchUp(replica, subscriber, subscriber.commit);
     subscriber.isHeldBack = false;

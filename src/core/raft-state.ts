@@ -254,6 +254,10 @@ export class RaftState {
     return { term, vote, commit: log.commit, ...(mayLeadAlone && { mayLeadAlone }) };
   }
 
+  get isTermDurable(): boolean {
+    return this.durableHardState.term === this.term;
+  }
+
   get leader(): NodeId | null {
     if (this.role.name === 'leader') return this.id;
     return this.role.name === 'follower' ? this.role.leader : null;
@@ -319,7 +323,7 @@ export class RaftState {
    * promise nothing else.
    */
   sendWhenTermDurable(message: Message): void {
-    if (this.durableHardState.term === this.term) this.send(message);
+    if (this.isTermDurable) this.send(message);
     else this.sendWhenDurable(message);
   }
 

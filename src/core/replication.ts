@@ -181,6 +181,7 @@ export function handleAppendEntriesResponse(replica: RaftState, message: AppendE
   const { log, rules } = replica;
   if (!rules.isPossibleAcknowledgement({ index: message.index, lastIndex: log.lastIndex })) return;
   if (message.conflict === null) {
+    if (progress.largeProbe !== null && !replica.links.isDelivering(message.from)) progress.largeProbe = null;
     acknowledge(replica, leader, progress, message.index);
     if (replica.role === leader) sendTimeoutNow(replica, leader);
   } else {
@@ -217,6 +218,7 @@ export function reportUnreachable(replica: RaftState, leader: Leader, id: NodeId
   const progress = leader.progress.get(id);
   if (progress === undefined) return;
   if (progress.state === 'replicate') progress.becomeProbe();
+  progress.largeProbe = null;
   progress.isDisconnected = true;
   if (progress.transfer === null) progress.lastTransfer = null;
   else progress.transfer.interrupt();

@@ -38,7 +38,8 @@ export function handleInstallSnapshot(replica: RaftState, part: InstallSnapshot 
   if (incoming === null) return;
   const isNext = offset === incoming.received && offset + data.byteLength <= snapshot.bytes;
   if (!isNext) {
-    acknowledgeChunk(replica, incoming, incoming.received);
+    // Report only durable bytes. The sender takes a later, lower offset for lost data, and would resend from there.
+    acknowledgeChunk(replica, incoming, incoming.staged);
     return;
   }
   incoming.received += data.byteLength;

@@ -9,6 +9,7 @@ import { encodeLogCommands, encodeUpgrade, maxElapsedMs, type SessionId, session
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import { AcceptedSequences, maxSessions } from './accepted-sequences.ts';
+import { CommandUploads } from './command-uploads.ts';
 import type { CommandVersions } from './command-versions.ts';
 import type { GroupClock } from './group-clock.ts';
 import { OmittedPayloads } from './omitted-payloads.ts';
@@ -75,6 +76,7 @@ export class Forwarding<Result> {
   readonly #init: ForwardingInit<Result>;
   readonly #guard: VersionGuard;
   readonly #retries: ProposalRetries;
+  readonly #uploads: CommandUploads;
   /** Omits and restores the payloads of entries that go back over the link on which their command arrived. */
   readonly payloads: OmittedPayloads;
   #isCatchingUp = false;
@@ -91,6 +93,7 @@ export class Forwarding<Result> {
     this.#init = init;
     this.#guard = new VersionGuard(init.raft, init.machine);
     this.#retries = new ProposalRetries(init);
+    this.#uploads = new CommandUploads(init);
     this.payloads = new OmittedPayloads(init);
   }
 
@@ -194,7 +197,7 @@ export class Forwarding<Result> {
   }
 
   #send(message: Propose): boolean {
-    const isSent = this.#init.transport.send(message.to, message, 'bulk');
+    const isSent = this.#uploads.send(message);
     if (isSent) this.payloads.sent(message);
     return isSent;
   }
@@ -338,6 +341,7 @@ export class Forwarding<Result> {
   /** Handles a refusal: schedules a resend of this member's commands, or relays the refusal to the original sender. */
   receiveRefusal(refusal: ProposeRefused): void {
     const { from, session } = refusal;
+    this.#uploads.refused(refusal);
     if (from !== this.#init.raft.upstream) return;
     const to = this.#relayed.get(session);
     if (to !== undefined) {

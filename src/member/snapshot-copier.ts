@@ -62,6 +62,8 @@ interface Served {
   readonly snapshot: Snapshot;
   readonly offset: number;
   ticks: number;
+  /** False while the store is still reading the chunk. */
+  isRead: boolean;
 }
 
 /** The number of timeouts for which a source retains a snapshot after the last request for it. */
@@ -196,11 +198,13 @@ export class SnapshotCopier {
     // If the requester was copying a different snapshot, restart at offset 0.
     const offset = held?.id === snapshot.id ? held.offset : 0;
     if (offset >= snapshot.bytes) return;
-    const served = this.#served.get(to);
-    if (served?.snapshot === snapshot && served.offset === offset && transport.isDelivering(to)) return;
-    this.#served.set(to, { snapshot, offset, ticks: 0 });
+    const last = this.#served.get(to);
+    if (last?.snapshot === snapshot && last.offset === offset && (!last.isRead || transport.isDelivering(to))) return;
+    const served: Served = { snapshot, offset, ticks: 0, isRead: false };
+    this.#served.set(to, served);
     storage.readSnapshot(snapshot, offset, Math.min(chunkBytes, snapshot.bytes - offset), (data) => {
       react(() => {
+        served.isRead = true;
         if (data instanceof RaftError) this.#unreadable = snapshot;
         else transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data }, 'bulk');
       });

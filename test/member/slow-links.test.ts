@@ -101,6 +101,41 @@ describe('R25 a large command on a slow link', () => {
     expect(bytesSent(world, leader, slow) + bytesSent(world, slow, 'tab')).toBe(0);
   });
 
+  describe('from a replica that has no link to the leader', () => {
+    function relayed() {
+      const { world, ...names } = group();
+      world.join('tab');
+      world.clock.pass(100);
+      for (const path of world.around('tab')) path.isFull = [path.from.name, path.to.name].includes(names.leader);
+      world.member('tab').peerDisconnected(names.leader as NodeId);
+      world.member('tab').fetchFrom(names.slow as NodeId);
+      commit(world, world.propose('tab', command(0)));
+      return { world, ...names };
+    }
+
+    test('is relayed once, although the proposer repeats it', () => {
+      const { world, leader, slow } = relayed();
+      world.limit(slow, leader, 2000);
+      commit(world, world.propose('tab', command(20_000)));
+      expect(bytesSent(world, 'tab', slow)).toBeGreaterThan(40_000);
+      expect(bytesSent(world, slow, leader)).toBeLessThan(21_000);
+    });
+
+    test('is uploaded once to a sync source to which the proposer returns', () => {
+      const { world, slow, other } = relayed();
+      world.limit('tab', slow, rate);
+      world.loses = ({ kind, to }) => kind === 'Propose' && to === other;
+      const proposal = world.propose('tab', command());
+      for (const source of [other, slow]) {
+        world.clock.pass(500);
+        world.member('tab').fetchFrom(source as NodeId);
+      }
+      commit(world, proposal);
+      expect(bytesSent(world, 'tab', other)).toBeGreaterThan(size);
+      expect(bytesSent(world, 'tab', slow)).toBeLessThan(1.05 * size);
+    });
+  });
+
   test('is resent after one election timeout if it was lost', () => {
     const { world, slow } = group();
     loseFirst(world, isLargePropose);

@@ -293,6 +293,18 @@ describe('a log-only member that copies a snapshot', () => {
     expect(sentTo(group, 'g')).toEqual({ bytes: group.process('g').disk.state?.snapshot?.bytes, ids: 1 });
   });
 
+  test('receives a chunk once if it repeats its request while the source reads that chunk', () => {
+    const group = copying(2000);
+    group.clock.until(() => group.sent.some(({ kind }) => kind === 'CopySnapshot'), 'the first request');
+    group.process('a').faults.delay = () => 50;
+    group.loses = (message) => {
+      if (message.kind === 'CopySnapshot') group.clock.after(40, () => group.member('a').receive(message));
+      return false;
+    };
+    until(group, () => hasCopied(group), 'the copy');
+    expect(sentTo(group, 'g').bytes).toBe(group.process('g').disk.state?.snapshot?.bytes);
+  });
+
   test('finishes while its source takes newer snapshots', () => {
     const group = copying(256);
     const stop = keepWriting(group);
