@@ -3,7 +3,7 @@
  * outcome. The leader appends its own and other members' commands. A replica without leader contact sends its commands
  * to its sync source, which relays them.
  */
-import type { Raft } from '../core/raft.ts';
+import type { RaftCore } from '../core/raft-core.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
 import { encodeLogCommands, encodeUpgrade, maxElapsedMs, type SessionId, sessionId } from '../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
@@ -44,7 +44,7 @@ interface SessionState {
 
 export interface ForwardingInit<Result> {
   readonly id: NodeId;
-  readonly raft: Raft;
+  readonly raft: RaftCore;
   readonly transport: Transport;
   readonly groupClock: GroupClock;
   readonly machine: SessionState;

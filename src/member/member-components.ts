@@ -5,7 +5,7 @@
 import type { Clock } from '../clock.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import { type RaftOptions, raftOptions } from '../core/options.ts';
-import { Raft, type RaftInit } from '../core/raft.ts';
+import { RaftCore, type RaftInit } from '../core/raft-core.ts';
 import type { Random } from '../core/random.ts';
 import type { TraceListener } from '../core/trace.ts';
 import type { NodeId, PersistentState } from '../core/types.ts';
@@ -67,7 +67,7 @@ export interface MemberInit<State, Command, Result> {
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
   /** Creates the Raft core. Simulations use this to observe the core or to inject bugs. */
-  readonly createRaft?: (init: RaftInit) => Raft;
+  readonly createRaft?: (init: RaftInit) => RaftCore;
   /** Replaces the default session table. Simulations use this to make sessions expire early. */
   readonly sessions?: Sessions;
 }
@@ -256,7 +256,7 @@ function startCore(
   }: Pick<MemberInit<never, never, never>, 'id' | 'persistent' | 'random' | 'trace' | 'createRaft'>,
   links: Deliveries,
   options: Partial<RaftOptions>,
-): Raft {
+): RaftCore {
   try {
     return createRaft({ id, persistent, random, options, links, ...(trace && { trace }) });
   } catch (cause) {
@@ -265,7 +265,7 @@ function startCore(
   }
 }
 
-const newRaft = (init: RaftInit): Raft => new Raft(init);
+const newRaft = (init: RaftInit): RaftCore => new RaftCore(init);
 
 /** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
 function requestLeader(services: PeerServices, id: NodeId): () => void {

@@ -6,12 +6,10 @@
  * member -> `Raft.propose` -> `ready` -> storage and transport in parallel -> acknowledgements -> commit -> applied on
  * every member, where the proposer learns the result.
  */
-import { type Exclusion, type MembershipStep, exclusionOf, isMember } from '../core/configuration.ts';
-import type { MembershipOptions, MembershipResult } from '../core/membership-proposals.ts';
+import { type Exclusion, exclusionOf, isMember } from '../core/configuration.ts';
 import { isPair } from '../core/two-voters.ts';
 import { isQuorum, quorumIndex } from '../core/quorum.ts';
 import type { RoleName, TraceListener } from '../core/trace.ts';
-import type { TransferResult } from '../core/leadership-transfer.ts';
 import type { Configuration, Index, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { encodePayload } from '../machine/log-command.ts';
@@ -46,6 +44,11 @@ export class Member<State, Command, Result> {
     const { raft, snapshots, driver } = this.#components;
     if (raft.snapshot !== null) snapshots.restore(raft.snapshot);
     driver.schedule();
+  }
+
+  /** For the test tools, which add operations that a page never calls. */
+  protected get components(): MemberComponents<State, Command, Result> {
+    return this.#components;
   }
 
   /** The machine's state after the last applied command. After a divergence is detected, it is no longer updated. */
@@ -188,24 +191,6 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Proposes a membership change if this member is the leader. It takes effect when applied. See
-   * `Raft.proposeMembership`.
-   */
-  proposeMembership(steps: readonly MembershipStep[], options: MembershipOptions = {}): MembershipResult {
-    return this.#components.driver.call(() => this.#components.raft.proposeMembership(steps, options));
-  }
-
-  /** Leaves a joint configuration that was entered with `joint-explicit`. */
-  leaveJoint(options: Pick<MembershipOptions, 'ifVersion'> = {}): MembershipResult {
-    return this.#components.driver.call(() => this.#components.raft.leaveJoint(options));
-  }
-
-  /** Transfers leadership to `target` if this member is the leader. See `Raft.transferLeadership`. */
-  transferLeadership(target: NodeId, isWanted = false): TransferResult {
-    return this.#components.driver.call(() => this.#components.raft.transferLeadership(target, isWanted));
-  }
-
-  /**
    * Requests a membership change or a leadership transfer, from any member. `settle` is called once with the outcome.
    * @param ifVersion the configuration version that the change requires (compare-and-set); null for any version
    * @throws RaftError BUSY, MEMBERS_CHANGED, or the error that stopped the member
@@ -230,11 +215,6 @@ export class Member<State, Command, Result> {
     let hasRoom = true;
     driver.reactPassively(() => (hasRoom = peerServices.autopilot.requestAdmission(id, kind)));
     return hasRoom;
-  }
-
-  /** Starts a snapshot if entries were applied since the last one. See `Snapshots.take` for the exceptions. */
-  takeSnapshot(): void {
-    this.#components.driver.react(() => this.#components.snapshots.take());
   }
 
   get configuration(): Configuration {

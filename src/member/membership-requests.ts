@@ -7,7 +7,7 @@
  * A replica without leader contact sends its requests to its sync source, which relays them.
  */
 import { decodeConfiguration, isJoint } from '../core/configuration.ts';
-import type { Raft } from '../core/raft.ts';
+import type { RaftCore } from '../core/raft-core.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type {
@@ -55,7 +55,7 @@ const ticksAfterRefusal = 2;
 
 export class MembershipRequests {
   readonly #id: NodeId;
-  readonly #raft: Raft;
+  readonly #raft: RaftCore;
   readonly #transport: Transport;
   /** Decides which members may request membership changes. */
   readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
@@ -66,7 +66,7 @@ export class MembershipRequests {
   /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
   readonly #relayed: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
 
-  constructor(id: NodeId, raft: Raft, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
+  constructor(id: NodeId, raft: RaftCore, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
     this.#id = id;
     this.#raft = raft;
     this.#transport = transport;

@@ -2,7 +2,7 @@
  * Tracks a member's pending upgrades, and decides when `CommandVersions` may send them. An upgrade is either proposed
  * by `group.upgrade` or restored from an outbox, so a page downloads this file only together with one of those.
  */
-import type { Raft } from '../core/raft.ts';
+import type { RaftCore } from '../core/raft-core.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../machine/log-command.ts';
@@ -16,7 +16,7 @@ const minorWithVersionGuard = 4;
 
 /** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
 export interface UpgradingMember {
-  readonly raft: Pick<Raft, 'commit' | 'electionTicks' | 'leader' | 'configuration'>;
+  readonly raft: Pick<RaftCore, 'commit' | 'electionTicks' | 'leader' | 'configuration'>;
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;

@@ -1,4 +1,11 @@
-/** A `Member` for virtual time, assembled as on a real host: with its proposal queue, and optionally an outbox. */
+/**
+ * A `Member` for virtual time, assembled as on a real host: with its proposal queue, and optionally an outbox. It adds
+ * the operations that only tests and simulations call.
+ */
+import type { MembershipStep } from '../../src/core/configuration.ts';
+import type { TransferResult } from '../../src/core/leadership-transfer.ts';
+import type { MembershipOptions, MembershipResult } from '../../src/core/membership-proposals.ts';
+import type { NodeId } from '../../src/core/types.ts';
 import { defaultMemberOptions } from '../../src/member/member-options.ts';
 import type { MemberInit } from '../../src/member/member-components.ts';
 import { Member } from '../../src/member/member.ts';
@@ -33,5 +40,28 @@ export class SimMember<State, Command, Result> extends Member<State, Command, Re
       proposals: commands,
     });
     this.commands = commands;
+  }
+
+  /**
+   * Proposes a membership change if this member is the leader. It takes effect when applied. See
+   * `Raft.proposeMembership`.
+   */
+  proposeMembership(steps: readonly MembershipStep[], options: MembershipOptions = {}): MembershipResult {
+    return this.components.driver.call(() => this.components.raft.proposeMembership(steps, options));
+  }
+
+  /** Leaves a joint configuration that was entered with `joint-explicit`. */
+  leaveJoint(options: Pick<MembershipOptions, 'ifVersion'> = {}): MembershipResult {
+    return this.components.driver.call(() => this.components.raft.leaveJoint(options));
+  }
+
+  /** Transfers leadership to `target` if this member is the leader. See `Raft.transferLeadership`. */
+  transferLeadership(target: NodeId, isWanted = false): TransferResult {
+    return this.components.driver.call(() => this.components.raft.transferLeadership(target, isWanted));
+  }
+
+  /** Starts a snapshot if entries were applied since the last one. See `Snapshots.take` for the exceptions. */
+  takeSnapshot(): void {
+    this.components.driver.react(() => this.components.snapshots.take());
   }
 }
