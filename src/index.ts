@@ -326,8 +326,8 @@ export interface ImportOptions extends TabCallOptions {
 }
 
 /**
- * Restores a backup made with `exportStore` into this browser. It contains everything that the exported member knew to
- * be committed. Open the result with `openGroup`.
+ * Restores a backup made with `exportStore` into this browser. It restores the whole log, including the last entries,
+ * which the exported member may not have known to be committed. Open the result with `openGroup`.
  *
  * The restored member always gets a new identity: the original may still be running or may have voted since, and two
  * replicas with one id could lose committed commands. Import only files from a source that you trust.

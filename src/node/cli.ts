@@ -151,10 +151,7 @@ program
     'write the store of a group to a file, for a backup or a bug report: it contains everything that the group has committed, and its secret',
   )
   .option('--group <id>', 'the group to export; needed only if there are several')
-  .option(
-    '--import <file>',
-    'import the committed data of an exported store first, as a new member; creates the database if there is none',
-  )
+  .option('--import <file>', 'import an exported store first, as a new member; creates the database if there is none')
   .addOption(
     new Option(
       '--as <kind>',

@@ -129,8 +129,8 @@ const useHost = <Result>(options: NodeHostOptions, action: (host: Host) => Promi
   sharedHosts(options).use(options, action);
 
 /**
- * Restores a backup, exported by a browser or by `LevelDatabase.export`, into a database. It restores the committed
- * data under a new member id, never as the exported member. See the browser's `importStore`.
+ * Restores a backup, exported by a browser or by `LevelDatabase.export`, into a database. It restores the whole
+ * log under a new member id, never as the exported member. See the browser's `importStore`.
  * @param file the backup, for example `await openAsBlob(path)`
  * @returns the record of the new member, to pass to `Host.open`
  * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_CORRUPT, STORAGE_FAILED or QUOTA_EXCEEDED,

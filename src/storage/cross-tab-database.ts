@@ -3,7 +3,7 @@
  * member and writes its store. Secondary tabs start from an in-memory copy of that store, and persist their commands in
  * separate outboxes.
  */
-import type { PersistentState } from '../core/types.ts';
+import type { Index, PersistentState } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
 import type { Database } from './database.ts';
 import type { RecordReader } from './record-tables.ts';
@@ -30,11 +30,14 @@ export const outboxStore = (group: GroupId, number: number): GroupId => `${group
 export const outboxNumbers = (group: GroupId, stores: readonly GroupId[]): readonly number[] =>
   stores.filter((store) => store.startsWith(`${group}.`)).map((store) => Number(store.slice(group.length + 1)));
 
-export function committedPart({ start, snapshot = null, hardState, entries }: PersistentState): PersistentState {
-  const committed = entries.filter(({ index }) => index <= hardState.commit);
-  const term = committed.at(-1)?.term ?? start.term;
-  return { start, snapshot, entries: committed, hardState: { term, vote: null, commit: hardState.commit } };
+/** Returns the log up to `last`, which must not precede the commit index, for a new member: without the vote. */
+export function logUpTo({ start, snapshot = null, hardState, entries }: PersistentState, last: Index): PersistentState {
+  const kept = entries.filter(({ index }) => index <= last);
+  const { term } = kept.at(-1) ?? start;
+  return { start, snapshot, entries: kept, hardState: { term, vote: null, commit: hardState.commit } };
 }
+
+export const committedPart = (state: PersistentState): PersistentState => logUpTo(state, state.hardState.commit);
 
 /**
  * Reads the committed state from a store's records; null if the store is empty.

@@ -1,9 +1,12 @@
 /**
- * Restores the committed state of a store from a backup file. Used by `host/host.ts` and `flotilla inspect --import`.
+ * Restores a store from a backup file. Used by `host/host.ts` and `flotilla inspect --import`.
  *
  * The member id in the file is never reused. That member may since have cast votes and acknowledged entries that the
  * file lacks, and it may still be running elsewhere; a member with an outdated store must not vote (rule D9). Instead,
- * a new member receives the state up to the commit index, without the vote and without uncommitted entries.
+ * a new member receives the log, without the vote.
+ *
+ * The commit index is persisted late, so the entries beyond it may be acknowledged commands. A member of the original
+ * group keeps them uncommitted, for the group to confirm or overwrite. A new group commits them, like a recovery.
  */
 import { bootstrapConfiguration } from '../core/configuration.ts';
 import type { Configuration, PersistentState } from '../core/types.ts';
@@ -13,7 +16,7 @@ import type { RandomBytes } from '../ids.ts';
 import type { Database, GroupRecord } from './database.ts';
 import { inspectStore } from './inspection.ts';
 import { newGroupId, newMemberId, storeNewMember } from './new-member.ts';
-import { type CommittedState, committedIn } from './cross-tab-database.ts';
+import { type CommittedState, logUpTo, storedIn } from './cross-tab-database.ts';
 import type { BackupFile } from './read-backup.ts';
 
 export const restoreKinds = ['member', 'group'] as const;
@@ -62,14 +65,14 @@ export async function restoreStore(
   await storeNewMember(
     database,
     record,
-    isNew ? withConfiguration(state, bootstrapConfiguration([member])) : state,
+    isNew ? withAllCommitted(state, bootstrapConfiguration([member])) : state,
     read,
   );
   return record;
 }
 
 /**
- * Verifies a backup file and returns its committed state.
+ * Verifies a backup file and returns its whole log, including entries beyond the commit index, without the vote.
  * @throws RaftError STORAGE_CORRUPT if the backup is corrupt, INVALID_ARGUMENT if it is empty
  */
 export async function verifiedStateIn(file: BackupFile): Promise<CommittedState> {
@@ -77,18 +80,21 @@ export async function verifiedStateIn(file: BackupFile): Promise<CommittedState>
   if (problems.length > 0) {
     throw new RaftError('STORAGE_CORRUPT', `the backup is corrupt and was not restored: ${problems.join('; ')}`);
   }
-  const committed = await committedIn(file);
-  if (committed === null) throw new RaftError('INVALID_ARGUMENT', 'the backup contains no data');
-  return committed;
+  const stored = await storedIn(file);
+  if (stored === null) throw new RaftError('INVALID_ARGUMENT', 'the backup contains no data');
+  return { ...stored, state: logUpTo(stored.state, Number.POSITIVE_INFINITY) };
 }
 
-/** Returns the state with `configuration` as its only configuration: configuration entries in the log become no-ops. */
-export function withConfiguration(
+/**
+ * Returns the state with its whole log committed, without a vote, and with `configuration` as its only configuration:
+ * configuration entries in the log become no-ops.
+ */
+export function withAllCommitted(
   { start, snapshot = null, entries, hardState }: PersistentState,
   configuration: Configuration,
 ): PersistentState {
   return {
-    hardState,
+    hardState: { term: hardState.term, vote: null, commit: (entries.at(-1) ?? start).index },
     start: { ...start, configuration },
     snapshot: snapshot && { ...snapshot, configuration },
     // The original group's membership changes do not apply to the new configuration.

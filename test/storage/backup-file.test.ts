@@ -271,7 +271,10 @@ describe('an invalid backup file', () => {
 });
 
 describe('a store restored from a backup', () => {
-  test('D9 belongs to a new member of this host, with all committed entries and without a vote', async () => {
+  /** The entries in the sample file. Its commit index is 9. */
+  const sampleLog = [...range(7, 10, 1), ...range(11, 12, 3)];
+
+  test('D9 belongs to a new member of this host, with the whole log and without a vote', async () => {
     const file = await sampleFile();
     for (const database of [await freshTab(), await freshProcess(), new MemoryDatabase(identity)]) {
       const restored = await restore(database, file, 'member');
@@ -283,13 +286,13 @@ describe('a store restored from a backup', () => {
       expect(store.state).toEqual({
         start: { ...start, index: 6, term: 1 },
         snapshot,
-        hardState: { term: 1, vote: null, commit: 9 },
-        entries: range(7, 9, 1),
+        hardState: { term: 3, vote: null, commit: 9 },
+        entries: sampleLog,
       });
       if (store.state !== null) checkState(store.state);
       expect(crc32c(await store.read(snapshot, 0, data.byteLength))).toBe(snapshot.checksum);
       // From now on it is an ordinary store.
-      await store.write({ hardState: { term: 4, vote: null, commit: 9 }, entries: range(10, 10, 4) });
+      await store.write({ hardState: { term: 4, vote: null, commit: 9 }, truncateFrom: 10, entries: range(10, 10, 4) });
       expect((await store.reopen())?.entries).toHaveLength(4);
       expect(await codeOf(restore(database, file, 'member'))).toBe('INVALID_ARGUMENT');
       expect((await store.reopen())?.entries).toHaveLength(4);
@@ -312,7 +315,7 @@ describe('a store restored from a backup', () => {
     expect((await storeOf(database)).state?.hardState).toEqual({ term: 0, vote: null, commit: 0 });
   });
 
-  test('can become a new group with one member, a new secret, and all committed entries', async () => {
+  test('can become a new group with one member, a new secret, and the whole log committed', async () => {
     const source = await freshTab();
     await source.addGroup(record(group));
     const change = bootstrapConfiguration(['a', 'b', 'd'] as NodeId[]);
@@ -334,8 +337,8 @@ describe('a store restored from a backup', () => {
     expect(state).toEqual({
       start: { ...start, configuration: alone },
       snapshot: null,
-      hardState: { term: 3, vote: null, commit: 4 },
-      entries: [...range(1, 2, 1), entry(3, 2, 0), entry(4, 3)],
+      hardState: { term: 5, vote: null, commit: 6 },
+      entries: [...range(1, 2, 1), entry(3, 2, 0), entry(4, 3), ...range(5, 6, 5)],
     });
     // Restoring it again makes another group.
     expect((await restore(database, file, 'group')).group).not.toBe(restored.group);
@@ -423,7 +426,7 @@ describe('a store restored from a backup', () => {
       expect(await codeOf(restore(crowded, file, 'member'))).toBe('QUOTA_EXCEEDED');
       expect(await isUntouched(memory)).toBe(true);
       expect((await restore(memory, file, 'member')).group).toBe(group);
-      expect((await storeOf(memory)).state?.entries).toEqual(range(7, 9, 1));
+      expect((await storeOf(memory)).state?.entries).toEqual(sampleLog);
     },
   );
 
@@ -444,7 +447,7 @@ describe('a store restored from a backup', () => {
     await cutOff.keep({ add: [{ number: 1, time: 5, expires: null, payload: Uint8Array.of(1) }], remove: [] });
     await restore(database, file, 'member');
     const store = await storeOf(database);
-    expect(store.state).toMatchObject({ hardState: { term: 1, vote: null }, entries: range(7, 9, 1) });
+    expect(store.state).toMatchObject({ hardState: { term: 3, vote: null }, entries: sampleLog });
     expect(store.storage.outbox.commands).toEqual([]);
     expect(await codeOf(cutOff.write({ entries: range(21, 21, 9) }))).toBe('STORAGE_LOST');
   });

@@ -16,7 +16,7 @@ import type { GroupId, RandomBytes } from '../../ids.ts';
 import type { CommittedState } from '../../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../../storage/database.ts';
 import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMember } from '../../storage/new-member.ts';
-import { withConfiguration } from '../../storage/restore-backup.ts';
+import { withAllCommitted } from '../../storage/restore-backup.ts';
 import { loadFrom, resultOf } from '../../storage/storage.ts';
 
 /** The state in a backup file or store. Its log may extend beyond its commit index. */
@@ -142,16 +142,6 @@ function recoveriesBefore(
     ...before.map((recovery) => inBackup.get(recovery.id) ?? { ...recovery, ...last }),
     ...ofBackup.filter(({ id }) => !known.has(id)),
   ];
-}
-
-/**
- * Returns `state` with its whole log marked as committed, its vote cleared, and its membership replaced by
- * `configuration`.
- */
-function withAllCommitted(state: PersistentState, configuration: Configuration): PersistentState {
-  const { term } = state.hardState;
-  const { index } = state.entries.at(-1) ?? state.start;
-  return { ...withConfiguration(state, configuration), hardState: { term, vote: null, commit: index } };
 }
 
 /** A callback that can preserve the contents of a store before the store is replaced. */

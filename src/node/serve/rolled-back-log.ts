@@ -8,9 +8,9 @@ import { type Backup, configurationIn } from '../../features/recovery/new-genera
 import type { HostIdentity } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { decodeLogCommand, decodePayload, type DecodedPayload } from '../../machine/log-command.ts';
-import { committedPart } from '../../storage/cross-tab-database.ts';
+import { committedPart, logUpTo } from '../../storage/cross-tab-database.ts';
 import { CarriedRights } from './carried-rights.ts';
-import { logUpTo, replay } from './store-replay.ts';
+import { replay } from './store-replay.ts';
 
 /** Returns the kind of an entry's payload, or null if it has none. */
 export function payloadKindOf({ kind, data }: Entry): DecodedPayload['kind'] | null {

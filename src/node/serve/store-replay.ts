@@ -2,7 +2,7 @@
  * Replays a store or a backup without the application's code, to learn its rights, its machine version and its
  * sessions. No member runs, and nothing is written.
  */
-import type { Entry, Index, PersistentState } from '../../core/types.ts';
+import type { Entry } from '../../core/types.ts';
 import { WebCryptoKeys } from '../../features/access-control/device-keys.ts';
 import { recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
@@ -47,18 +47,9 @@ export async function readStore(database: LevelDatabase, record: GroupRecord): P
   return backup !== null && lastIndexOf(backup) > 0 ? backup : null;
 }
 
-/** Returns the log up to `last`, which must not precede the commit index, for a new member: without the vote. */
-export function logUpTo({ start, snapshot = null, hardState, entries }: PersistentState, last: Index): PersistentState {
-  const kept = entries.filter(({ index }) => index <= last);
-  const { term } = kept.at(-1) ?? start;
-  return { start, snapshot, entries: kept, hardState: { term, vote: null, commit: hardState.commit } };
-}
-
 /** Reads all entries of a file, including its uncommitted tail. See `verifiedStateIn` for the errors. */
 export async function readFile(file: BackupFile): Promise<Backup> {
-  const committed = await verifiedStateIn(file);
-  const { state, read } = (await storedIn(file)) ?? committed;
-  return { state: logUpTo(state, Number.POSITIVE_INFINITY), read, generation: file.record.generation ?? [] };
+  return { ...(await verifiedStateIn(file)), generation: file.record.generation ?? [] };
 }
 
 export async function replay(identity: HostIdentity, group: GroupId, backup: Backup): Promise<Replayed> {

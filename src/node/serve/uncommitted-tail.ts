@@ -8,9 +8,10 @@ import type { Index } from '../../core/types.ts';
 import type { Backup } from '../../features/recovery/new-generation.ts';
 import type { HostIdentity } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
+import { logUpTo } from '../../storage/cross-tab-database.ts';
 import { CarriedRights } from './carried-rights.ts';
 import type { Checkpoint } from './checkpoint.ts';
-import { lastIndexOf, logUpTo, replay } from './store-replay.ts';
+import { lastIndexOf, replay } from './store-replay.ts';
 
 const lastTermOf = ({ state }: Backup): number => (state.entries.at(-1) ?? state.start).term;
 

@@ -1,9 +1,11 @@
 /** Restores of a store whose persisted commit index lags behind an acknowledged command, as after a power loss. */
+import { openAsBlob } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/core/types.ts';
 import type { Backup } from '../../../src/features/recovery/new-generation.ts';
 import type { GroupId } from '../../../src/ids.ts';
+import { importStore } from '../../../src/node/index.ts';
 import { nameOfStore } from '../../../src/node/serve/backup-folder.ts';
 import { payloadKindOf, withoutIdleTerms } from '../../../src/node/serve/rolled-back-log.ts';
 import { lastIndexOf, readStore } from '../../../src/node/serve/store-replay.ts';
@@ -12,7 +14,8 @@ import { PeopleTable } from '../../../src/features/access-control/people-table.t
 import { writeStore } from '../../../src/node/store-export.ts';
 import type { LevelDatabase } from '../../../src/storage/leveldb.ts';
 import { storeNewMember } from '../../../src/storage/new-member.ts';
-import { addGroup, openCore, openDatabase, startDate, temporaryFolder } from './fixture.ts';
+import { list } from '../../host/tabs.ts';
+import { addGroup, openCore, openDatabase, startDate, temporaryFolder, withHost } from './fixture.ts';
 
 async function storeIn(database: LevelDatabase, group: GroupId): Promise<Backup> {
   const record = (await database.group(group)) ?? expect.unreachable('the group is not stored');
@@ -54,6 +57,22 @@ test.each(['file', 'folder'] as const)('a %s restored to a new disk keeps its ta
   const restored = await storeIn(database, group);
   expect(commandsOf(restored)).toEqual([command]);
   expect(restored.state.hardState).toEqual({ term: command.term, vote: null, commit: command.index - 1 });
+});
+
+test('a file imported as a new group has the acknowledged command beyond its commit index', async () => {
+  const { file } = await afterPowerLoss();
+  const database = await openDatabase();
+  const record = await importStore(database, await openAsBlob(file), 'group');
+  expect(await withHost(database, async (host) => (await host.open(list, record)).state)).toEqual(['one']);
+});
+
+test('a file imported as a member keeps its tail uncommitted', async () => {
+  const { group, command, file } = await afterPowerLoss();
+  const database = await openDatabase();
+  await importStore(database, await openAsBlob(file), 'member');
+  const imported = await storeIn(database, group);
+  expect(commandsOf(imported)).toEqual([command]);
+  expect(imported.state.hardState).toEqual({ term: command.term, vote: null, commit: command.index - 1 });
 });
 
 test('the member that replaces a rolled-back one keeps the commands in its tail', async () => {
