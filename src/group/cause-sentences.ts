@@ -59,6 +59,8 @@ export function describeCause(cause: Cause, now: number): string {
       return `waiting for the server: ${refusals[cause.reason]}`;
     case 'not-hosted':
       return cause.message;
+    case 'not-admitted':
+      return 'the server is online, but has not admitted this browser yet';
     case 'peers-unreachable':
       return `another browser is online, but cannot be reached: ${
         cause.mayNeedPermission ? 'if this browser asks for access to your local network, allow it. Otherwise ' : ''

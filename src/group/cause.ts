@@ -20,6 +20,11 @@ export type Cause =
   /** The server is reachable, but does not host the group. `message` is `status().server.problem`. */
   | { readonly kind: 'not-hosted'; readonly message: string }
   /**
+   * The server is reachable, but has not admitted this browser. For example, it cannot confirm without a quorum whether
+   * a removed browser has been readmitted.
+   */
+  | { readonly kind: 'not-admitted' }
+  /**
    * Another browser is online, but there is no network path to it: the application needs a TURN server or
    * `flotilla serve`. If `mayNeedPermission` is true, the browser may instead be prompting for local network access.
    */
@@ -54,4 +59,6 @@ export interface Connectivity {
   readonly problem?: ConnectionProblem | undefined;
   /** Whether the browser reports that it is offline. */
   readonly isOffline?: boolean | undefined;
+  /** Whether the server that hosts the group responds, but has not admitted this host. */
+  readonly awaitsServer?: boolean;
 }

@@ -38,12 +38,14 @@ export type CauseReplica = SomeReplica<'hasQuorum' | 'isMajorityLinked' | 'stall
  * one that has to end first. A connection problem counts only if the tab needs the missing connections.
  * @param connection the result of `connectionCause`
  * @param serverProblem `ServerStatus.problem`
+ * @param awaitsServer `Connectivity.awaitsServer`
  */
 export function groupCause(
   replica: CauseReplica,
   facts: GroupFacts,
   connection: Cause | undefined,
   serverProblem: string | null | undefined,
+  awaitsServer?: boolean,
 ): Cause | undefined {
   const { stopped, member } = facts;
   if (stopped !== null) return { kind: 'stopped', code: stopped.code, message: stopped.forPeople };
@@ -62,7 +64,7 @@ export function groupCause(
     return isCutOff ? connection : { kind: 'electing' };
   }
   if (connection !== undefined && connection.kind !== 'peers-unreachable') return connection;
-  return missingVoterCause(replica, facts, connection, serverProblem);
+  return missingVoterCause(replica, facts, connection, serverProblem, awaitsServer);
 }
 
 /**
@@ -74,6 +76,7 @@ function missingVoterCause(
   { member, absent, signaling }: GroupFacts,
   unreachable: Cause | undefined,
   serverProblem: string | null | undefined,
+  awaitsServer: boolean | undefined,
 ): Cause {
   const voters = member.members.filter(({ kind }) => kind === 'voter').map(({ id }) => id);
   const missing = absent.filter(({ id }) => voters.includes(id));
@@ -81,6 +84,7 @@ function missingVoterCause(
   // A voter that this browser has never seen may be the server.
   const mayNeedServer = isServerMissing || voters.length === 0 || missing.some(({ since }) => since === null);
   if (serverProblem && (mayNeedServer || unreachable)) return { kind: 'not-hosted', message: serverProblem };
+  if (awaitsServer && mayNeedServer && voters.length > 0) return { kind: 'not-admitted' };
   if (isServerMissing) return { kind: 'server-unreachable' };
   if (unreachable !== undefined) return unreachable;
   if (voters.length === 0) return { kind: 'no-members-online', isLocalOnly: signaling === 'none' };

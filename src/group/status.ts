@@ -109,7 +109,7 @@ export function groupStatus(
     stopped,
     ...seen,
   };
-  const cause = groupCause(replica, facts, connectionCause(connectivity), server?.problem);
+  const cause = groupCause(replica, facts, connectionCause(connectivity), server?.problem, connectivity.awaitsServer);
   const others = member.members.filter(({ isSelf }) => !isSelf);
   const missing = others.filter(({ connected }) => !connected);
   const missingVoters = idsOf(missing.filter(({ kind }) => kind === 'voter'));

@@ -3,8 +3,7 @@
  * features, and never names one. `feature-context.ts` has the other direction: what the base offers to a feature.
  */
 import type { RaftError } from '../errors.ts';
-import type { Group } from '../group/group.ts';
-import type { GroupStatus } from '../group/status.ts';
+import type { Group, OwnerStatus } from '../group/group.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
 import type { Invite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
@@ -52,7 +51,7 @@ export interface GroupFeature {
   /** Called after each change of the member that owns the links. */
   onMemberChanged?(): void;
   /** Returns this feature's fields of `group.status()`. Call `group.changed()` when they change. */
-  status?(): Pick<GroupStatus, 'server'>;
+  status?(): Pick<OwnerStatus, 'server' | 'awaitsServer'>;
   /** Called once, when the group has stopped. The links are still open. */
   close?(reason: RaftError): void;
 

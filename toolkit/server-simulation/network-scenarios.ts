@@ -1,4 +1,5 @@
-/** Scripted runs in which a browser changes its network, reports false events, or is removed as it connects. */
+/** Scripted runs in which a browser changes its network, reports false events, or learns of its removal. */
+import type { Cause } from '../../src/group/cause.ts';
 import type { Group } from '../../src/group/group.ts';
 import { decodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -156,15 +157,14 @@ const moveServerInSecondTab: Scenario = async (stage) => {
   await primary.write();
 };
 
-/** The owner removes an editor at each stage of the editor's reconnect. Only the server can report the removal. */
-const removeWhileConnecting: Scenario = async (stage) => {
-  const { server, scheduler, report } = stage;
-  for (const page of [...stage.pages]) stage.close(page, 'leaves');
-  const open = async (browser: Browser, invite: string | null) => {
+/** Returns a function that opens an access-controlled group in a new tab. Without an invite, it creates the group. */
+const openerOf =
+  ({ server }: Stage, route: Route) =>
+  async (browser: Browser, invite: string | null) => {
     const process = browser.newTab();
     return inTab(process, async () => {
       const host = await browser.openHost(process);
-      const address = signalingOf(server.address);
+      const address = route === 'WebRTC' ? server.address.replace(/#.*/, '') : signalingOf(server.address);
       const group = await (invite === null ? host.create(guardedCounter, address) : host.join(guardedCounter, invite));
       const close = (): Promise<void> => {
         group.close();
@@ -173,6 +173,12 @@ const removeWhileConnecting: Scenario = async (stage) => {
       return { process, group, close: () => inTab(process, close) };
     });
   };
+
+/** The owner removes an editor at each stage of the editor's reconnect. Only the server can report the removal. */
+const removeWhileConnecting: Scenario = async (stage) => {
+  const { server, scheduler, report } = stage;
+  for (const page of [...stage.pages]) stage.close(page, 'leaves');
+  const open = openerOf(stage, 'a server');
   for (let delayMs = 0; delayMs <= 400; delayMs += 50) {
     const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
     owners.computer.latencyMs = server.computer.latencyMs = 2;
@@ -200,6 +206,60 @@ const removeWhileConnecting: Scenario = async (stage) => {
   }
 };
 
+/**
+ * Opens a group whose owner has removed an editor while that editor was offline.
+ * @param visitMs how long the editor was online
+ */
+async function removeAbsentEditor(stage: Stage, route: Route, visitMs: number) {
+  const { scheduler } = stage;
+  for (const page of [...stage.pages]) stage.close(page, 'leaves');
+  const open = openerOf(stage, route);
+  const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
+  const owner = await open(owners, null);
+  await scheduler.sleep(5000);
+  const { invite } = owner.group;
+  const before = await open(editors, invite);
+  await scheduler.sleep(visitMs);
+  await before.close();
+  await scheduler.sleep(3000);
+  before.process.exit();
+  const editor = owner.group.people.list.find(({ role }) => role === 'editor');
+  if (editor === undefined) throw new Error('the editor has not joined');
+  await inTab(owner.process, () => owner.group.people.remove(editor.id));
+  await scheduler.sleep(3000);
+  return { open, owner, reopenOwner: () => open(owners, invite), reopenEditor: () => open(editors, invite) };
+}
+
+async function expectRemoval({ scheduler, report }: Stage, group: Pick<Tab['group'], 'status'>): Promise<void> {
+  if (await scheduler.until(() => group.status().stopped?.code === 'REMOVED', 30_000)) return;
+  report.fail('no-silent-failure', `a removed browser is not notified: ${group.status().noLeader}`);
+}
+
+/** The server cannot confirm a removal without a quorum, so it neither admits nor denies the removed browser. */
+const returnWithoutQuorum =
+  (visitMs: number): Scenario =>
+  async (stage) => {
+    const { server, scheduler, report } = stage;
+    const { owner, reopenOwner, reopenEditor } = await removeAbsentEditor(stage, 'a server', visitMs);
+    await inTab(owner.process, () => owner.group.members.transferLeadership(owner.group.memberId));
+    owner.process.exit();
+    await scheduler.sleep(10_000);
+    const { group } = await reopenEditor();
+    const expectCause = async (kind: Cause['kind']): Promise<void> => {
+      await scheduler.sleep(20_000);
+      const { cause } = group.status();
+      if (cause?.kind !== kind) report.fail('no-silent-failure', `the cause is ${cause?.kind}, not ${kind}`);
+    };
+    await expectCause('not-admitted');
+    server.run?.process.exit();
+    server.trouble(0);
+    await expectCause('server-unreachable');
+    await server.untilServing();
+    await expectCause('not-admitted');
+    await reopenOwner();
+    await expectRemoval(stage, group);
+  };
+
 /** By name. */
 export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries([
   ...(['a server', 'WebRTC'] as const).flatMap((route): [string, Scenario][] => [
@@ -219,4 +279,6 @@ export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromE
   ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
   ['an open tab follows the server when another tab has stored its new address', moveServerInSecondTab],
   ['a browser that is removed while it connects learns of its removal', removeWhileConnecting],
+  ['a removed browser does not report a server without a quorum as unreachable', returnWithoutQuorum(70_000)],
+  ['a removed browser does not mistake a server without a quorum for an offline browser', returnWithoutQuorum(10_000)],
 ]);

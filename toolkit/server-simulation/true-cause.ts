@@ -16,12 +16,18 @@ function contradiction({ server, scheduler }: Stage, page: Page, cause: Cause): 
   const { kind } = cause;
   if (kind === 'offline') return isOffline ? null : 'it is online';
   if (isOffline || server.serving === null) {
-    const isWrong = blamesBrowsers.includes(kind) || (kind === 'connecting' && cause.to === 'server');
+    const isWrong =
+      blamesBrowsers.includes(kind) || kind === 'not-admitted' || (kind === 'connecting' && cause.to === 'server');
     return isWrong ? 'it cannot reach the server' : null;
   }
   if (!isServerHealthy) return null;
   // A page with a read-only invite does not learn why a server stops hosting the group.
-  if (kind === 'server-unreachable' && page.group?.status().server !== undefined) return 'the server is healthy';
+  const isInformed = page.group?.status().server !== undefined;
+  if (kind === 'server-unreachable' && isInformed) return 'the server is healthy';
+  if (kind === 'not-admitted' && isInformed) {
+    const hosted = server.serving.core?.groups.find(({ id }) => id === page.site.id);
+    return hosted?.status().quorum.reached === false ? null : 'the server is healthy and does not lack a quorum';
+  }
   return kind === 'loading' ? 'no download takes this long' : null;
 }
 

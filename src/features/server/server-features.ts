@@ -1,6 +1,7 @@
 /** Creates the features of a group that has a server. `deferred-server.ts` loads this file on demand. */
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
+import { trackServerAdmission } from './server-admission.ts';
 import { ServerHosting, type ServerInvites } from './server-hosting.ts';
 import { followServerMoves } from './server-move.ts';
 import { trackServerWatermark } from './server-watermark.ts';
@@ -19,7 +20,8 @@ export function serverFeatures(
   context: FeatureContext,
   { serverKey, mayWrite, invites }: ServerFeaturesInit,
 ): GroupFeature {
-  const list: GroupFeature[] = [followServerMoves(context), trackServerWatermark(context)];
+  const admission = trackServerAdmission(context);
+  const list: GroupFeature[] = [followServerMoves(context), trackServerWatermark(context), admission];
   const hosting = mayWrite ? new ServerHosting(context, serverKey, invites) : null;
   if (hosting !== null) list.push(hosting);
   for (const feature of list) {
@@ -28,7 +30,7 @@ export function serverFeatures(
     feature.onSignalingChanged?.();
   }
   return {
-    status: () => list.at(-1)?.status?.() ?? {},
+    status: () => ({ ...admission.status?.(), ...hosting?.status() }),
     onOptionsMerged: (options) => list.forEach((feature) => feature.onOptionsMerged?.(options)),
     onPeerConnected: (peer) => list.forEach((feature) => feature.onPeerConnected?.(peer)),
     onPeerDisconnected: (peer) => list.forEach((feature) => feature.onPeerDisconnected?.(peer)),

@@ -104,7 +104,8 @@ export class ServerHosting implements GroupFeature {
     this.#stopRechecking = platform.clock.every(recheckMs, () => {
       const { quorum, cause } = group.status();
       if (quorum.reached) this.#stopRechecking();
-      else if (cause?.kind === 'server-unreachable') this.#register(true).catch(() => undefined);
+      else if (cause?.kind === 'server-unreachable' || cause?.kind === 'not-admitted')
+        this.#register(true).catch(() => undefined);
     });
   }
 
