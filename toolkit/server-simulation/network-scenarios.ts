@@ -260,6 +260,26 @@ const returnWithoutQuorum =
     await expectRemoval(stage, group);
   };
 
+/** The only member that can deny the removed browser has joined while that browser was offline. */
+const meetUnknownMember =
+  (first: 'removed browser' | 'member'): Scenario =>
+  async (stage) => {
+    const { scheduler } = stage;
+    const { open, owner, reopenEditor } = await removeAbsentEditor(stage, 'WebRTC', 10_000);
+    const [newcomers, { invite }] = [await stage.newBrowser(true), owner.group];
+    const newcomer = await open(newcomers, invite);
+    await scheduler.sleep(10_000);
+    await inTab(owner.process, () => owner.group.members.transferLeadership(newcomer.group.memberId));
+    await owner.close();
+    await scheduler.sleep(5000);
+    if (first === 'removed browser') await newcomer.close();
+    await scheduler.sleep(5000);
+    const { group } = await reopenEditor();
+    await scheduler.sleep(5000);
+    if (first === 'removed browser') await open(newcomers, invite);
+    await expectRemoval(stage, group);
+  };
+
 /** By name. */
 export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries([
   ...(['a server', 'WebRTC'] as const).flatMap((route): [string, Scenario][] => [
@@ -279,6 +299,11 @@ export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromE
   ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
   ['an open tab follows the server when another tab has stored its new address', moveServerInSecondTab],
   ['a browser that is removed while it connects learns of its removal', removeWhileConnecting],
+  ['a removed browser accepts the denial of an unknown member that is online first', meetUnknownMember('member')],
+  [
+    'a removed browser accepts the denial of an unknown member that arrives later',
+    meetUnknownMember('removed browser'),
+  ],
   ['a removed browser does not report a server without a quorum as unreachable', returnWithoutQuorum(70_000)],
   ['a removed browser does not mistake a server without a quorum for an offline browser', returnWithoutQuorum(10_000)],
 ]);

@@ -18,8 +18,8 @@ const maxChallenged = 256;
 export class SignalGate {
   readonly #tokens: Tokens;
   /**
-   * The pending check for each host. Checks are asynchronous, and a host's later messages must wait for the check of
-   * its latest hello.
+   * The pending check for each host. Checks are asynchronous, and a host's connection signals must wait for the check
+   * of its latest hello.
    */
   readonly #pendingChecks = new Map<string, Promise<void>>();
   readonly #challenges = new Map<string, { readonly secret: string; readonly count: number }>();
@@ -30,14 +30,16 @@ export class SignalGate {
 
   receive<Path>(signal: GatedSignal<Path>): void {
     const { host } = signal.from;
-    // A hello does not wait for earlier checks, because those may be blocked until the group has a leader.
-    const before = signal.message.kind === 'hello' ? undefined : this.#pendingChecks.get(host);
+    const { kind } = signal.message;
+    // A hello or a denial has its own token, and does not wait for earlier checks. Those may be blocked until we have
+    // a leader, which a removed browser never will.
+    const before = kind === 'signal' ? this.#pendingChecks.get(host) : undefined;
     const pending = (before ?? Promise.resolve())
       .then(() => this.#check(signal))
       .then(() => {
         if (this.#pendingChecks.get(host) === pending) this.#pendingChecks.delete(host);
       });
-    this.#pendingChecks.set(host, pending);
+    if (kind !== 'turned-away') this.#pendingChecks.set(host, pending);
   }
 
   /** Counts a challenge, and returns whether it may be sent. */
@@ -62,7 +64,7 @@ export class SignalGate {
     if (!isForUs) this.#challenges.delete(host);
     // A host learns which secret to prove from our token, which it has not seen if it joined the topic after us (P13).
     const refusal = await this.#tokens.check(host, message.pass, (secret) => {
-      if (message.kind === 'hello' && this.#mayChallenge(host, secret)) challenge(message.pass);
+      if (this.#mayChallenge(host, secret)) challenge(message.pass);
     });
     if (path.discovery.isStopped) return;
     if (message.kind === 'turned-away') {

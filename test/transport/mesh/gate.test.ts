@@ -36,9 +36,9 @@ interface Peer {
 /**
  * Joins the group with a new host that presents `name` as its admission token.
  * @param check decides from a peer's token whether that peer is admitted
- * @param reply the token that it presents in reply to another host's token
+ * @param reply returns the token that it presents in reply to another host's token
  */
-async function join(url: string, name: string, check: Check, reply = name): Promise<Peer> {
+async function join(url: string, name: string, check: Check, reply = (): string => name): Promise<Peer> {
   const peer: Peer = {
     signer: await newSigner(),
     links: new Set(),
@@ -48,7 +48,7 @@ async function join(url: string, name: string, check: Check, reply = name): Prom
   };
   const { signer } = peer;
   const gate: Gate = {
-    createToken: (theirs) => Promise.resolve(theirs === undefined ? name : reply),
+    createToken: (theirs) => Promise.resolve(theirs === undefined ? name : reply()),
     check: async (_host, pass, needsProof) =>
       (await check(pass, needsProof)) ? null : { reason: 'invite-ended', detail: `not ${pass}` },
     filter: (signal) => signals.receive(signal),
@@ -134,10 +134,26 @@ test.each<[string, Check]>([
 ])('P13 a member asks for the proof of an unknown device that arrives after it and %s', async (_, check) => {
   const signaling = await createSignalingServer({ port: 0 });
   closing.push(signaling);
-  const ann = await join(signaling.url, 'Ann', awaitsProof, 'a proof');
+  const ann = await join(signaling.url, 'Ann', awaitsProof, () => 'a proof');
   await until(() => ann.isInTopic, 'the member to be in the topic');
-  const ben = await join(signaling.url, 'Ben', check, 'a proof');
+  const ben = await join(signaling.url, 'Ben', check, () => 'a proof');
   await until(() => areLinked(ann, ben), 'the link');
+});
+
+test('P13 a denied host asks for the proof that a denial lacks, and accepts the repeated denial', async () => {
+  const signaling = await createSignalingServer({ port: 0 });
+  closing.push(signaling);
+  // The first denial has no proof, as if the denied host had applied a newer secret since it sent its hello.
+  const replies = ['no proof'];
+  const ann = await join(
+    signaling.url,
+    'Ann',
+    () => Promise.resolve(false),
+    () => replies.pop() ?? 'a proof',
+  );
+  await until(() => ann.isInTopic, 'the member to be in the topic');
+  const removed = await join(signaling.url, 'removed', awaitsProof);
+  await until(() => removed.told.length > 0, 'the denial');
 });
 
 test('P13 a host that cannot prove a secret is challenged a limited number of times per exchange', async () => {
