@@ -17,7 +17,7 @@ export type GroupInvite = Pick<Invite, 'access' | 'key'>;
  * limit every load would exceed its page's timeout.
  */
 const maxLoading = 16;
-/** The retry delay after a full disk, which may have free space again soon. */
+/** The longest retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
 
 export class GroupLoader {
@@ -63,7 +63,7 @@ export class GroupLoader {
     } catch (error) {
       const isFull = error instanceof RaftError && error.code === 'QUOTA_EXCEEDED';
       const problem = { cause: 'group-failed', advice: `it cannot be opened: ${messageOf(error)}` } as const;
-      return slot.fail(problem, isFull ? quickRetryMs : retryMs);
+      return slot.fail(problem, Math.min(slot.backOff(), isFull ? quickRetryMs : retryMs));
     }
   }
 

@@ -12,8 +12,10 @@ export type SlotState =
   /** A restore, recovery or deletion is changing the group's store. */
   | { readonly kind: 'locked'; readonly done: Promise<unknown> };
 
-/** The delay before a failed load or recovery is retried. */
+/** The delay before a failed load or recovery is retried, and the limit of the backoff after errors. */
 export const retryMs = 60_000;
+/** The delay after the first error, which may be transient. It doubles with each further error. */
+const firstRetryMs = 1000;
 
 /** Stands in for an index entry that is missing or has not been read yet. */
 export const noEntry: IndexEntry = { owner: null, usedAt: null, topics: [] };
@@ -31,6 +33,9 @@ export class GroupSlot {
   hasJoined = false;
   /** No automatic recovery is retried before this time. */
   recoverAt: number = Number.NEGATIVE_INFINITY;
+  /** The number of consecutive errors. The slot of a retry inherits it. */
+  errors = 0;
+  readonly #createdAt: number;
 
   constructor(context: HostingContext, id: GroupId, entry: IndexEntry = noEntry) {
     const now = context.deps.clock.now();
@@ -38,7 +43,7 @@ export class GroupSlot {
     this.#context = context;
     this.state = { kind: 'failed', retryAt: now };
     this.entry = entry;
-    this.visitedAt = now;
+    this.visitedAt = this.#createdAt = now;
     this.measured = { at: now, lastIndex: 0 };
   }
 
@@ -64,6 +69,13 @@ export class GroupSlot {
     this.state = { kind: 'failed', retryAt: this.#context.deps.clock.now() + delayMs };
     if (!this.#context.isClosing) this.report(problem);
     return null;
+  }
+
+  /** Counts an error, and returns the delay before the next attempt. A run of `retryMs` resets the count. */
+  backOff(): number {
+    const ageMs = this.#context.deps.clock.now() - this.#createdAt;
+    if (this.state.kind === 'loaded' && ageMs >= retryMs) this.errors = 0;
+    return Math.min(firstRetryMs * 2 ** this.errors++, retryMs);
   }
 
   /** Records in the index that the group was in use until now. */

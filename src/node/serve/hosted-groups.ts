@@ -72,8 +72,9 @@ export class HostedGroups {
     return state.kind === 'loading' ? state.done : state.kind === 'loaded' ? state.hosted : null;
   }
 
-  #startLoading(id: GroupId, invite: GroupInvite | null): GroupSlot {
+  #startLoading(id: GroupId, invite: GroupInvite | null, errors = 0): GroupSlot {
     const slot = new GroupSlot(this.#context, id);
+    slot.errors = errors;
     this.#slots.set(id, slot);
     slot.state = { kind: 'loading', done: this.#loader.load(slot, invite, (reason) => this.#stopped(slot, reason)) };
     return slot;
@@ -89,15 +90,19 @@ export class HostedGroups {
     }
     const isExcluded = code === 'REMOVED' || code === 'BANNED' || code === 'INVITE_ENDED';
     const advice = `the server's member has stopped (${code}): ${message}`;
-    slot.fail({ cause: isExcluded ? 'no-data' : 'group-failed', advice });
+    if (isExcluded) slot.fail({ cause: 'no-data', advice });
+    else slot.fail({ cause: 'group-failed', advice }, slot.backOff());
     this.#context.inBackground(slot.markUnloaded());
   }
 
   /** Drops the bookkeeping of an unloaded group, and loads it again if a page is waiting. */
   #release(slot: GroupSlot, invite: GroupInvite | null = null): void {
     this.#slots.delete(slot.id);
-    if (slot.isVisited) void this.load(slot.id, invite);
-    else if (slot.problem?.cause === 'needs-restore') slot.report(null);
+    if (!slot.isVisited) {
+      if (slot.problem?.cause === 'needs-restore') slot.report(null);
+    } else if (!this.#context.isClosing) {
+      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot.errors : 0);
+    }
   }
 
   /**
@@ -110,6 +115,7 @@ export class HostedGroups {
     if (slot.entry === noEntry) {
       slot.state = { kind: 'failed', retryAt: clock.now() + retryMs };
       const entry = await index.entry(id).catch(() => undefined);
+      if (entry === undefined) slot.state = { kind: 'failed', retryAt: clock.now() + slot.backOff() };
       if (entry === undefined || this.#slots.get(id) !== slot) return;
       slot.entry = entry ?? noEntry;
     }

@@ -3,6 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { RaftError } from '../../../src/errors.ts';
+import { Host } from '../../../src/host/host.ts';
 import { deriveTopic, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { openStoreFile } from '../../../src/node/serve/backup-folder.ts';
 import { diskFiles } from '../../../src/node/serve/disk-files.ts';
@@ -60,19 +62,75 @@ test('reports a full disk while no group is loaded', async () => {
   expect(statusAfterTick()).toBe('ok');
 });
 
-test('loads a group for a waiting page when its index entry is readable again', async () => {
-  const { database, faults } = await faultyDatabase();
-  const group = await addGroup(database);
-  const [topic = ''] = (await (await openIndex(database)).entry(group))?.topics ?? [];
+/** Starts a server on which a page waits for a group. `before` can inject a fault first. */
+async function withWaitingPage(before: (disk: Awaited<ReturnType<typeof faultyDatabase>>, group: string) => void) {
+  const disk = await faultyDatabase();
+  const group = await addGroup(disk.database);
+  const [topic = ''] = (await (await openIndex(disk.database)).entry(group))?.topics ?? [];
   const clock = new ManualClock();
-  const core = await openCore(database, {}, clock);
-  faults.unreadable = group;
+  const core = await openCore(disk.database, {}, clock);
+  before(disk, group);
   core.topics.join({ name: 'page', address: 'page', deliver: vi.fn(), refuse: vi.fn() }, topic, undefined, 10);
-  await expect.poll(() => core.readiness().status, polling).toBe('group-failed');
+  const pass = (milliseconds: number): void => {
+    clock.elapsedMs += milliseconds;
+    clock.tick(1000);
+  };
+  const hasFailed = () => expect.poll(() => core.readiness().status, polling).toBe('group-failed');
+  const isLoaded = () => expect.poll(() => core.groups.length, polling).toBe(1);
+  return { ...disk, core, pass, hasFailed, isLoaded };
+}
+
+test('loads a group for a waiting page a second after its index entry was unreadable', async () => {
+  const { faults, pass, hasFailed, isLoaded } = await withWaitingPage((disk, group) => {
+    disk.faults.unreadable = group;
+  });
+  await hasFailed();
   faults.unreadable = null;
-  clock.elapsedMs += 60_000;
-  clock.tick(1000);
-  await expect.poll(() => core.groups.length, polling).toBe(1);
+  pass(1000);
+  await isLoaded();
+});
+
+test('doubles the delay after each failed load, up to a minute', async () => {
+  const { core, pass, hasFailed, isLoaded } = await withWaitingPage(({ database }) => {
+    const storage = vi.spyOn(database, 'storage');
+    for (let failure = 0; failure < 8; failure++) {
+      storage.mockImplementationOnce(() => {
+        throw new Error('IO error');
+      });
+    }
+  });
+  for (const seconds of [1, 2, 4, 8, 16, 32, 60, 60]) {
+    await hasFailed();
+    pass(seconds * 1000 - 1);
+    expect(core.readiness().status).toBe('group-failed');
+    pass(1);
+    // A group has no problem while it is loading.
+    expect(core.readiness().status).toBe('ok');
+  }
+  await isLoaded();
+});
+
+test('backs off while the member of a group keeps stopping, and starts over once it has run for a minute', async () => {
+  const hosts = vi.spyOn(Host.prototype, 'join');
+  onTestFinished(() => hosts.mockRestore());
+  const { core, pass, isLoaded } = await withWaitingPage(() => undefined);
+  for (const [runMs, delayMs] of [
+    [0, 1000],
+    [0, 2000],
+    [60_000, 1000],
+  ] as const) {
+    await isLoaded();
+    pass(runMs);
+    const [{ id } = expect.unreachable('no group is loaded')] = core.groups;
+    const host = hosts.mock.contexts.findLast((each) => each instanceof Host);
+    host?.internals().groups.get(id)?.replicas.networked.stop(new RaftError('STORAGE_FAILED', 'IO error'));
+    await expect.poll(() => core.readiness().status, polling).toBe('group-failed');
+    pass(delayMs - 1);
+    expect(core.readiness().status).toBe('group-failed');
+    pass(1);
+    expect(core.readiness().status).toBe('ok');
+  }
+  await isLoaded();
 });
 
 test('indexes a new room when its index entry is readable again', async () => {
