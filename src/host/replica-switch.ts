@@ -166,12 +166,11 @@ export class ReplicaSwitch {
    * @param reporter the replica that detected the problem. An in-memory replica does not mark the store.
    */
   abandonStore({ isSecondary }: Pick<GroupReplica, 'isSecondary'>): boolean {
-    const { record, platform, proposals } = this.#owner;
+    const { record, platform } = this.#owner;
     if (this.isStopped()) return false;
     // An abandoned successor never starts, and the wait for it would block the transition below.
     if (!isSecondary) this.#endStartup?.();
     this.#announce('store-abandoned');
-    proposals.proposals.pauseUntilCaughtUp();
     this.#markStale();
     this.transitions.run(async () => {
       if (!isSecondary) await this.change(() => platform.database.updateGroup(record.group, { isCopy: true }));
@@ -182,7 +181,9 @@ export class ReplicaSwitch {
     return true;
   }
 
+  /** Marks the visible state as stale. The session may belong to a discarded history too, so it is checked again. */
   #markStale(): void {
+    this.#owner.proposals.proposals.pauseUntilCaughtUp();
     this.visible.isCopy = true;
     this.#owner.group.changed();
   }

@@ -148,13 +148,11 @@ export class TabFailover implements GroupFeature {
    * a command in between (I4). The primary tab reconnects under a new member id after either step.
    */
   async #followStore(): Promise<void> {
-    const { record, replicas, proposals } = this.#context;
+    const { record, replicas } = this.#context;
     // After a read error, a tab that waits for the replacement resynchronizes, which reads the record again.
     const stored = await this.#stores.database.group(record.group).catch(() => null);
     const hasChanged = stored?.isCopy ? !replicas.visible.isCopy : replicas.networked.record.isCopy;
-    if (!hasChanged || replicas.isPrimary()) return;
-    proposals.proposals.pauseUntilCaughtUp();
-    await replicas.resync();
+    if (hasChanged && !replicas.isPrimary()) await replicas.resync();
   }
 
   /** Updates the reported durability, because a tab that connects may be a new primary with another level (D12). */
