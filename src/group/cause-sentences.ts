@@ -78,10 +78,7 @@ export function describeCause(cause: Cause, now: number): string {
     case 'stalled':
       return stalls[cause.reason];
     case 'stale-data':
-      return (
-        "this browser's data is out of date: open the page on the device you used last, or recover from here if that " +
-        'device is lost'
-      );
+      return "this browser's data is out of date: waiting for a trusted device; recover only if all others are lost";
     case 'no-webrtc':
       return noWebRtc;
     case 'not-loaded':

@@ -42,7 +42,10 @@ export type Cause =
   | { readonly kind: 'electing' }
   /** The group has a quorum, but has made no progress for three seconds. */
   | { readonly kind: 'stalled'; readonly reason: StallCause }
-  /** This browser's store was cloned or rolled back, or its member was removed, and it is rejoining the group. */
+  /**
+   * This browser's store was cloned, rolled back or left behind by a recovery, or its member was removed, and it is
+   * rejoining the group. It needs a quorum, and a peer that its store does not list as removed or as a reader.
+   */
   | { readonly kind: 'stale-data' }
   /** The browser has no WebRTC, and the group has no server. */
   | { readonly kind: 'no-webrtc' }

@@ -1,5 +1,4 @@
-/** Scripted runs in which a browser changes its network, reports false events, or learns of its removal. */
-import type { Cause } from '../../src/group/cause.ts';
+/** Scripted runs in which a browser changes its network or reports false events. */
 import type { Group } from '../../src/group/group.ts';
 import { decodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -16,14 +15,7 @@ const counter = defineMachine({
   apply: (sum, add: number) => ({ state: sum + add, result: 0 }),
 });
 
-const guardedCounter = defineMachine({
-  name: 'guarded counter',
-  initial: 0,
-  may: 'editor',
-  apply: (sum, add: number) => ({ state: sum + add, result: 0 }),
-});
-
-type Route = 'a server' | 'WebRTC';
+export type Route = 'a server' | 'WebRTC';
 
 interface Tab {
   readonly browser: Browser;
@@ -34,7 +26,7 @@ interface Tab {
   readonly write: () => Promise<number>;
 }
 
-const inTab = <Result>(process: SimProcess, action: () => Promise<Result>): Promise<Result> =>
+export const inTab = <Result>(process: SimProcess, action: () => Promise<Result>): Promise<Result> =>
   new Promise((resolve) => process.later(() => resolve(action())));
 
 /** Opens a tab whose round trips to the server and to other tabs take 80 ms on average. */
@@ -157,129 +149,6 @@ const moveServerInSecondTab: Scenario = async (stage) => {
   await primary.write();
 };
 
-/** Returns a function that opens an access-controlled group in a new tab. Without an invite, it creates the group. */
-const openerOf =
-  ({ server }: Stage, route: Route) =>
-  async (browser: Browser, invite: string | null) => {
-    const process = browser.newTab();
-    return inTab(process, async () => {
-      const host = await browser.openHost(process);
-      const address = route === 'WebRTC' ? server.address.replace(/#.*/, '') : signalingOf(server.address);
-      const group = await (invite === null ? host.create(guardedCounter, address) : host.join(guardedCounter, invite));
-      const close = (): Promise<void> => {
-        group.close();
-        return Promise.resolve();
-      };
-      return { process, group, close: () => inTab(process, close) };
-    });
-  };
-
-/** The owner removes an editor at each stage of the editor's reconnect. Only the server can report the removal. */
-const removeWhileConnecting: Scenario = async (stage) => {
-  const { server, scheduler, report } = stage;
-  for (const page of [...stage.pages]) stage.close(page, 'leaves');
-  const open = openerOf(stage, 'a server');
-  for (let delayMs = 0; delayMs <= 400; delayMs += 50) {
-    const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
-    owners.computer.latencyMs = server.computer.latencyMs = 2;
-    editors.computer.latencyMs = 50;
-    const owner = await open(owners, null);
-    await scheduler.sleep(3000);
-    const { invite } = owner.group;
-    const before = await open(editors, invite);
-    await scheduler.sleep(3000);
-    await before.close();
-    before.process.exit();
-    await scheduler.sleep(3000);
-    const { group } = await open(editors, invite);
-    await scheduler.sleep(delayMs);
-    const editor = owner.group.people.list.find(({ role }) => role === 'editor');
-    if (editor === undefined) throw new Error('the editor has not joined');
-    await inTab(owner.process, async () => {
-      await owner.group.people.remove(editor.id);
-      await owner.group.propose(1);
-    });
-    await owner.close();
-    if (!(await scheduler.until(() => group.status().stopped?.code === 'REMOVED', 10_000)))
-      report.fail('no-silent-failure', `a browser that was removed ${delayMs} ms after its reload is not notified`);
-    if (group.state !== 0) report.fail('rights', 'a removed browser has received a later command');
-  }
-};
-
-/**
- * Opens a group whose owner has removed an editor while that editor was offline.
- * @param visitMs how long the editor was online
- */
-async function removeAbsentEditor(stage: Stage, route: Route, visitMs: number) {
-  const { scheduler } = stage;
-  for (const page of [...stage.pages]) stage.close(page, 'leaves');
-  const open = openerOf(stage, route);
-  const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
-  const owner = await open(owners, null);
-  await scheduler.sleep(5000);
-  const { invite } = owner.group;
-  const before = await open(editors, invite);
-  await scheduler.sleep(visitMs);
-  await before.close();
-  await scheduler.sleep(3000);
-  before.process.exit();
-  const editor = owner.group.people.list.find(({ role }) => role === 'editor');
-  if (editor === undefined) throw new Error('the editor has not joined');
-  await inTab(owner.process, () => owner.group.people.remove(editor.id));
-  await scheduler.sleep(3000);
-  return { open, owner, reopenOwner: () => open(owners, invite), reopenEditor: () => open(editors, invite) };
-}
-
-async function expectRemoval({ scheduler, report }: Stage, group: Pick<Tab['group'], 'status'>): Promise<void> {
-  if (await scheduler.until(() => group.status().stopped?.code === 'REMOVED', 30_000)) return;
-  report.fail('no-silent-failure', `a removed browser is not notified: ${group.status().noLeader}`);
-}
-
-/** The server cannot confirm a removal without a quorum, so it neither admits nor denies the removed browser. */
-const returnWithoutQuorum =
-  (visitMs: number): Scenario =>
-  async (stage) => {
-    const { server, scheduler, report } = stage;
-    const { owner, reopenOwner, reopenEditor } = await removeAbsentEditor(stage, 'a server', visitMs);
-    await inTab(owner.process, () => owner.group.members.transferLeadership(owner.group.memberId));
-    owner.process.exit();
-    await scheduler.sleep(10_000);
-    const { group } = await reopenEditor();
-    const expectCause = async (kind: Cause['kind']): Promise<void> => {
-      await scheduler.sleep(20_000);
-      const { cause } = group.status();
-      if (cause?.kind !== kind) report.fail('no-silent-failure', `the cause is ${cause?.kind}, not ${kind}`);
-    };
-    await expectCause('not-admitted');
-    server.run?.process.exit();
-    server.trouble(0);
-    await expectCause('server-unreachable');
-    await server.untilServing();
-    await expectCause('not-admitted');
-    await reopenOwner();
-    await expectRemoval(stage, group);
-  };
-
-/** The only member that can deny the removed browser has joined while that browser was offline. */
-const meetUnknownMember =
-  (first: 'removed browser' | 'member'): Scenario =>
-  async (stage) => {
-    const { scheduler } = stage;
-    const { open, owner, reopenEditor } = await removeAbsentEditor(stage, 'WebRTC', 10_000);
-    const [newcomers, { invite }] = [await stage.newBrowser(true), owner.group];
-    const newcomer = await open(newcomers, invite);
-    await scheduler.sleep(10_000);
-    await inTab(owner.process, () => owner.group.members.transferLeadership(newcomer.group.memberId));
-    await owner.close();
-    await scheduler.sleep(5000);
-    if (first === 'removed browser') await newcomer.close();
-    await scheduler.sleep(5000);
-    const { group } = await reopenEditor();
-    await scheduler.sleep(5000);
-    if (first === 'removed browser') await open(newcomers, invite);
-    await expectRemoval(stage, group);
-  };
-
 /** By name. */
 export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries([
   ...(['a server', 'WebRTC'] as const).flatMap((route): [string, Scenario][] => [
@@ -298,12 +167,4 @@ export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromE
   ]),
   ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
   ['an open tab follows the server when another tab has stored its new address', moveServerInSecondTab],
-  ['a browser that is removed while it connects learns of its removal', removeWhileConnecting],
-  ['a removed browser accepts the denial of an unknown member that is online first', meetUnknownMember('member')],
-  [
-    'a removed browser accepts the denial of an unknown member that arrives later',
-    meetUnknownMember('removed browser'),
-  ],
-  ['a removed browser does not report a server without a quorum as unreachable', returnWithoutQuorum(70_000)],
-  ['a removed browser does not mistake a server without a quorum for an offline browser', returnWithoutQuorum(10_000)],
 ]);
