@@ -99,8 +99,11 @@ describe.each([
     const late = await enter(9);
     await browsers.until(() => late.group.status().phase === 'running', 'the observer to follow', 20);
     expect(kindOf(late.group)).toBeUndefined();
-    for (const { host } of others) {
+    for (const { host, group } of others) {
       host.close();
+      // If the next voter left before this one is demoted, the group would lose its quorum.
+      const votes = () => founder.members.list.some(({ id, kind }) => id === group.memberId && kind === 'voter');
+      await browsers.until(() => !votes(), 'its demotion', 20);
       await browsers.outcome(founder.propose('one fewer'), 20);
     }
     await untilVoter(late.group);
