@@ -1,8 +1,13 @@
 /** Property tests use a fixed seed, so every run has the same cases. Set `FC_SEED` to use another seed. */
 import { IDBFactory } from 'fake-indexeddb';
 import fc from 'fast-check';
+import { afterAll, afterEach } from 'vitest';
+import { releaseCrypto } from './seeded-crypto.ts';
 
 fc.configureGlobal({ seed: Number(process.env.FC_SEED ?? 1) });
 
 // Test files share a process, so each gets a fresh IndexedDB that has no databases of other files.
 if ('indexedDB' in globalThis) globalThis.indexedDB = new IDBFactory();
+
+afterEach(releaseCrypto);
+afterAll(releaseCrypto);

@@ -2,20 +2,21 @@
  * A randomized access-control scenario with one browser per person. People join with invites, go offline, return, are
  * removed, and open revoked invites. Some runs end with a removed owner who force-recovers the group from a stale
  * store. At the end all current members must connect and have every command, and outsiders must have received nothing
- * new. A failing run reports its seed.
+ * new. A failing run reports its seed, which reproduces it.
  */
 import { expect } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Host } from '../../src/host/host.ts';
 import { peopleMutants } from '../../toolkit/testing/year/mutants.ts';
-import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { releaseCrypto } from '../seeded-crypto.ts';
+import { Browsers, type FrameObserver, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 import { tableOf } from '../../src/features/access-control/access-policy.ts';
 
 /** Virtual milliseconds to wait for a condition before the run fails. */
 const waitTimeoutMs = 40_000;
 
 class Life {
-  readonly #browsers = new Browsers();
+  readonly #browsers: Browsers;
   readonly #random;
   readonly #hosts = new Map<number, Host>();
   readonly #open = new Map<number, Sayings>();
@@ -26,7 +27,9 @@ class Life {
   #link = '';
   #count = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, onFrame?: FrameObserver) {
+    this.#browsers = new Browsers(seed);
+    this.#browsers.onFrame = onFrame;
     this.#random = seededRandom(seed);
   }
 
@@ -237,13 +240,18 @@ class Life {
   }
 }
 
+/** Runs the scenario for one seed. */
+export function play(seed: number, onFrame?: FrameObserver): Promise<void> {
+  return new Life(seed, onFrame).play().finally(releaseCrypto);
+}
+
 /**
  * Runs the scenario for `count` consecutive seeds.
  * @throws Error that names the first failing seed
  */
 export async function search(from: number, count: number): Promise<void> {
   for (let seed = from; seed < from + count; seed++) {
-    await new Life(seed).play().catch((cause: unknown) => {
+    await play(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
   }

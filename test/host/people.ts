@@ -33,7 +33,11 @@ export const sayings: MachineDefinition<readonly Said[], string, number> = defin
 
 export type Sayings = Group<readonly Said[], string, number>;
 
+export type FrameObserver = (at: number, receiver: number, frame: Uint8Array) => void;
+
 export class Browsers extends Tabs {
+  /** Called for each frame that a browser receives. */
+  onFrame: FrameObserver | undefined;
   /** The group that each browser opened last, by browser number. */
   readonly #open: (LocalGroup | undefined)[] = [];
   readonly #entries: GroupEntry[] = [];
@@ -46,6 +50,7 @@ export class Browsers extends Tabs {
     const host: Host = this.open(number, {
       connector: (received) => {
         const connector = connect((link, frame, lane) => {
+          this.onFrame?.(this.clock.now(), number, frame);
           const diverted = this.#diverted.get(number);
           if (diverted === undefined) received(link, frame, lane);
           else diverted.push(link.decode(frame)?.message ?? expect.fail('an invalid frame'));

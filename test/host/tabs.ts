@@ -1,10 +1,15 @@
-/** Simulated tabs on one network in virtual time: real hosts with in-memory links and databases. */
+/**
+ * Simulated tabs on one network in virtual time: real hosts with in-memory links and databases. A seed determines the
+ * run, unless the test adds real I/O.
+ */
+// The library loads these two on demand. Loading takes real time, during which virtual time would pass.
+import '../../src/features/access-control/access-control-feature.ts';
+import '../../src/identity/curve.ts';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
-import { seededRandom } from '../../src/core/random.ts';
+import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host, HostDeps } from '../../src/host/host.ts';
 import { deriveCredentials } from '../../src/identity/derived-keys.ts';
-import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { HostId, NodeId } from '../../src/ids.ts';
@@ -18,7 +23,8 @@ import type { Durability } from '../../src/storage/storage.ts';
 import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
 import type { PeerLink } from '../../src/transport/transport.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
-import { isCryptographyPending } from '../../toolkit/testing/virtual/cryptography.ts';
+import { Dice } from '../../toolkit/server-simulation/world/dice.ts';
+import { drawKeyPair, isCryptoPending, nextTurn, seedCrypto } from '../seeded-crypto.ts';
 
 export const listCalled = (name: string): ReducerMachine<string[], string, number> =>
   defineMachine({
@@ -34,7 +40,7 @@ export type List = Group<string[], string, number>;
 export const signalingUrl = 'ws://signaling.example';
 
 /** The key pair of all tabs. It does not match their host ids, which the in-memory network does not verify. */
-export const keys: CryptoKeyPair = (await makeIdentity()).keys;
+export const keys: CryptoKeyPair = await drawKeyPair(new Dice(0, 0), 'Ed25519', false, ['sign', 'verify']);
 
 /** Returns the host id of a tab. */
 export const hostId = (number: number): HostId => toBase64Url(new Uint8Array(16).fill(number + 1)) as HostId;
@@ -51,7 +57,12 @@ export class Tabs {
   /** Whether real disk I/O is pending. Virtual time pauses meanwhile, or timeouts would expire on a busy machine. */
   isDiskBusy = (): boolean => false;
   /** One generator for all hosts, so that store and member ids never collide. */
-  readonly #random = seededRandom(1);
+  readonly #random: Random;
+
+  constructor(seed = 1) {
+    this.#random = seededRandom(seed);
+    seedCrypto(seed);
+  }
 
   open(number: number, more: Partial<Pick<HostDeps, 'idle' | 'connector'>> = {}): Host {
     const database = (this.databases[number] ??= this.#newDatabase(number));
@@ -89,10 +100,22 @@ export class Tabs {
     const end = performance.now() + waitTimeoutMs;
     while (performance.now() < end) {
       if (await holds()) return;
-      this.clock.pass(isCryptographyPending() || this.isDiskBusy() ? 0 : stepMs);
-      await new Promise(setImmediate);
+      this.#advance(stepMs);
+      await nextTurn();
     }
     throw new Error(`${what} did not come to hold`);
+  }
+
+  /** Advances virtual time by up to `stepMs`, and stops at the instant at which cryptography or disk I/O begins. */
+  #advance(stepMs: number): void {
+    const { clock } = this;
+    const { queue } = clock;
+    const end = queue.now + stepMs;
+    clock.pass(0);
+    while (queue.now < end && !isCryptoPending() && !this.isDiskBusy()) {
+      queue.skipTo(Math.min(queue.nextAt, end));
+      clock.pass(0);
+    }
   }
 
   async outcome<Value>(promise: Promise<Value>, stepMs?: number): Promise<Value> {
@@ -121,10 +144,7 @@ export class Tabs {
     return errors;
   }
 
-  /**
-   * Waits for a call that derives keys first, without letting virtual time pass. Cryptography takes real time: on a
-   * busy machine, timeouts in virtual time would expire meanwhile.
-   */
+  /** Waits for a call that opens a group, without letting virtual time pass. */
   opened<Value>(opening: Promise<Value>): Promise<Value> {
     return this.outcome(opening, 0);
   }

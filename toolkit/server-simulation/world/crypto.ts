@@ -68,14 +68,14 @@ function ed25519Key(seed: Buffer): KeyObject {
 /** Each tab derives the keys of its group's invites again. */
 const ed25519Points = new Map<string, Buffer>();
 
-function ed25519Point(seed: Buffer): Buffer {
+export function ed25519Point(seed: Buffer): Buffer {
   if (ed25519Points.size > 1000) ed25519Points.clear();
   const point = ed25519Points.get(text(seed)) ?? fromText(ed25519Key(seed).export({ format: 'jwk' }).x);
   ed25519Points.set(text(seed), point);
   return point;
 }
 
-function p256Point(secret: Buffer): Buffer {
+export function p256Point(secret: Buffer): Buffer {
   const curve = createECDH('prime256v1');
   curve.setPrivateKey(secret);
   return curve.getPublicKey();
