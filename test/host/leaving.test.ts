@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { cases } from '../cases.ts';
-import { type List, list, signalingUrl, Tabs } from './tabs.ts';
+import { hostId, type List, list, signalingUrl, Tabs } from './tabs.ts';
 
 const options = { autopilot: { votersOfTwo: 2 } } as const;
 
@@ -158,4 +158,20 @@ describe('a leader that is removed', () => {
     await tabs.until(() => leader.status().stopped?.code === 'REMOVED', 'its end');
     expect(again.state).toEqual(['precious', 'after']);
   });
+});
+
+test('M20 a removed member that misses the reports of voters, which are removed in turn, is disconnected and stops', async () => {
+  const tabs = new Tabs();
+  const connect = tabs.network.connector.bind(tabs.network);
+  tabs.network.connector = (host) => (received) =>
+    connect(host)((link, frame, lane) => {
+      const isLost = host === hostId(4) && link.peer !== hostId(0) && link.decode(frame)?.message.kind === 'Report';
+      if (!isLost) received(link, frame, lane);
+    });
+  const { groups } = await tabs.gather(5, { autopilot: false });
+  const { leader, others } = split(groups);
+  expect(leader).toBe(groups[0]);
+  for (const { memberId } of others.toReversed()) await tabs.outcome(leader.members.remove(memberId));
+  expect(groups[4]?.status().stopped).toBeNull();
+  await tabs.until(() => groups[4]?.status().stopped?.code === 'REMOVED', 'the removed member to stop');
 });

@@ -283,12 +283,24 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#lastEffects.limit(0);
   }
 
+  /**
+   * Models `LinkGuard`: a connected peer whose configuration is durable refuses a removed member, which then stops.
+   * Only a peer with a later configuration counts, so that other runs depend on `Member.mayShutDown` alone.
+   */
+  endIfRefusedBy({ id, member: peer, isFrozen }: SimProcess<State, Command, Result>): void {
+    const member = this.#member;
+    if (member === null || peer === null || isFrozen || this.isFrozen || !this.linked.has(id)) return;
+    const isLater = peer.configuration.version > member.configuration.version;
+    if (member.exclusion === null || this.#isEnding || !isLater || !peer.isConfigurationDurable) return;
+    this.#clock.defer(() => this.#endIfRemoved(true));
+  }
+
   /** Shuts a removed member down permanently, as a real host does, once its removal is durable. */
-  #endIfRemoved(): void {
+  #endIfRemoved(isRefused = false): void {
     const member = this.#member;
     if (member === null || this.#isEnding || member.exclusion === null) return;
     const endsUnnoticed = this.#init.mutant?.endsUnnoticed === true && member.role !== 'leader';
-    if (!endsUnnoticed && !member.mayShutDown) return;
+    if (!isRefused && !endsUnnoticed && !member.mayShutDown) return;
     this.#isEnding = true;
     member.saveCommit(() => {
       this.isRemoved = true;

@@ -68,6 +68,7 @@ export class Operator implements GroupOperator {
   #maintain(): void {
     this.#group.queue.after(maintainEveryMs, () => {
       this.#restart();
+      if (this.#isHealing) this.#disconnectRemoved();
       this.#addLearners();
       this.#replaceLost();
       this.#maintain();
@@ -79,6 +80,12 @@ export class Operator implements GroupOperator {
     for (const process of this.#group.processes) {
       if (process.stoppedBy !== null && !process.isGone) process.start();
     }
+  }
+
+  /** Lets the members disconnect those that were removed, as their hosts would. */
+  #disconnectRemoved(): void {
+    const { processes } = this.#group;
+    for (const process of processes) for (const peer of processes) process.endIfRefusedBy(peer);
   }
 
   /** Proposes the next of the planned initial learners, if any remain. */
