@@ -127,7 +127,7 @@ export class ReplicaNetworking {
     if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
     // The tabs of a browser share one store, so read-only restrictions do not apply between them.
     if (haveSameHost(admission.member, member.id)) return this.#deliver(link, admission, message);
-    const filtered = member.policy.links.filterIncoming(message, admission);
+    const filtered = member.policy.links.filterIncoming(message, admission, link);
     return filtered === null || this.#deliverIfPermitted(link, admission, filtered);
   }
 
@@ -135,8 +135,7 @@ export class ReplicaNetworking {
   #deliverIfPermitted(link: PeerLink, admission: Admission, message: GroupMessage): boolean {
     const { record, member } = this.#replica;
     const isReader = this.access.kindOf(admission) === 'read-only';
-    const verdict = isReader ? member.policy.links.checkReader(message, admission, link) : 'exempt';
-    if (verdict === 'drop') return true;
+    const verdict = isReader ? member.policy.links.checkReader(message, admission) : 'exempt';
     if (verdict !== 'exempt') {
       if (verdict !== 'allow' && !mayReaderSend(message)) {
         if (verdict === 'lenient') return this.links.mayReaderSend(link);

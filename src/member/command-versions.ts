@@ -21,7 +21,7 @@ import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
  * The payload sent in place of an unconvertible command. No group runs its version, so members of every release reject
  * it without calling the machine.
  */
-const placeholder = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
+export const placeholder: Uint8Array = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
 
 export interface CommandVersionsInit extends UpgradingMember {
   readonly raft: UpgradingMember['raft'] & Pick<RaftCore, 'contact'>;

@@ -3,7 +3,7 @@ import type { NodeId } from '../core/types.ts';
 import type { GroupMessage } from '../transport/messages.ts';
 import type { Admission, PeerLink } from '../transport/transport.ts';
 
-/** How to handle a message from a read-only peer. Except for `exempt` and `drop`, the readers' rate limit applies. */
+/** How to handle a message from a read-only peer. Except for `exempt`, the readers' rate limit applies. */
 export type ReaderVerdict =
   /** Refuses the link if readers may not send such a message. */
   | 'strict'
@@ -11,7 +11,6 @@ export type ReaderVerdict =
   | 'lenient'
   /** Accepts the message, whatever its kind. */
   | 'allow'
-  | 'drop'
   /** Handles the message as if the peer had full access. */
   | 'exempt';
 
@@ -25,9 +24,9 @@ export interface LinkPolicy {
   /** Returns the part of a message that its recipient may see, or null if it must not be sent. */
   filterOutgoing(message: GroupMessage, to: Admission): GroupMessage | null;
   /** Returns the part of a message from another browser to handle, or null to drop it. */
-  filterIncoming(message: GroupMessage, from: Admission): GroupMessage | null;
+  filterIncoming(message: GroupMessage, from: Admission, link: PeerLink): GroupMessage | null;
   /** Decides about a message from a read-only peer in another browser, after `filterIncoming`. */
-  checkReader(message: GroupMessage, from: Admission, link: PeerLink): ReaderVerdict;
+  checkReader(message: GroupMessage, from: Admission): ReaderVerdict;
 }
 
 /** The policy without access control: only a peer's invite and the configuration restrict it. */

@@ -19,7 +19,7 @@ import { forRemovedPeer } from './removed-peers.ts';
  * as setting their name or leaving, and each one adds an entry to every member's log.
  */
 const readersCommands = { burst: 20, perSecond: 0.1 };
-const maxReadersCommandBytes = 1024;
+export const maxReadersCommandBytes = 1024;
 
 /**
  * Returns the access level that a browser's role grants, or null if the browser is not in the group. Returns undefined
@@ -62,19 +62,19 @@ export class PeopleLinks implements LinkPolicy {
     return forRemovedPeer(message, { removedAt, isVoter: this.#isVoter(member) });
   }
 
-  filterIncoming(message: GroupMessage, { member, kind }: Admission): GroupMessage | null {
+  filterIncoming(message: GroupMessage, { member, kind }: Admission, link: PeerLink): GroupMessage | null {
     if (message.kind === 'Presence' || message.kind === 'Rooms' || message.kind === 'Secrets')
       return this.#table.wasRemoved(hostOf(member)) ? null : message;
-    if (message.kind !== 'Fetch' || message.room === 0 || !this.#table.isEnabled) return message;
+    if ((message.kind !== 'Fetch' && message.kind !== 'Propose') || !this.#table.isEnabled) return message;
+    if ((this.accessOf(member) ?? kind) !== 'read-only' || this.#keepsRaftRole(member, message)) return message;
     // A replica learns its role from the log that it fetches, so it may offer capacity that it cannot have (F4).
-    const isReader = (this.accessOf(member) ?? kind) === 'read-only' && !this.#keepsRaftRole(member, message);
-    return isReader ? { ...message, room: 0 } : message;
+    return message.kind === 'Fetch' ? { ...message, room: 0 } : this.#withinLimits(link, message);
   }
 
-  checkReader(message: GroupMessage, { member }: Admission, link: PeerLink): ReaderVerdict {
+  checkReader(message: GroupMessage, { member }: Admission): ReaderVerdict {
     if (!this.#table.isEnabled) return 'strict';
     if (this.#keepsRaftRole(member, message)) return 'exempt';
-    if (message.kind === 'Propose') return this.#mayPropose(link, message) ? 'allow' : 'drop';
+    if (message.kind === 'Propose') return 'allow';
     // A demoted member may not know of its demotion yet. Keep the link, so that it can learn it from the log.
     return 'lenient';
   }
@@ -89,13 +89,19 @@ export class PeopleLinks implements LinkPolicy {
     return message.kind === 'TimeoutNow' && this.#context.raft.contact?.leader === member;
   }
 
-  /** Returns whether a reader's proposal is within the size and rate limits. If not, the reader retries later. */
-  #mayPropose(link: PeerLink, { payloads }: Propose): boolean {
+  /**
+   * Returns a reader's proposal up to the first command that exceeds the size or rate limit; null if no command is left.
+   * The reader retries the rest later. Dropping the whole batch would spend each new token without any progress.
+   */
+  #withinLimits(link: PeerLink, message: Propose): Propose | null {
+    const { payloads } = message;
     const { burst, perSecond } = readersCommands;
     const now = this.#context.clock.now();
     const rateLimit = this.#proposalLimits.get(link) ?? new RateLimit(burst, perSecond, now);
     this.#proposalLimits.set(link, rateLimit);
-    return payloads.every(({ byteLength }) => byteLength <= maxReadersCommandBytes && rateLimit.take(now));
+    const end = payloads.findIndex(({ byteLength }) => byteLength > maxReadersCommandBytes || !rateLimit.take(now));
+    if (end === 0) return null;
+    return end < 0 ? message : { ...message, payloads: payloads.slice(0, end) };
   }
 
   #isVoter(member: NodeId): boolean {

@@ -24,6 +24,8 @@ import { PeopleTable } from './people-table.ts';
 import { Queue } from '../../queue.ts';
 import { admitCommands, type MissedTime } from './command-gate.ts';
 import { authenticateEntry } from './entry-proofs.ts';
+import { maxReadersCommandBytes } from './people-links.ts';
+import { placeholder } from '../../member/command-versions.ts';
 import type { ProposalBatch } from '../../member/proposal-queue.ts';
 import type { CommandSigning, PolicyContext } from '../../member/member-policy.ts';
 
@@ -151,7 +153,11 @@ export class SignedCommands implements CommandSigning {
     if (this.#signedFor !== session + generation) this.#signed.clear();
     this.#signedFor = session + generation;
     for (const number of this.#signed.keys()) if (number <= known) this.#signed.delete(number);
-    const commands = payloads.map((payload, i) => {
+    const isReader = table.authorOf(keys.device)?.role === 'reader';
+    const commands = payloads.map((original, i) => {
+      // Peers drop a reader's large commands, which may date from before a demotion. A placeholder gets them rejected.
+      const isDropped = isReader && original.byteLength + this.overheadBytes > maxReadersCommandBytes;
+      const payload = isDropped ? placeholder : original;
       const position = { session, sequence: sequence + i };
       const before = this.#signed.get(position.sequence);
       // The payload under a sequence number can change: an unsent command may have been withdrawn and its number
