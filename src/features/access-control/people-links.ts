@@ -90,7 +90,7 @@ export class PeopleLinks implements LinkPolicy {
   }
 
   /**
-   * Returns a reader's proposal up to the first command that exceeds the size or rate limit; null if no command is left.
+   * Returns a reader's proposal up to the first command that exceeds the size or rate limit; null if none is left.
    * The reader retries the rest later. Dropping the whole batch would spend each new token without any progress.
    */
   #withinLimits(link: PeerLink, message: Propose): Propose | null {
