@@ -1,10 +1,11 @@
 /**
  * One call of `group.upgrade`. It waits until the leader would accept this code's machine version, which requires a
  * majority of the voters to support it, and then proposes the upgrade. The wait is based on the leader's last report.
- * The leader makes the final decision when it receives the proposal (`machine/group-version.ts`).
+ * The leader makes the final decision when it receives the proposal (`machine/group-version.ts`). A refused upgrade is
+ * proposed again until the call times out.
  *
  * Secondary tabs, observers and members without a link to the leader get no reports. They propose the upgrade unless
- * the voters that they are connected to rule it out, and retry if the leader refuses it.
+ * the voters that they are connected to rule it out.
  */
 import { majority } from '../core/quorum.ts';
 import { RaftError } from '../errors.ts';
@@ -34,6 +35,8 @@ export class Upgrade implements TrackedProposal {
   #cancelWait = (): void => undefined;
   #proposal: ProposalHandle | null = null;
   #isWithdrawn = false;
+  /** The leader's last refusal of an upgrade that its report had allowed. */
+  #refusal: RaftError | null = null;
 
   /** Starts to wait for the upgrade to `version` to be allowed. `settle` is called once, with the outcome. @internal */
   constructor(
@@ -91,7 +94,8 @@ export class Upgrade implements TrackedProposal {
           return;
         }
         const error = unwrapTooEarly(ending.error);
-        if (error.code === 'UPGRADE_TOO_EARLY' && isGuess && !this.#isWithdrawn) {
+        if (error.code === 'UPGRADE_TOO_EARLY' && !this.#isWithdrawn) {
+          this.#refusal = isGuess ? null : error;
           this.#proposal = null;
           this.#wait(retryMs);
         } else {
@@ -112,8 +116,10 @@ export class Upgrade implements TrackedProposal {
     this.#isWithdrawn = true;
     if (this.#proposal !== null) return this.#proposal.withdraw(error);
     this.#cancelWait();
-    const obstacle = error.code === 'TIMEOUT' ? obstacleOf(this.#replica().member.status(), this.#version) : null;
-    this.#fail(obstacle ?? error);
+    const { member } = this.#replica();
+    this.#fail(
+      error.code === 'TIMEOUT' ? (this.#refusal ?? obstacleOf(member.status(), this.#version) ?? error) : error,
+    );
     return true;
   }
 }

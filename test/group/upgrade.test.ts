@@ -176,7 +176,8 @@ describe('one tab with newer code among voters with older code', () => {
     expect(groups.group('a').state).toEqual(['old', 'as before']);
   });
 
-  test('has its upgrade refused by the leader if a voter has just restarted with older code', async () => {
+  /** Member c has an outdated report of the leader, from before b restarted with older code. */
+  async function withOutdatedReport(): Promise<Groups<Words, string, number>> {
     const groups = await updated({ behind: ['a'], code: together });
     groups.member(groups.gather().leader).transferLeadership('a' as NodeId);
     groups.clock.until(() => groups.elect() === 'a', 'a to lead');
@@ -187,9 +188,24 @@ describe('one tab with newer code among voters with older code', () => {
     groups.code.set('b', older);
     groups.reopen('b');
     groups.gather();
+    return groups;
+  }
+
+  test('has its upgrade refused by the leader if a voter has just restarted with older code', async () => {
+    const groups = await withOutdatedReport();
     const error = await groups.error(groups.group('c').upgrade());
     expect(error).toMatchObject({ code: 'UPGRADE_TOO_EARLY', outcome: 'not-done' });
     expect(String(error)).toContain('a majority supports only version 1');
+  });
+
+  test('repeats an upgrade that the leader has refused, until a majority has the version', async () => {
+    const groups = await withOutdatedReport();
+    const call = groups.group('c').upgrade({ timeoutMs: Infinity });
+    groups.clock.pass(5000);
+    expect(await hasEnded(call)).toBe(false);
+    await reload(groups, 'b');
+    await groups.value(call);
+    expect(groups.member('c').machineVersion).toBe(2);
   });
 
   test('gets a timeout, and not UPGRADE_TOO_EARLY, if there is no leader', async () => {

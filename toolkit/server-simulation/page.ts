@@ -173,11 +173,13 @@ export class Page {
   }
 
   async #upgrade(group: SimGroup): Promise<void> {
-    const isDone = await group.upgrade({ timeoutMs: Infinity }).then(
-      () => true,
-      () => false,
-    );
-    if (!isDone || this.site.upgrade?.mayBeLost === false) return;
+    try {
+      await group.upgrade({ timeoutMs: Infinity });
+    } catch (error) {
+      this.#stage.report.tell(`${this.name} cannot upgrade ${this.site.name}: ${String(error)}`);
+      return;
+    }
+    if (this.site.upgrade?.mayBeLost === false) return;
     this.site.upgrade = this.acknowledge();
     this.#stage.report.count('upgrade');
     this.#stage.report.tell(`${this.name} has upgraded ${this.site.name}`);
