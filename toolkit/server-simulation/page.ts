@@ -341,7 +341,9 @@ export class Page {
         report.fail('durability', `write ${lost} has vanished from the outbox of ${browser.name}`);
       site.ledger.checkRead(this.name, startedAt, ids, mustBeCurrent);
       const { role = 'reader' } = group.me ?? {};
-      this.checkRole(role in ranks ? (role as ModelRole) : 'editor', startedAt, `read as ${role}`);
+      // A removed voter has no role, and serves reads until it is demoted (P17). They must contain no later write.
+      const since = group.me === null ? Math.min(startedAt, site.ledger.proposedAt(ids.at(-1) ?? 0)) : startedAt;
+      this.checkRole(role in ranks ? (role as ModelRole) : 'editor', since, `read as ${role}`);
       const acknowledgement = this.acknowledge();
       if (this.#visitor.admission?.mayBeLost !== false) this.#visitor.admission = acknowledgement;
       const overused = site.rights.admit(browser.name, acknowledgement);
