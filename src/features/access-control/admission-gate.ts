@@ -7,6 +7,8 @@
  *   command is applied. Until then it receives no group data.
  * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
  *   that it knows our latest group secret (P13). `SignalGate` asks it for that proof.
+ * - A member that a later generation does not know presents its invite again, because it may have joined the earlier
+ *   generation after the recovery.
  * - A host of a superseded generation denies without stopping the peer, because its table is not the group's.
  */
 import type { Clock } from '../../clock.ts';
@@ -98,6 +100,8 @@ const joinDelayMs = 2000;
 const readRetryMs = 200;
 /** The maximum number of new devices with a pending `join`. */
 const maxWaiting = 256;
+/** How many denials are answered with our invite. Several may be on their way before the first answer arrives. */
+const maxRetries = 4;
 
 const unavailable = {
   reason: 'no-such-group',
@@ -128,6 +132,8 @@ export class AdmissionGate implements Gate {
   readonly #trusted = new Set<HostId>();
   /** Whether a later generation is known to exist, whose invites we cannot verify. */
   #isSuperseded = false;
+  /** The number of denials by a later generation that were answered with our invite. */
+  #retries = 0;
   readonly #signals = new SignalGate(this);
 
   constructor(init: AdmissionGateInit) {
@@ -167,13 +173,34 @@ export class AdmissionGate implements Gate {
     const { isEmpty } = member();
     const people = this.#init.table();
     const isAdmitted = hasPeople ? !isEmpty : people?.isEnabled === true && people.authorOf(browser.id) !== null;
-    const keys = isAdmitted && !isRejoining() ? null : await invite();
+    const keys = isAdmitted && !isRejoining() && !(await this.#offersInvite()) ? null : await invite();
     const join = keys && (await this.#join(keys));
     const fallback = join && fallbackInvite ? await this.#join(fallbackInvite) : null;
     const requestedSecret = recipientToken === undefined ? null : (readToken(recipientToken)?.last ?? null);
     const proof = requestedSecret && (await secrets.proofOf(requestedSecret, linkHost));
     const recoveries = countRecoveries(this.#init.generation());
     return writeToken({ key: browser.publicKey, signature, join, last: secrets.last, proof, recoveries, fallback });
+  }
+
+  /**
+   * Returns whether to present our invite after a denial. That is the case if a later generation does not know this
+   * browser, and the invite grants the role that it has here, so that a demotion is not undone.
+   */
+  async retriesAfter({ reason, pass }: AdmissionDenial): Promise<boolean> {
+    const theirs = (pass === undefined ? null : readToken(pass))?.recoveries.total ?? 0;
+    if (reason !== uninvited.reason || theirs <= this.#init.generation().length) return false;
+    return (await this.#hasRoleOfInvite()) && this.#retries++ < maxRetries;
+  }
+
+  async #offersInvite(): Promise<boolean> {
+    return this.#retries > 0 && (await this.#hasRoleOfInvite());
+  }
+
+  async #hasRoleOfInvite(): Promise<boolean> {
+    const { hasPeople, invite, table, browser } = this.#init;
+    const keys = hasPeople ? await invite() : null;
+    const terms = keys && table()?.invite(toBase64Url(keys.publicKey) as InviteId);
+    return terms?.isForDevice === false && terms.role === table()?.authorOf(browser.id)?.role;
   }
 
   async #join({ privateKey, publicKey }: KeyPair): Promise<TokenFields['join']> {

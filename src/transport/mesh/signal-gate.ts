@@ -3,9 +3,12 @@
  * if its admission token is valid. Connection signals are accepted only from a host instance whose hello was accepted.
  * The gate owns this filter, so that only pages with access control download it.
  */
-import type { Gate, GatedSignal } from '../transport.ts';
+import type { AdmissionDenial, Gate, GatedSignal } from '../transport.ts';
 
-type Tokens = Pick<Gate, 'check' | 'createToken'>;
+interface Tokens extends Pick<Gate, 'check' | 'createToken'> {
+  /** Returns whether to answer a denial with a new token, instead of accepting it. */
+  retriesAfter?(denial: AdmissionDenial): Promise<boolean>;
+}
 
 /**
  * How many challenges a host gets for one secret. A challenge or its reply may be lost, but without a limit a host that
@@ -68,7 +71,9 @@ export class SignalGate {
     });
     if (path.discovery.isStopped) return;
     if (message.kind === 'turned-away') {
-      if (refusal === null && isForUs) listener()?.admissionDenied?.(message);
+      if (refusal !== null || !isForUs) return;
+      if ((await this.#tokens.retriesAfter?.(message)) === true) challenge(message.pass);
+      else listener()?.admissionDenied?.(message);
     } else if (refusal === null) {
       deliver();
     } else {

@@ -413,3 +413,32 @@ test('P14 only a denial by a writer of a later generation shows that this browse
   expect(await requestAdmission(same, inside)).toMatchObject({ reason: 'no-such-group' });
   expect(await isLeftOut(side(owner, { ...member, hasQuorum: false }), later, true)).toBe(true);
 });
+
+/** A guest that was admitted only in the first generation, and a host of the second with the denial that it sends. */
+async function admittedBeforeRecovery() {
+  const [earlier, later] = [withOwner(), withOwner()];
+  expect(await requestAdmission(withInvite(guest), earlier.inside)).toBeNull();
+  const outside = side(guest, earlier.member, { hasPeople: true, invite: () => inviteKeys(group, key) });
+  const inside = side(owner, later.member, recovered);
+  const refusal = (await requestAdmission(outside, inside)) ?? expect.fail('the guest was admitted');
+  return { earlier, later, outside, inside, denial: { ...refusal, pass: await inside.door.createToken() } };
+}
+
+test('P14 a member that a later generation does not know presents its invite again, a limited number of times', async () => {
+  const { earlier, later, outside, inside, denial } = await admittedBeforeRecovery();
+  expect(await outside.door.retriesAfter({ ...denial, pass: await earlier.inside.door.createToken() })).toBe(false);
+  expect(await outside.door.retriesAfter({ ...denial, reason: 'removed-incarnation' })).toBe(false);
+  expect(await requestAdmission(outside, inside)).not.toBeNull();
+  for (const isRetried of [true, true, true, true, false])
+    expect(await outside.door.retriesAfter(denial)).toBe(isRetried);
+  expect(await requestAdmission(outside, inside)).toBeNull();
+  expect(later.people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
+});
+
+test('P14 a demoted member does not present its invite to a later generation', async () => {
+  const { earlier, outside, inside, denial } = await admittedBeforeRecovery();
+  expect(await outside.door.retriesAfter(denial)).toBe(true);
+  await earlier.member.act({ kind: 'role', person: guest.id as string as PersonId, role: 'reader' });
+  expect(await outside.door.retriesAfter(denial)).toBe(false);
+  expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
+});

@@ -37,8 +37,15 @@ interface Peer {
  * Joins the group with a new host that presents `name` as its admission token.
  * @param check decides from a peer's token whether that peer is admitted
  * @param reply returns the token that it presents in reply to another host's token
+ * @param retries returns whether it answers a denial with a new token
  */
-async function join(url: string, name: string, check: Check, reply = (): string => name): Promise<Peer> {
+async function join(
+  url: string,
+  name: string,
+  check: Check,
+  reply = (): string => name,
+  retries = (): boolean => false,
+): Promise<Peer> {
   const peer: Peer = {
     signer: await newSigner(),
     links: new Set(),
@@ -53,7 +60,7 @@ async function join(url: string, name: string, check: Check, reply = (): string 
       (await check(pass, needsProof)) ? null : { reason: 'invite-ended', detail: `not ${pass}` },
     filter: (signal) => signals.receive(signal),
   };
-  const signals: SignalGate = new SignalGate(gate);
+  const signals: SignalGate = new SignalGate({ ...gate, retriesAfter: () => Promise.resolve(retries()) });
   const connectInNode = nodeConnection(webrtc);
   const connect: Connect = (...all) => {
     peer.connections.count++;
@@ -154,6 +161,27 @@ test('P13 a denied host asks for the proof that a denial lacks, and accepts the 
   await until(() => ann.isInTopic, 'the member to be in the topic');
   const removed = await join(signaling.url, 'removed', awaitsProof);
   await until(() => removed.told.length > 0, 'the denial');
+});
+
+test('P14 a host that answers a denial with a better token is admitted, and does not report the denial', async () => {
+  const signaling = await createSignalingServer({ port: 0 });
+  closing.push(signaling);
+  const ann = await join(signaling.url, 'Ann', (pass) => Promise.resolve(pass === 'an invite'));
+  await until(() => ann.isInTopic, 'the member to be in the topic');
+  let token = 'no invite';
+  const retries = (): boolean => {
+    token = 'an invite';
+    return true;
+  };
+  const bo = await join(
+    signaling.url,
+    token,
+    () => Promise.resolve(true),
+    () => token,
+    retries,
+  );
+  await until(() => bo.links.has(ann.signer.id), 'the link');
+  expect(bo.told).toEqual([]);
 });
 
 test('P13 a host that cannot prove a secret is challenged a limited number of times per exchange', async () => {
