@@ -140,7 +140,7 @@ export class Mesh implements Connector {
       this.#removePaths((path) => path.discovery.group === group);
       publicDiscovery.stop();
       joined.privateDiscovery?.stop();
-      if (client !== null) this.#release(client);
+      this.#release(entry.signalingUrl);
     };
   }
 
@@ -204,10 +204,12 @@ export class Mesh implements Connector {
     return client;
   }
 
-  #release(client: SignalingClient): void {
-    if (!client.isIdle) return;
-    for (const [address, known] of this.#signalingClients) if (known === client) this.#signalingClients.delete(address);
-    client.close();
+  /** Closes a signaling connection unless a group still uses it. Such a group may be in no topic for a moment. */
+  #release(url: string | null): void {
+    if (url === null || [...this.#groups.values()].some(({ entry }) => entry.signalingUrl === url)) return;
+    const client = this.#signalingClients.get(url);
+    this.#signalingClients.delete(url);
+    client?.close();
   }
 
   close(): void {

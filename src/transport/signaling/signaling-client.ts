@@ -113,10 +113,6 @@ export class SignalingClient implements SignalingChannel {
     return this.#state === 'connected';
   }
 
-  get isIdle(): boolean {
-    return this.#topics.size === 0;
-  }
-
   join(topic: string, listener: SignalingChannelListener): void {
     this.#topics.set(topic, { listener, hasToken: false, isHosted: false, joinState: 'out' });
     listener.stateChanged('connecting', this.#problem);
