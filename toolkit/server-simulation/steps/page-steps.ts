@@ -158,7 +158,8 @@ export const pageSteps: readonly Step[] = [
     take: withAnyPage(({ browser }, { dice, report, scheduler }) => {
       const durationMs = dice.duration(300, 20_000);
       report.tell(`${browser.name} is offline for ${durationMs} ms`);
-      browser.computer.offlineUntil = scheduler.now + durationMs;
+      // An earlier outage cannot be shortened, because the network holds its messages until it ends.
+      browser.computer.offlineUntil = Math.max(browser.computer.offlineUntil, scheduler.now + durationMs);
     }),
   },
   { name: 'wrong clock', weight: 1.5, take: setClock },
