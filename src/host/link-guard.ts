@@ -267,13 +267,13 @@ export class LinkGuard {
    * Handles a refused link, and stops our member if the refusal credibly reports that it was removed or banned. The
    * sender must have full access. While we have a leader, it must also be in our configuration, because the log will
    * report any real exclusion. Without a leader, our configuration may be too old to list any current member. With
-   * access control, a reported removal only makes us request readmission.
+   * access control, a reported removal only makes us request readmission, unless our own log confirms it.
    * @returns true if our member is treated as excluded
    */
   refused({ by, reason, admission }: RefusalNotice): boolean {
     if (by !== 'them' || admission === null || this.kindOf(admission) !== 'full') return false;
-    const { hasQuorum, configuration, policy } = this.#member;
-    if (reason === 'removed-incarnation' && policy.links.managesBrowsers) {
+    const { hasQuorum, configuration, policy, exclusion } = this.#member;
+    if (reason === 'removed-incarnation' && policy.links.managesBrowsers && exclusion === null) {
       // A removed browser can be readmitted, and the refusing peer may not have applied that entry yet.
       this.#needsReadmission = true;
       return false;
