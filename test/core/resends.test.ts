@@ -1,4 +1,4 @@
-/** Entries and snapshot chunks are not sent again while their first copy is on its way: rules R24 and S7. */
+/** Entries and snapshot chunks are not sent again while their first copy is in flight: rules R24 and S7. */
 import { describe, expect, test } from 'vitest';
 import { unknownActivity } from '../../src/core/link-activity.ts';
 import type { Message } from '../../src/core/types.ts';

@@ -100,7 +100,7 @@ const joinDelayMs = 2000;
 const readRetryMs = 200;
 /** The maximum number of new devices with a pending `join`. */
 const maxWaiting = 256;
-/** How many denials are answered with our invite. Several may be on their way before the first answer arrives. */
+/** How many denials are answered with our invite. Several may be in flight before the first answer arrives. */
 const maxRetries = 4;
 
 const unavailable = {
