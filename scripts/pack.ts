@@ -7,6 +7,7 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
 import { bundleCodecAndStorage, redirectImport } from './shared/bundled-dependencies.ts';
+import { bundleFileServer } from './shared/file-server.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
 import { bundleSimplePeer } from './shared/simple-peer.ts';
 
@@ -22,6 +23,7 @@ async function compileLibrary(): Promise<void> {
   await bundleSimplePeer(webrtc, 'simple-peer.js');
 
   await bundleCodecAndStorage(output, 'js');
+  await bundleFileServer(`${output}/src/node/serve/file-response.js`);
 
   // As a dependency, @noble/ed25519 would be missing from the import maps of existing pages.
   const identity = `${output}/src/identity`;

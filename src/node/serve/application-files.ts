@@ -1,54 +1,22 @@
 /**
- * `flotilla serve --files`: serves the static files of an application. Browsers revalidate each file, so a deployment
- * is visible at the next page load.
+ * `flotilla serve --files`: decides which static file of an application answers a request, and opens it safely.
+ * `file-response.ts` sends it.
  */
-import { type FileHandle, lstat, open, realpath } from 'node:fs/promises';
+import { lstat, open, realpath } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { basename, extname, join, sep } from 'node:path';
-import { pipeline } from 'node:stream/promises';
+import { extname, join, sep } from 'node:path';
+import type { FileResponse, OpenFile } from './file-response.ts';
+import { isFingerprinted } from './fingerprints.ts';
 import { inodeOf, PrivatePaths } from './private-paths.ts';
 
-const text = (type: string): string => `${type}; charset=utf-8`;
-
-const types: Readonly<Record<string, string>> = {
-  '.avif': 'image/avif',
-  '.css': text('text/css'),
-  '.gif': 'image/gif',
-  '.html': text('text/html'),
-  '.ico': 'image/x-icon',
-  '.jpeg': 'image/jpeg',
-  '.jpg': 'image/jpeg',
-  '.js': text('text/javascript'),
-  '.json': 'application/json',
-  '.map': 'application/json',
-  '.md': text('text/markdown'),
-  '.mjs': text('text/javascript'),
-  '.mp3': 'audio/mpeg',
-  '.mp4': 'video/mp4',
-  '.pdf': 'application/pdf',
-  '.png': 'image/png',
-  '.svg': 'image/svg+xml',
-  '.ttf': 'font/ttf',
-  '.txt': text('text/plain'),
-  '.wasm': 'application/wasm',
-  '.webm': 'video/webm',
-  '.webmanifest': 'application/manifest+json',
-  '.webp': 'image/webp',
-  '.woff': 'font/woff',
-  '.woff2': 'font/woff2',
-  '.xml': 'application/xml',
-};
+const revalidate = 'no-cache';
+const immutable = 'public, max-age=31536000, immutable';
 
 /**
  * Returns whether a segment of the path starts with a dot, such as `.env` or `.git`. Such paths are not served.
  * `.well-known` is exempt.
  */
 const isHidden = (path: string): boolean => /(^|[/\\])\.(?!well-known([/\\]|$))/.test(path);
-
-interface OpenFile {
-  readonly path: string;
-  readonly file: FileHandle;
-}
 
 export interface Site {
   readonly directory: string;
@@ -81,41 +49,84 @@ export async function openSite(
 export async function serveFile(
   given: Site | string,
   path: string,
-  { method = 'GET', headers }: IncomingMessage,
+  request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const { method = 'GET' } = request;
   if (method !== 'GET' && method !== 'HEAD') {
     response.writeHead(405, { allow: 'GET, HEAD' }).end();
     return;
   }
   const site = typeof given === 'string' ? { directory: given, privatePaths: await PrivatePaths.open([]) } : given;
-  const found = await find(site, path).catch(() => null);
+  const { isFileExtension, sendFile } = await import('./file-response.ts');
+  response.setHeader('x-content-type-options', 'nosniff');
+  const wanted = decode(path);
+  let found = wanted === null ? null : await findPage(site, wanted);
+  if (found === 'directory') {
+    // Without the slash, relative links in the page would resolve one directory too high. The location is relative, so
+    // it works under any prefix and cannot name another host.
+    const name = encodeURIComponent(decodeURIComponent(path.slice(path.lastIndexOf('/') + 1)));
+    const query = /\?.*/.exec(request.url ?? '')?.[0] ?? '';
+    response.writeHead(308, { location: `./${name}/${query}`, 'cache-control': revalidate }).end();
+    return;
+  }
   if (found === null) {
-    response.writeHead(404, { 'content-type': text('text/plain') }).end('File not found.\n');
+    response.appendHeader('vary', 'Accept');
+    // An email address ends in what may be a file extension, such as `.com`.
+    const isRoute = wanted !== null && (!isFileExtension(extname(wanted)) || /[^/]@[^/\d][^/]*$/.test(wanted));
+    if (acceptsHtml(request)) found = await findFallback(site, isRoute);
+  }
+  if (found === null) {
+    response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': revalidate });
+    response.end('File not found.\n');
     return;
   }
-  if (typeof found === 'string') {
-    response.writeHead(308, { location: found }).end();
-    return;
-  }
-  const { file, path: name } = found;
   try {
-    const { size, ctimeMs } = await file.stat();
-    // Use ctime for the ETag, because copying a file can preserve its mtime but not its ctime.
-    const etag = `"${size.toString(36)}-${Math.floor(ctimeMs).toString(36)}"`;
-    const common = { etag, 'cache-control': 'no-cache', 'x-content-type-options': 'nosniff' };
-    if (headers['if-none-match']?.includes(etag) === true) {
-      response.writeHead(304, common).end();
-      return;
-    }
-    const type = types[extname(name).toLowerCase()] ?? 'application/octet-stream';
-    response.writeHead(200, { ...common, 'content-type': type, 'content-length': size });
-    if (method === 'HEAD' || size === 0) response.end();
-    // Ignore stream errors: the client may disconnect during the download.
-    else await pipeline(file.createReadStream({ end: size - 1, autoClose: false }), response).catch(() => undefined);
+    await sendFile(found, request, response);
   } finally {
-    await file.close();
+    await found.file.close();
   }
+}
+
+/** Returns the decoded path, or null if it is malformed or hidden. */
+function decode(path: string): string | null {
+  try {
+    const decoded = decodeURIComponent(path);
+    return isHidden(decoded) || decoded.includes('\0') ? null : decoded;
+  } catch {
+    return null;
+  }
+}
+
+/** Browsers name HTML explicitly when they navigate, and not when they load a script or call `fetch`. */
+const acceptsHtml = ({ headers }: IncomingMessage): boolean =>
+  /(?:^|,)\s*text\/html\s*(?:$|,|;(?!\s*q=0(?:\.0*)?\s*(?:$|,)))/i.test(headers.accept ?? '');
+
+/** Finds the file that a path names: itself, the index of its directory, or itself with `.html` appended. */
+async function findPage(site: Site, path: string): Promise<FileResponse | 'directory' | null> {
+  if (path.endsWith('/')) return findHtml(site, `${path}index.html`, 200);
+  const exact = await find(site, path).catch(() => null);
+  if (exact !== null) {
+    const isImmutable = isFingerprinted(path) && !/\.html?$/i.test(exact.path);
+    return { status: 200, cacheControl: isImmutable ? immutable : revalidate, ...exact };
+  }
+  const index = await findHtml(site, `${path}/index.html`, 200);
+  if (index === null) return findHtml(site, `${path}.html`, 200);
+  await index.file.close();
+  return 'directory';
+}
+
+/**
+ * Finds the page for a path that names no file. A site with `404.html` has a file for each page, and any other site is
+ * a single-page application. Private files count as missing, so the response does not reveal that they exist.
+ */
+async function findFallback(site: Site, isRoute: boolean): Promise<FileResponse | null> {
+  return (await findHtml(site, '/404.html', 404)) ?? (isRoute ? findHtml(site, '/index.html', 200) : null);
+}
+
+async function findHtml(site: Site, path: string, status: FileResponse['status']): Promise<FileResponse | null> {
+  const found = await find(site, path).catch(() => null);
+  return found === null ? null : { status, cacheControl: revalidate, ...found };
 }
 
 /**
@@ -125,23 +136,17 @@ export async function serveFile(
 const maxAttempts = 3;
 
 /**
- * Resolves a URL path to an open file, a redirect target, or null. Follows symbolic links only within the directory,
+ * Opens the regular file at a decoded path, or returns null. Follows symbolic links only within the directory,
  * and never to a private file.
  */
-async function find(site: Site, path: string, attempt = 1): Promise<OpenFile | string | null> {
-  const wanted = decodeURIComponent(path);
-  if (isHidden(wanted)) return null;
+async function find(site: Site, path: string, attempt = 1): Promise<OpenFile | null> {
   // Resolve the root for each request, because a deployment may repoint a symbolic link to the directory.
   const root = await realpath(site.directory);
-  const resolved = await realpath(join(root, wanted));
+  const resolved = await realpath(join(root, path));
   if (resolved !== root && !resolved.startsWith(root.endsWith(sep) ? root : root + sep)) return null;
   // Checked before `open`: closing any descriptor of LevelDB's LOCK file would release the lock of this process.
   const stats = await lstat(resolved, { bigint: true });
   if (await site.privatePaths.includes(resolved, stats)) return null;
-  if (stats.isDirectory()) {
-    // Without the slash, relative links in the page would resolve one directory too high.
-    return path.endsWith('/') ? find(site, `${path}index.html`) : `./${encodeURIComponent(basename(wanted))}/`;
-  }
   if (!stats.isFile()) return null;
   const file = await open(resolved);
   const opened = await file.stat({ bigint: true }).catch(() => null);
