@@ -1,13 +1,22 @@
 /**
- * `flotilla/node`: runs a member of a group in a Node process. Requires the package `node-datachannel`, and
- * `classic-level` for persistent storage.
+ * `flotilla/node`: runs a member of a group in a Node process. Groups without a server require the package
+ * `node-datachannel`, and persistent storage requires `classic-level`.
  */
 import { resolve } from 'node:path';
-import { callOptions } from '../arguments.ts';
-import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
+import { callOptions, invalid } from '../arguments.ts';
+import {
+  type CallOptions,
+  callValidators,
+  openUnlessAborted,
+  validateSignalOptions,
+  throwIfAborted,
+  unlessAborted,
+} from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
 import type { Host } from '../host/host.ts';
 import {
+  type GroupOptions,
+  groupValidators,
   type InviteOptions,
   inviteValidators,
   joinByInvite,
@@ -17,10 +26,13 @@ import {
 } from '../host/public-api.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from '../features/rooms/enter-room.ts';
 import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';
+import { serverKeyOf } from '../identity/invite.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
 import { joinDeadline } from './join-deadline.ts';
 import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './node-host.ts';
+import { untilHosted } from './until-hosted.ts';
+import { checkReachable } from './without-webrtc.ts';
 
 export type { Cause } from '../group/cause.ts';
 export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
@@ -31,6 +43,16 @@ export { type NodeHostListener, type NodeHostOptions, openNodeHost } from './nod
 
 export { type MetricsSource, prometheusContentType, prometheusText } from './prometheus.ts';
 
+/** Options of `createGroup` in Node. Either `signaling` or `server` is required, so that others can join. */
+export type NodeCreateOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
+  GroupOptions<State, Command, Result, Value> &
+  ({ readonly signaling: string } | { readonly server: string }) & {
+    /** How long to wait for `server` to host the group, in milliseconds; `Infinity` for no limit. Default: 10,000. */
+    readonly timeoutMs?: number;
+    /** Resolves without waiting for `server`. Keep the group open until `status().server.isKept`. Default: false. */
+    readonly atOnce?: boolean;
+  };
+
 /** Options of `joinGroup` in Node. */
 export type NodeJoinOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   InviteOptions<State, Command, Result, Value>;
@@ -40,6 +62,10 @@ export type NodeRoomOptions<State, Command, Result, Value = unknown> = NodeHostO
   NamedRoomOptions<State, Command, Result, Value> &
   ({ readonly signaling: string } | { readonly server: string });
 
+const readCreate = callOptions<NodeCreateOptions<unknown, unknown, unknown>>(
+  { ...nodeValidators, ...groupValidators, ...callValidators },
+  'machine',
+);
 const readRoom = callOptions<NodeRoomOptions<unknown, unknown, unknown>>(
   { ...nodeValidators, ...roomValidators },
   'machine',
@@ -51,6 +77,35 @@ const readJoin = callOptions<NodeJoinOptions<unknown, unknown, unknown>>(
 );
 
 /**
+ * Creates a group with a new id, like `createGroup` in a browser. With `server`, it resolves only when the server hosts
+ * and leads the group, so the process can exit at any time without losing the group or a confirmed command. If that
+ * wait fails, the group is deleted here. With `signaling`, this process has the only copy until others join.
+ * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, TIMEOUT, ABORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
+ */
+export async function createGroup<State, Command, Result, Value = unknown>(
+  options: NodeCreateOptions<State, Command, Result, Value>,
+): Promise<Group<State, Command, Result, Value>> {
+  const read = checkStore(readCreate(options));
+  const signaling = signalingIn(read);
+  if (signaling === null) throw invalid('pass `server` or `signaling`: without either, nobody can join the group');
+  await checkReachable(signaling);
+  const create = async (host: Host): Promise<Group<State, Command, Result, Value>> => {
+    const group = await host.create(read.machine, signaling, read);
+    if (read.atOnce === true || serverKeyOf(signaling) === null) return group;
+    try {
+      await untilHosted(group, host.internals().groups.platform.clock, read);
+      return group;
+    } catch (error) {
+      group.close();
+      // Nobody has an invite yet. Ignore a cleanup failure: the caller needs the original error.
+      await host.forget(group.id).catch(() => undefined);
+      throw error;
+    }
+  };
+  return openUnlessAborted(read.signal, () => useHost(read, create), 'unknown');
+}
+
+/**
  * Opens the group of a named room, like `openRoom` in a browser. All groups in one `directory` or `database` share a
  * host, and therefore its ICE servers.
  * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE, NOT_SUPPORTED,
@@ -60,7 +115,9 @@ export async function openRoom<State, Command, Result, Value = unknown>(
   options: NodeRoomOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
   const read = checkStore(readRoom(options));
-  validateAddress(signalingIn(read) ?? undefined, 'signaling');
+  const signaling = signalingIn(read);
+  validateAddress(signaling ?? undefined, 'signaling');
+  if (signaling !== null) await checkReachable(signaling);
   return enterRoom(read, (action) => useHost(read, action));
 }
 
@@ -117,8 +174,8 @@ function sharedHosts({ database, directory, storage }: NodeHostOptions): SharedH
   if (storage === undefined && !hasWarned) {
     hasWarned = true;
     const message =
-      'flotilla: groups are lost when this process exits. Pass a `directory` to joinGroup and openRoom to persist ' +
-      "them, or `storage: 'memory'` to silence this warning";
+      'flotilla: groups are lost when this process exits. Unless a server hosts them, pass a `directory` to ' +
+      "persist them. Pass `storage: 'memory'` to silence this warning";
     process.emitWarning(message, { code: 'FLOTILLA_KEEPS_NOTHING' });
   }
   return hostsOn({});

@@ -1,6 +1,6 @@
 /**
- * Opens a host in a Node process: WebRTC from node-datachannel, WebSockets from ws, and the database that the caller
- * passes.
+ * Opens a host in a Node process: WebSockets from ws, WebRTC from node-datachannel if it is installed, and the database
+ * that the caller passes.
  */
 import { resolve } from 'node:path';
 import {
@@ -20,7 +20,6 @@ import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import type { HostRun } from '../identity/signaling-seal.ts';
 import { features } from '../features/index.ts';
-import { optionalPackage } from '../optional-package.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
@@ -31,7 +30,8 @@ import { fixedServers, type IceServers, validateIceServers, withServers } from '
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration } from '../transport/network/open-connections.ts';
 import { ProcessHost } from './process-host.ts';
-import { libraryConfiguration, nodeConnection } from './node-connection.ts';
+import { libraryConfiguration } from './node-connection.ts';
+import { loadWebRtc, serverGroupsOnly } from './without-webrtc.ts';
 
 /** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
 export interface NodeHostOptions {
@@ -127,9 +127,11 @@ export class NodeClock implements Clock {
 }
 
 /**
- * Opens a host in this process. Closing it does not affect the members on other hosts.
- * @throws RaftError NOT_SUPPORTED if Node lacks Ed25519 or a required package is not installed, INVALID_ARGUMENT for
- * invalid ICE servers, STORAGE_IN_USE if another host is using the database
+ * Opens a host in this process. Closing it does not affect the members on other hosts. Without the package
+ * `node-datachannel`, the host connects only to servers, and opening a group that has only a signaling server fails
+ * with NOT_SUPPORTED.
+ * @throws RaftError NOT_SUPPORTED if Node lacks Ed25519 or `directory` is set without `classic-level`, INVALID_ARGUMENT
+ * for invalid ICE servers, STORAGE_IN_USE if another host is using the database
  */
 export async function openNodeHost(
   options: NodeHostOptions = {},
@@ -139,11 +141,16 @@ export async function openNodeHost(
   readListener(listener, 'listener');
   const { iceServers = [], iceTransportPolicy = 'all' } = read;
   const configuration: ConnectionConfiguration = { iceServers: fixedServers(iceServers), iceTransportPolicy };
-  const { connect, openWebSocket } = await loadPackages();
+  const webRtc = await loadWebRtc();
+  const { WebSocket: NodeWebSocket } = await import('ws');
   checkServers(configuration);
-  const links = socketConnect({ open: openWebSocket, webRtc: withServers(connect, iceServers) });
+  const open = (url: string): WebSocket => new NodeWebSocket(url) as unknown as WebSocket;
+  const links =
+    webRtc instanceof RaftError
+      ? { connect: socketConnect({ open }), missingWebRtc: webRtc }
+      : { connect: socketConnect({ open, webRtc: withServers(webRtc, iceServers) }) };
   const openOn = (database: Database, ownListener = listener): Promise<ProcessHost> =>
-    openHostWith(database, { openWebSocket, connect: links, configuration }, ownListener);
+    openHostWith(database, { ...links, openWebSocket: open, configuration }, ownListener);
   const { directory, database } = read;
   if (directory === undefined) return openOn(database ?? new MemoryDatabase(await makeIdentity()));
   const path = resolve(directory);
@@ -168,6 +175,8 @@ const closing = new Map<string, Promise<void>>();
 export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration'> {
   /** Called once, while the host opens, with the ids under which it signals. */
   readonly identified?: (self: HostRun) => void;
+  /** The error with which the host refuses groups that need WebRTC. If omitted, it opens them. */
+  readonly missingWebRtc?: RaftError;
 }
 
 /**
@@ -202,19 +211,6 @@ export function checkServers(configuration: ConnectionConfiguration): void {
   checkConfiguration(configuration.iceServers ?? [], () => libraryConfiguration(configuration));
 }
 
-/**
- * Loads node-datachannel and ws.
- * @throws RaftError NOT_SUPPORTED if node-datachannel is not installed
- */
-async function loadPackages(): Promise<Omit<HostLinks, 'configuration'>> {
-  const webrtc = await optionalPackage('node-datachannel', () => import('node-datachannel'));
-  const { WebSocket: NodeWebSocket } = await import('ws');
-  return {
-    connect: nodeConnection(webrtc),
-    openWebSocket: (url) => new NodeWebSocket(url) as unknown as WebSocket,
-  };
-}
-
 function hostOf(
   database: Database,
   deps: HostLinks & Pick<MeshDeps, 'identity' | 'owner'>,
@@ -226,7 +222,7 @@ function hostOf(
   return new ProcessHost({
     database,
     clock,
-    features,
+    features: deps.missingWebRtc === undefined ? features : serverGroupsOnly(features, deps.missingWebRtc),
     connector: (received) =>
       new Mesh(received, {
         ...deps,

@@ -26,6 +26,10 @@ const file = new Blob(['no store']);
 const { groups } = await new Tabs().gather(1);
 
 const calls: Readonly<Record<string, Call>> = {
+  createGroup: {
+    right: [{ ...opening, signaling, timeoutMs: 100, atOnce: true, signal: AbortSignal.abort() }],
+    isAsync: true,
+  },
   hasInvite: { right: [invite] },
   importStore: { right: [database, file, 'member', { signal }], isAsync: true },
   inspectInvite: { right: [invite] },
