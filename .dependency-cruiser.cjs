@@ -25,6 +25,7 @@ const product = {
   features: belowFeatures,
   browser: [...belowFeatures, 'features'],
   node: [...belowFeatures, 'features'],
+  server: [...belowFeatures, 'features', 'node'],
   // Of `browser` only the types of its options.
   react: ['browser', 'group'],
 };
@@ -37,7 +38,7 @@ const tools = {
   // Of `group` only the types of invites.
   simulation: [...belowMember, 'member', 'group', 'features', 'world', 'linearizability', 'trace'],
   testing: [...belowFeatures, 'features', 'world', 'linearizability', 'simulation', 'trace'],
-  'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'world'],
+  'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'server', 'world'],
   devtools: ['core', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
 };
@@ -131,7 +132,9 @@ const layers = [
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
-      ...(layer === 'node' || layer === 'server-simulation' ? ['^signaling-server/'] : []),
+      ...(['node', 'server', 'server-simulation'].includes(layer) ? ['^signaling-server/'] : []),
+      // The `flotilla` command includes `flotilla serve`.
+      ...(layer === 'node' ? ['^src/server/command/command\\.ts$'] : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
       ...(layer === 'playwright' ? ['^src/index\\.ts$', '^signaling-server/index\\.ts$'] : []),
     ],
@@ -239,7 +242,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|server/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -247,7 +250,7 @@ module.exports = {
       name: 'level-is-for-node',
       comment: 'LevelDB is chosen by the Node edge alone: everything else runs in a browser too',
       severity: 'error',
-      from: { path: '^(src|toolkit)/', pathNot: '^(src/(node/|storage/level)|toolkit/server-simulation/)' },
+      from: { path: '^(src|toolkit)/', pathNot: '^(src/(node/|server/|storage/level)|toolkit/server-simulation/)' },
       to: { path: '^src/storage/level' },
     },
     {

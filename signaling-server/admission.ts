@@ -12,6 +12,11 @@ export interface Refusal {
   readonly message: string;
 }
 
+export const unauthorized: Refusal = {
+  code: 'unauthorized',
+  message: 'the access token is missing or invalid, or could not be verified',
+};
+
 export class ConnectionAdmission {
   readonly #options: SignalingServerOptions;
   readonly #allowsOrigin: (origin: string | undefined) => boolean;
@@ -55,9 +60,7 @@ export class ConnectionAdmission {
     const isAuthorized = await Promise.resolve(request)
       .then(authorize)
       .catch(() => false);
-    return isAuthorized
-      ? null
-      : { code: 'unauthorized', message: 'the access token is missing or invalid, or could not be verified' };
+    return isAuthorized ? null : unauthorized;
   }
 
   #count(network: string, change: 1 | -1): void {

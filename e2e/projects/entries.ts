@@ -11,6 +11,7 @@ await import('flotilla/linearizability');
 await import('flotilla/machines');
 await import('flotilla/node');
 await import('flotilla/react');
+await import('flotilla/server');
 await import('flotilla/simulation');
 await import('flotilla/testing');
 process.stdout.write(`new globals: ${Object.getOwnPropertyNames(globalThis).length - globals}\n`);

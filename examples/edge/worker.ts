@@ -2,13 +2,12 @@
  * `flotilla serve` at the edge: each Durable Object is the signaling server and an always-on member of one group, at
  * the address `/g/NAME`.
  */
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { handleAsNodeRequest } from 'cloudflare:node';
 import { Connection } from '../../signaling-server/connection.ts';
 import { completeOptions } from '../../signaling-server/options.ts';
 import { NodeClock, openHostWith } from '../../src/node/node-host.ts';
-import { handleKeepRequest } from '../../src/node/serve/keep-requests.ts';
+import { keep } from '../../src/server/keep-call.ts';
+import { handlePageRequest } from '../../src/server/page-requests.ts';
+import { VisitorAccess } from '../../src/server/visitor-access.ts';
 import { ServerCore } from '../../src/node/serve/server-core.ts';
 import type { ServerFiles } from '../../src/node/serve/server-files.ts';
 import { serverKeyNote } from '../../src/node/serve/server-keys.ts';
@@ -82,21 +81,13 @@ async function openMember(storage: ObjectStorage, url: string): Promise<Member> 
     },
   );
   const { acceptor, topics } = core;
-  const keeping = {
-    key: core.key,
-    authorize: () => true,
-    allowsOrigin: () => true,
-    keep: (...brought: Parameters<ServerCore['keep']>) => core.keep(...brought),
-  };
-  const http = createServer((request, response) => void handleKeepRequest(keeping, request, response)).listen();
-  const { port } = http.address() as AddressInfo;
+  const access = new VisitorAccess({ clock: core.deps.clock, authorize: undefined, allowedOrigins: null });
   return {
-    address: `${url}#${keeping.key.publicKey}`,
+    address: `${url}#${core.key.publicKey}`,
     acceptor,
     topics,
-    keep: (request) => handleAsNodeRequest(port, request),
+    keep: (request) => handlePageRequest(request, { access, name: '', deliver: (given) => keep(core, given) }),
     close: async () => {
-      http.close();
       await core.close();
       await database.close();
       console.info(`closed ${url}: nobody is there`);

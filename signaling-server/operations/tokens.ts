@@ -21,7 +21,7 @@ export function acceptTokens(tokens: readonly string[]): (request: IncomingMessa
  * subprotocol, because browsers cannot set WebSocket headers; else from `?access_token=`, which proxies may log. A `+`
  * in the query is read as a plus sign, as in base64, rather than as a space.
  */
-export function bearerToken({ headers, url = '' }: IncomingMessage): string | null {
+export function bearerToken({ headers, url = '' }: Pick<IncomingMessage, 'headers' | 'url'>): string | null {
   const query = url.replace(/^[^?]*\??/, '').replaceAll('+', '%2B');
   const [, fromHeader] = /^bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
   const [, fromProtocol] = /(?:^|,) *bearer\.([^\s,]+)/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * The entry point of the `flotilla` command. Implements `flotilla inspect`, which examines, exports and imports stores.
- * See `member-command.ts` for `flotilla member`, and `serve/command.ts` for `flotilla serve`.
+ * See `member-command.ts` for `flotilla member`, and `server/command/command.ts` for `flotilla serve`.
  */
 import { openAsBlob, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -11,7 +11,7 @@ import { RaftError } from '../errors.ts';
 import { parsePort, failure, finish } from './command-line.ts';
 import { endSignal } from './end-signal.ts';
 import type { MemberCommandOptions } from './member-command.ts';
-import { addServe } from './serve/command.ts';
+import { addServe } from '../server/command/command.ts';
 import { writeStore } from './store-export.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { isGroupId } from '../ids.ts';

@@ -35,6 +35,8 @@ export interface Level {
    * stores that cannot be taken over.
    */
   check?(): Promise<void>;
+  /** Why this store's writes are waiting, worded for end users; null or omitted if they are not. */
+  readonly problem?: string | null;
 }
 
 interface WaitingWrite {
@@ -66,8 +68,9 @@ export class LevelConnection {
   #waiting: WaitingWrite[] = [];
   #isWriting = false;
   #isClosed = false;
-  /** Why writes are stalled, worded for end users; null if they are not. */
-  problem: string | null = null;
+  /** The store that was opened last. */
+  #latest: Level;
+  #problem: string | null = null;
   /** The number of batches that have been written with a sync. */
   syncs = 0;
 
@@ -78,7 +81,13 @@ export class LevelConnection {
   constructor(open: () => Promise<Level>, level: Level, diskFullRetryMs: number = defaultDiskFullRetryMs) {
     this.#open = open;
     this.#level = Promise.resolve(level);
+    this.#latest = level;
     this.#diskFullRetryMs = diskFullRetryMs;
+  }
+
+  /** Why writes are stalled, worded for end users; null if they are not. */
+  get problem(): string | null {
+    return this.#problem ?? this.#latest.problem ?? null;
   }
 
   /**
@@ -109,7 +118,7 @@ export class LevelConnection {
       const sync = writes.some(({ isSynced }) => isSynced);
       try {
         await this.#use((level) => level.batch(operations, { sync }), true);
-        this.problem = null;
+        this.#problem = null;
         if (sync) this.syncs++;
         for (const { done } of writes) done();
       } catch (cause) {
@@ -144,11 +153,11 @@ export class LevelConnection {
   }
 
   async #reopen(before: Promise<Level>, waits: boolean): Promise<Level> {
-    if (waits) this.problem = 'the disk is full: saving will resume when space is available';
+    if (waits) this.#problem = 'the disk is full: saving will resume when space is available';
     await before.then((level) => level.close()).catch(() => undefined);
     if (waits) await new Promise((resolve) => setTimeout(resolve, this.#diskFullRetryMs));
     if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');
-    return this.#open();
+    return (this.#latest = await this.#open());
   }
 
   /**

@@ -111,6 +111,11 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     }
   }
 
+  /** The underlying key-value store, in which a server also stores the databases of its names. @internal */
+  get connection(): LevelConnection {
+    return this.#connection;
+  }
+
   /** Why writes are stalled; null if they are not. @internal */
   get problem(): string | null {
     return this.#connection.problem;

@@ -6,7 +6,8 @@ import { joinByInvite } from '../../src/host/public-api.ts';
 import { decodeInvite, encodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { joinGroup } from '../../src/node/index.ts';
-import { type RunningServer, startServer } from '../../src/node/serve/server.ts';
+import { type RunningServer, startServer } from '../../src/server/command/standalone-server.ts';
+import { DirectoryStore } from '../../src/server/directory-store.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { defaultSettings, temporaryFolder } from './serve/fixture.ts';
 import { visitor } from './server-process.ts';
@@ -26,7 +27,14 @@ async function serve(
 ): Promise<RunningServer & { readonly move: () => Promise<RunningServer> }> {
   const database = await LevelDatabase.open(data, { durability: 'relaxed' });
   const signaling = { host: '127.0.0.1', port: 0 };
-  const server = await startServer(database, { ...defaultSettings, data, url: undefined, files: undefined, signaling });
+  const server = await startServer(await DirectoryStore.open(database), {
+    log: () => undefined,
+    ...defaultSettings,
+    data,
+    url: undefined,
+    files: undefined,
+    signaling,
+  });
   const stop = server.close.bind(server);
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => (closing ??= stop());

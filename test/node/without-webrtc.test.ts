@@ -4,7 +4,8 @@ import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { createGroup, joinGroup, LevelDatabase, openNodeHost, openRoom } from '../../src/node/index.ts';
-import { startServer } from '../../src/node/serve/server.ts';
+import { startServer } from '../../src/server/command/standalone-server.ts';
+import { DirectoryStore } from '../../src/server/directory-store.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { defaultSettings, temporaryFolder } from './serve/fixture.ts';
 
@@ -27,7 +28,11 @@ async function serve(): Promise<{ readonly server: string; readonly stop: () => 
   const data = temporaryFolder();
   const database = await LevelDatabase.open(data, { durability: 'relaxed' });
   const settings = { data, url: undefined, files: undefined, signaling: { host: '127.0.0.1', port: 0 } };
-  const running = await startServer(database, { ...defaultSettings, ...settings });
+  const running = await startServer(await DirectoryStore.open(database), {
+    log: () => undefined,
+    ...defaultSettings,
+    ...settings,
+  });
   let closing: Promise<void> | null = null;
   const stop = (): Promise<void> => (closing ??= running.close());
   onTestFinished(stop);

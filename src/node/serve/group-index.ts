@@ -47,9 +47,11 @@ export const isIncomplete = ({ restore }: IndexEntry): boolean => restore === 'a
 export type GroupSecrets = Pick<GroupRecord, 'group' | 'access' | 'rooms'>;
 export type EntryChange = Partial<Omit<IndexEntry, 'topics'>>;
 
-const entryPrefix = 'kept ';
+/** The prefix of the notes that hold the entries. The group id follows it. */
+export const entryPrefix = 'kept ';
 const topicKey = (topic: string): string => `topic ${topic}`;
-const checkpointKey = (group: GroupId): string => `checkpoint ${group}`;
+const checkpointPrefix = 'checkpoint ';
+const checkpointKey = (group: GroupId): string => checkpointPrefix + group;
 
 export class GroupIndex {
   readonly #database: LevelDatabase;
@@ -101,6 +103,12 @@ export class GroupIndex {
 
   get size(): number {
     return [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  /** Returns whether the database has no group, and no checkpoint of a deleted one. */
+  async isEmpty(): Promise<boolean> {
+    const database = this.#database;
+    return this.size + (await database.groupIds()).length + (await database.notes(checkpointPrefix)).length === 0;
   }
 
   countOf(owner: string | null): number {

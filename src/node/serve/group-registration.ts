@@ -13,6 +13,14 @@ export interface KeepRefusal {
   readonly message: string;
 }
 
+/** Counts the groups that `maxGroups` limits. */
+export interface GroupQuota {
+  /** Serializes registrations, so that concurrent ones cannot exceed the limit. */
+  readonly registrations: SerialQueue;
+  /** Returns the number of groups that an owner has registered. */
+  countOf(owner: string | null): Promise<number>;
+}
+
 const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
@@ -21,11 +29,15 @@ const rolledBack = 'its copy was cloned or rolled back, and its operator has to 
 
 export class GroupRegistration {
   readonly #deps: ServerDeps;
-  /** Serializes registrations, so that concurrent ones cannot exceed the limits. */
-  readonly #registrations = new SerialQueue();
+  readonly #quota: GroupQuota;
 
-  constructor(deps: ServerDeps) {
+  /** @param quota by default, only the groups of this database count */
+  constructor(deps: ServerDeps, quota?: GroupQuota) {
     this.#deps = deps;
+    this.#quota = quota ?? {
+      registrations: new SerialQueue(),
+      countOf: (owner) => Promise.resolve(deps.index.countOf(owner)),
+    };
   }
 
   /**
@@ -36,7 +48,7 @@ export class GroupRegistration {
   async keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
     const { database, index, groups, sizeLimit } = this.#deps;
     const { group: id, access, key } = invite;
-    const refusal = await this.#registrations.run(() => this.#register(invite, owner));
+    const refusal = await this.#quota.registrations.run(() => this.#register(invite, owner));
     if (refusal !== null) return refusal;
     const record = await database.group(id);
     // `noInviteKey` admits no device, and must not replace a key that does.
@@ -82,7 +94,7 @@ export class GroupRegistration {
         ? null
         : { code: 'invalid', message: 'this server already hosts this group id with a different secret' };
     }
-    if (index.countOf(owner) >= settings.maxGroups) {
+    if ((await this.#quota.countOf(owner)) >= settings.maxGroups) {
       const scope = owner === null ? '' : ' per token';
       return { code: 'too-many-groups', message: `this server hosts up to ${settings.maxGroups} groups${scope}` };
     }

@@ -15,7 +15,7 @@ import { BackupFolder } from './backup-folder.ts';
 import { Backups } from './backups.ts';
 import { expireGroups } from './group-expiry.ts';
 import { GroupIndex } from './group-index.ts';
-import { GroupRegistration, type KeepRefusal } from './group-registration.ts';
+import { type GroupQuota, GroupRegistration, type KeepRefusal } from './group-registration.ts';
 import type { ProblemCause } from './hosted-group.ts';
 import { HostedGroups } from './hosted-groups.ts';
 import { nativeCipher } from './native-cipher.ts';
@@ -37,6 +37,10 @@ export interface ServerPlatform {
   openHost(links: HostLinks): Promise<Host>;
   /** The address that pages connect to, without the key. Not called before a page has connected. */
   url(): string;
+  /** The server key that a new database gets, if several databases share one. */
+  readonly key?: ServerKey;
+  /** The limit on groups, if it applies to several databases together. */
+  readonly quota?: GroupQuota;
 }
 
 /** The body of `/readyz`. */
@@ -53,23 +57,27 @@ export interface Readiness {
 /** The problems that make `/readyz` fail. Others are excluded because any client can cause them in its own group. */
 const alarms = ['needs-restore', 'group-failed', 'no-majority'] as const;
 
+/** The statuses that make `/readyz` fail, the most serious first. */
+export const readinessOrder: readonly Readiness['status'][] = ['not-storing', ...alarms];
+
 export class ServerCore {
   readonly key: ServerKey;
   /** The topic registry to pass to the signaling server. */
   readonly topics: ServerTopics;
   /** Accepts the WebSockets that carry the links of pages. */
   readonly acceptor: SocketAcceptor;
-  readonly #deps: ServerDeps;
+  /** The server's components, for the calls of a backend and of an operator. */
+  readonly deps: ServerDeps;
   readonly #registration: GroupRegistration;
   readonly #stopExpiry: () => void;
 
-  private constructor(deps: ServerDeps, topics: ServerTopics, acceptor: SocketAcceptor) {
+  private constructor(deps: ServerDeps, topics: ServerTopics, acceptor: SocketAcceptor, quota?: GroupQuota) {
     const { forgetAfterMs } = deps.settings;
     this.key = deps.key;
     this.topics = topics;
     this.acceptor = acceptor;
-    this.#deps = deps;
-    this.#registration = new GroupRegistration(deps);
+    this.deps = deps;
+    this.#registration = new GroupRegistration(deps, quota);
     this.#stopExpiry = forgetAfterMs === null ? () => undefined : expireGroups(deps, forgetAfterMs);
     this.#adviseRestore();
   }
@@ -120,12 +128,12 @@ export class ServerCore {
     database.onGroupUpdated = (group, change) => {
       if ('rooms' in change || 'keys' in change || 'generation' in change) groups.recordChanged(group);
     };
-    return new ServerCore(deps, topics, acceptor);
+    return new ServerCore(deps, topics, acceptor, platform.quota);
   }
 
   /** The groups that are loaded. */
   get groups(): readonly AnyGroup[] {
-    return this.#deps.groups.groups;
+    return this.deps.groups.groups;
   }
 
   /** Registers a group for hosting. Resolves to null on success, or to the refusal. See `GroupRegistration.keep`. */
@@ -134,7 +142,7 @@ export class ServerCore {
   }
 
   readiness(): Readiness {
-    const { groups, index } = this.#deps;
+    const { groups, index } = this.deps;
     const { awaitedCount } = index;
     const problems = { ...groups.problems, ...(awaitedCount > 0 && { 'needs-restore': awaitedCount }) };
     return {
@@ -147,7 +155,7 @@ export class ServerCore {
   }
 
   #adviseRestore(): void {
-    const { index, settings } = this.#deps;
+    const { index, settings } = this.deps;
     const command = `flotilla serve --data ${settings.data} --restore ${settings.backups?.directory ?? 'BACKUP_FOLDER'}`;
     const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
     settings.advise('restore', index.awaitedCount === 0 ? null : advice);
@@ -158,7 +166,7 @@ export class ServerCore {
    * @throws RaftError with the reason why nothing was restored
    */
   restore(path: string): Promise<RestoreResult> {
-    return restore(this.#deps, path).finally(() => this.#adviseRestore());
+    return restore(this.deps, path).finally(() => this.#adviseRestore());
   }
 
   /**
@@ -167,7 +175,7 @@ export class ServerCore {
    * @throws RaftError with the reason why it was not recovered
    */
   recover(group: string): Promise<string> {
-    return recoverGroup(this.#deps, group).finally(() => this.#adviseRestore());
+    return recoverGroup(this.deps, group).finally(() => this.#adviseRestore());
   }
 
   /**
@@ -177,24 +185,24 @@ export class ServerCore {
   async close(): Promise<void> {
     this.#stopExpiry();
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
-    await this.#deps.groups.close();
-    await this.#deps.backups?.close();
+    await this.deps.groups.close();
+    await this.deps.backups?.close();
   }
 }
 
 /** Initializes a new database and returns its server key. If `folder` has a backup, adopts that server's keys. */
 async function initialize(
-  { database, files }: ServerPlatform,
+  { database, files, key: shared }: ServerPlatform,
   index: GroupIndex,
   folder: string | null,
 ): Promise<ServerKey> {
   const key = folder === null ? null : await backedUpServerKey(files, folder);
-  if (folder !== null && key !== null) {
+  if (folder !== null && key !== null && key.publicKey === (shared ?? key).publicKey) {
     await adoptHostKey(database, files, folder);
     await awaitRestore(new BackupFolder(files, folder), database, index);
   }
   // Store the server key last: if the process is killed before this, the next start repeats the steps above.
-  return storeServerKey(database, key);
+  return storeServerKey(database, shared ?? key);
 }
 
 /** Rejects outgoing WebSocket links. A server only accepts links, so it cannot connect to another server. */

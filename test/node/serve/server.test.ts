@@ -9,7 +9,8 @@ import { protocolVersion } from '../../../signaling-server/protocol.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { makeServerKey, sealForServer } from '../../../src/features/server/server-public-key.ts';
-import { startServer } from '../../../src/node/serve/server.ts';
+import { startServer } from '../../../src/server/command/standalone-server.ts';
+import { DirectoryStore } from '../../../src/server/directory-store.ts';
 import { LevelDatabase } from '../../../src/storage/leveldb.ts';
 import { list, type List } from '../../host/tabs.ts';
 import { Client } from '../../signaling-server/client.ts';
@@ -26,7 +27,13 @@ async function start(options: Partial<SignalingServerOptions> = {}) {
   const database = await LevelDatabase.open(data, { durability: 'relaxed' });
   const signaling = { host: '127.0.0.1', port: 0, ...options };
   const settings = { ...defaultSettings, data, maxGroups: 1 };
-  const server = await startServer(database, { ...settings, url: undefined, files: undefined, signaling });
+  const server = await startServer(await DirectoryStore.open(database), {
+    log: () => undefined,
+    ...settings,
+    url: undefined,
+    files: undefined,
+    signaling,
+  });
   onTestFinished(() => server.close());
   const [url = '', key = ''] = server.address.split('#');
   const keepUrl = new URL('/keep', url.replace(/^ws/, 'http'));

@@ -8,11 +8,14 @@ import { extraOptions, type ExtraValues, loadExtras } from '../../../signaling-s
 import { RaftError } from '../../errors.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { requirePackages } from '../../optional-package.ts';
-import { parsePort, finish, type Log, logTo, openDatabase, serveMetrics } from '../command-line.ts';
-import { endSignal } from '../end-signal.ts';
-import { openSite } from './application-files.ts';
-import type { Advise, ServerSettings } from './server-settings.ts';
-import type { ServerInit } from './server.ts';
+import { parsePort, finish, type Log, logTo, openDatabase, serveMetrics } from '../../node/command-line.ts';
+import { endSignal } from '../../node/end-signal.ts';
+import { openSite } from '../../node/serve/application-files.ts';
+import type { ServerSettings } from '../../node/serve/server-settings.ts';
+import { DirectoryStore } from '../directory-store.ts';
+import { describeEvent, problemLog, type ServerLog } from '../problem-log.ts';
+import { defaultDirectory, settingsOf } from '../server-options.ts';
+import type { ServerInit } from './standalone-server.ts';
 
 export interface ServeOptions extends Pick<
   ExtraValues,
@@ -74,7 +77,7 @@ export function addServe(program: Command): void {
         'the public address that pages connect to, such as wss://sync.example.org',
       ).argParser(parseAddress),
     )
-    .option('--data <directory>', 'the directory for its keys, logs and snapshots', 'flotilla-data')
+    .option('--data <directory>', 'the directory for its keys, logs and snapshots', defaultDirectory)
     .option('--files <directory>', "serve the application's static files from this directory")
     .option('--json', 'log one line of JSON for each event')
     .addOption(
@@ -108,18 +111,13 @@ export function addServe(program: Command): void {
 /** How long the process waits for its links to close before it exits anyway, in milliseconds. */
 const maxClosingMs = 5000;
 const hourMs = 3_600_000;
-/** A warning about refused connections is logged as resolved after this long without another refusal. */
-const settledMs = 60_000;
 
 async function run(options: ServeOptions): Promise<number> {
   const { data, recover, restore } = options;
   if (recover !== undefined || restore !== undefined) {
     const { runAdminCommand } = await import('./admin-command.ts');
     const request = recover === undefined ? { restore: resolve(restore ?? '') } : { recover };
-    return runAdminCommand(
-      request,
-      settingsOf(options, () => undefined),
-    );
+    return runAdminCommand(request, { ...settingsIn(options), advise: () => undefined });
   }
   const ending = endSignal();
   // Ignore errors on stdout: a closed log pipe must not interrupt the leadership transfer at shutdown.
@@ -127,11 +125,11 @@ async function run(options: ServeOptions): Promise<number> {
   await requirePackages('a server', { 'classic-level': () => import('classic-level') });
   const log = logTo(options.json === true);
   log({ event: 'starting' }, 'starting');
-  const { startServer } = await import('./server.ts');
+  const { startServer } = await import('./standalone-server.ts');
   const init = await initOf(options, log);
   const database = await openDatabase(data, log, ending);
   if (database === null) return 0;
-  const server = await startServer(database, init);
+  const server = await startServer(await DirectoryStore.open(database), init);
   try {
     log({ event: 'listening', address: server.address }, `listening; connect with server: '${server.address}'`);
     if (options.metricsPort !== undefined) {
@@ -161,14 +159,14 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
     throw new RaftError('INVALID_ARGUMENT', `--files: ${resolve(files)} is not a directory`);
   }
   const host = options.host ?? (url === undefined ? '127.0.0.1' : '0.0.0.0');
-  let settling: ReturnType<typeof setTimeout> | undefined;
-  const advised = new Map<string, string>();
-  const advise = (subject: string, advice: string | null): void => {
-    if ((advised.get(subject) ?? null) === advice) return;
-    if (advice === null) advised.delete(subject);
-    else advised.set(subject, advice);
-    log({ event: advice === null ? 'settled' : 'advice', subject, advice }, `${subject}: ${advice ?? 'resolved'}`);
+  const logProblem: ServerLog = (event) => {
+    const { name, subject, problem: advice } = event;
+    log(
+      { event: advice === null ? 'settled' : 'advice', ...(name && { name }), subject, advice },
+      describeEvent(event),
+    );
   };
+  const advise = problemLog(logProblem, '');
   const extras = await loadExtras({ ...given, redisPrefix: '', redisTtlMs: 0 }, host, (problem) =>
     advise('certificate', problem && `keeping the previous certificate: ${problem}`),
   );
@@ -179,37 +177,25 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
     (path) => path !== undefined,
   );
   return {
-    ...settingsOf(options, advise),
+    ...settingsIn(options),
     url,
     files: files === undefined ? undefined : await openSite(files, secrets, (problem) => advise('files', problem)),
-    signaling: {
-      host,
-      port,
-      allowedOrigins,
-      ...extras.options,
-      report: (event) => {
-        if (event.type !== 'notice') return;
-        advise('connections', event.text);
-        clearTimeout(settling);
-        settling = setTimeout(() => advise('connections', null), settledMs).unref();
-      },
-    },
+    signaling: { host, port, allowedOrigins, ...extras.options },
+    log: logProblem,
   };
 }
 
-function settingsOf(options: ServeOptions, advise: Advise): ServerSettings {
-  const { backup } = options;
-  return {
-    data: resolve(options.data),
-    keepsVote: options.keepVote === true,
+function settingsIn(options: ServeOptions): Omit<ServerSettings, 'advise'> {
+  const { backup, forgetAfter } = options;
+  return settingsOf({
+    store: { directory: options.data },
+    keepVote: options.keepVote === true,
     maxGroups: options.maxGroups,
     maxGroupBytes: options.maxGroupMb * 1e6,
     closeAfterMs: options.closeAfter * 1000,
-    forgetAfterMs: options.forgetAfter === undefined ? null : options.forgetAfter * 24 * hourMs,
-    backups:
-      backup === undefined
-        ? null
-        : { directory: resolve(backup), everyMs: options.backupEvery * hourMs, kept: options.backupKeep },
-    advise,
-  };
+    ...(forgetAfter !== undefined && { forgetAfterMs: forgetAfter * 24 * hourMs }),
+    ...(backup !== undefined && {
+      backup: { directory: backup, everyMs: options.backupEvery * hourMs, keep: options.backupKeep },
+    }),
+  });
 }

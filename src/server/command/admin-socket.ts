@@ -8,9 +8,9 @@ import { connect, createServer, type Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { RaftError } from '../../errors.ts';
-import type { RestoreResult } from './restore.ts';
-import type { ServerCore } from './server-core.ts';
-import { messageOf } from './server-settings.ts';
+import type { RestoreResult } from '../../node/serve/restore.ts';
+import type { OwnerCaller } from '../owner-calls.ts';
+import { messageOf } from '../../node/serve/server-settings.ts';
 
 export type AdminRequest = { readonly recover: string } | { readonly restore: string };
 
@@ -25,24 +25,24 @@ function socketIn(directory: string): string {
   return process.platform === 'win32' ? join('\\\\?\\pipe', path) : path;
 }
 
-async function execute(core: ServerCore, request: AdminRequest): Promise<AdminResponse> {
-  if ('recover' in request) return { done: await core.recover(request.recover) };
-  const { report, isComplete } = await core.restore(request.restore);
+async function execute(server: OwnerCaller, request: AdminRequest): Promise<AdminResponse> {
+  if ('recover' in request) return { done: await server.call('', 'recover', request.recover) };
+  const { report, isComplete } = await server.call('', 'restore', request.restore);
   return { done: report, isComplete };
 }
 
 /** Listens on the admin socket. Call it after opening the database, whose lock excludes other processes. */
-export async function listenForAdmin(directory: string, core: ServerCore): Promise<Server> {
+export async function listenForAdmin(directory: string, server: OwnerCaller): Promise<Server> {
   const path = socketIn(directory);
   // Node would silently truncate the path, and the stale socket could then not be removed after a crash.
   if (process.platform !== 'win32' && Buffer.byteLength(path) > maxSocketPath) {
     throw new RaftError('INVALID_ARGUMENT', `${path} is too long for a socket: use a shorter path for --data`);
   }
-  const server = createServer({ allowHalfOpen: true }, (socket) => {
+  const admin = createServer({ allowHalfOpen: true }, (socket) => {
     socket.on('error', () => undefined);
     // Reading to the end would otherwise close the socket before the response.
     void json(socket.iterator({ destroyOnReturn: false }))
-      .then((request) => execute(core, request as AdminRequest))
+      .then((request) => execute(server, request as AdminRequest))
       .catch((error: unknown): AdminResponse => ({ problem: messageOf(error) }))
       .then((response) => socket.end(JSON.stringify(response)));
   });
@@ -51,12 +51,12 @@ export async function listenForAdmin(directory: string, core: ServerCore): Promi
   // `listen` creates the socket synchronously. A `chmod` afterwards would leave a moment in which others can connect.
   const umask = process.umask(0o077);
   try {
-    server.listen(path);
+    admin.listen(path);
   } finally {
     process.umask(umask);
   }
-  await once(server, 'listening');
-  return server;
+  await once(admin, 'listening');
+  return admin;
 }
 
 /**

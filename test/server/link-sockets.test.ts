@@ -4,18 +4,18 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { Port } from '../../../src/node/serve/port.ts';
+import { LinkSockets } from '../../src/server/http/link-sockets.ts';
 
 test('a client that sends on its link but does not read is disconnected', async () => {
   const http = createServer();
   const accepted: WebSocket[] = [];
-  const accept = (_ticket: string, socket: WebSocket): void => void accepted.push(socket);
-  const port = new Port({ http, prefix: '', isExpected: () => true, accept, answer: () => false });
+  const links = new LinkSockets();
+  http.on('upgrade', (request, _, head: Buffer) => links.upgrade(request, head, (socket) => accepted.push(socket)));
   await once(http.listen(0, '127.0.0.1'), 'listening');
   const client = new WebSocket(`ws://127.0.0.1:${(http.address() as AddressInfo).port}/link/ticket`);
   onTestFinished(() => {
     client.terminate();
-    port.terminate();
+    for (const socket of accepted) socket.terminate();
     http.close();
   });
   await once(client, 'open');

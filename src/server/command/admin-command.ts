@@ -3,14 +3,15 @@ import { writeLines } from '../../../signaling-server/operations/output.ts';
 import { RaftError } from '../../errors.ts';
 import { requirePackages } from '../../optional-package.ts';
 import { LevelDatabase } from '../../storage/leveldb.ts';
-import { failure } from '../command-line.ts';
+import { type HostLinks, openHostWith } from '../../node/node-host.ts';
+import { failure } from '../../node/command-line.ts';
 import { type AdminRequest, sendAdminRequest } from './admin-socket.ts';
-import { BackupFolder } from './backup-folder.ts';
-import { diskFiles } from './disk-files.ts';
-import { checkBackupFolder, type RestoreResult } from './restore.ts';
-import { ServerCore } from './server-core.ts';
-import type { ServerSettings } from './server-settings.ts';
-import { nodePlatform } from './server.ts';
+import { BackupFolder } from '../../node/serve/backup-folder.ts';
+import { diskFiles } from '../../node/serve/disk-files.ts';
+import { checkBackupFolder, type RestoreResult } from '../../node/serve/restore.ts';
+import { ServerCore } from '../../node/serve/server-core.ts';
+import type { ServerSettings } from '../../node/serve/server-settings.ts';
+import { nodePlatform } from '../node-platform.ts';
 
 /**
  * Sends an admin request to the running server, prints the report and returns the exit status. If no server is running,
@@ -33,7 +34,12 @@ async function restoreOffline(request: AdminRequest, settings: ServerSettings): 
   await requirePackages('a server', { 'classic-level': () => import('classic-level') });
   const database = await LevelDatabase.open(data);
   try {
-    const platform = nodePlatform(database, () => '');
+    const platform = {
+      ...nodePlatform(),
+      database,
+      openHost: (links: HostLinks) => openHostWith(database, links),
+      url: () => '',
+    };
     const core = await ServerCore.open(platform, { ...settings, backups: null, forgetAfterMs: null }, folder);
     return await core.restore(folder).finally(() => core.close());
   } finally {

@@ -1,0 +1,80 @@
+/** The pages for load balancers and monitoring: `/healthz`, `/readyz` and `/metrics`. */
+import type { ServerResponse } from 'node:http';
+import type { SignalingEndpoint } from '../../../signaling-server/endpoint.ts';
+import { prometheusContentType } from '../../node/prometheus.ts';
+import type { ProblemCause } from '../../node/serve/hosted-group.ts';
+import { type Readiness, readinessOrder } from '../../node/serve/server-core.ts';
+import type { NameRegistry } from '../name-registry.ts';
+import type { ProcessorLoad } from '../processor-load.ts';
+
+export interface Monitored {
+  readonly names: NameRegistry;
+  readonly signaling: SignalingEndpoint;
+  readonly load: ProcessorLoad;
+  readonly isClosing: () => boolean;
+}
+
+/** Combines the readiness of the open names. The most serious status wins. */
+async function readinessOf(names: NameRegistry): Promise<Readiness> {
+  const all = names.servers.map(({ core }) => core.readiness());
+  const problems: Partial<Record<ProblemCause, number>> = {};
+  for (const [cause, count] of all.flatMap((one) => Object.entries(one.problems ?? {}) as [ProblemCause, number][])) {
+    problems[cause] = (problems[cause] ?? 0) + count;
+  }
+  return {
+    status: readinessOrder.find((status) => all.some((one) => one.status === status)) ?? 'ok',
+    groups: await names.countGroups(),
+    open: all.reduce((sum, { open }) => sum + open, 0),
+    withoutMajority: problems['no-majority'] ?? 0,
+    ...(Object.keys(problems).length > 0 && { problems }),
+  };
+}
+
+/** Renders the public `/metrics` page. It contains no names or group ids, because any client can read it. */
+async function renderMetrics({ names, signaling, load }: Monitored): Promise<string> {
+  const { groups, open, withoutMajority } = await readinessOf(names);
+  const topics = names.servers.reduce((sum, { core }) => sum + core.topics.size, 0);
+  const typeOf = (name: string): string => (name.endsWith('_total') ? 'counter' : 'gauge');
+  const metrics: readonly (readonly [string, string, number])[] = [
+    ['server_groups', 'Groups that this server hosts', groups],
+    ['server_open_groups', 'Groups that are loaded because a client is connected, or was recently', open],
+    ['server_stuck_groups', 'Loaded groups that have no quorum', withoutMajority],
+    ['server_open_names', 'Names that this process owns', names.servers.length],
+    ['server_memory_bytes', 'Memory of the process', process.memoryUsage.rss()],
+    ['server_busy_ratio', 'Share of the last second in which the process was busy; from 0 to 1', load.share],
+    ['server_synced_writes_total', 'Writes that were synced to the disk', names.store.syncs],
+    ['signaling_connections', 'Connections that are open', signaling.connections],
+    ['signaling_topics', 'Topics with a peer', topics],
+    ['signaling_buffered_bytes', 'Bytes that clients have not read yet', signaling.bufferedBytes],
+  ];
+  return metrics
+    .map(
+      ([name, help, value]) =>
+        `# HELP flotilla_${name} ${help}\n# TYPE flotilla_${name} ${typeOf(name)}\nflotilla_${name} ${value}\n`,
+    )
+    .join('');
+}
+
+function sendStatus(response: ServerResponse, body: { readonly status: string }): void {
+  response.writeHead(body.status === 'ok' ? 200 : 503, { 'content-type': 'application/json' });
+  response.end(`${JSON.stringify(body)}\n`);
+}
+
+type MonitoringPage = (server: Monitored, response: ServerResponse) => Promise<void> | void;
+
+/** The pages by their path, relative to the server's URL. */
+export const monitoringPages: ReadonlyMap<string, MonitoringPage> = new Map<string, MonitoringPage>([
+  ['/healthz', ({ isClosing }, response) => sendStatus(response, { status: isClosing() ? 'draining' : 'ok' })],
+  [
+    '/readyz',
+    async ({ names, isClosing }, response) =>
+      sendStatus(response, { ...(await readinessOf(names)), ...(isClosing() && { status: 'closing' }) }),
+  ],
+  [
+    '/metrics',
+    async (server, response) => {
+      const text = await renderMetrics(server);
+      response.writeHead(200, { 'content-type': prometheusContentType }).end(text);
+    },
+  ],
+]);

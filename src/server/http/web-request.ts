@@ -1,0 +1,38 @@
+/** Converts between Node's HTTP objects and the web-standard `Request` and `Response` that the server works with. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+
+/** Returns the request's target as the client sent it. Express removes the mount path from `url`. */
+export const targetOf = (request: IncomingMessage & { readonly originalUrl?: string }): string =>
+  request.originalUrl ?? request.url ?? '/';
+
+/**
+ * Returns a `Request` whose body is read only on demand, so that a refused request costs no memory.
+ * @param serverUrl supplies the origin, because the `Host` header is the client's claim
+ */
+export function webRequestOf(incoming: IncomingMessage, serverUrl: string): Request {
+  const { method = 'GET' } = incoming;
+  const headers = new Headers();
+  for (const [name, value = ''] of Object.entries(incoming.headers)) {
+    for (const one of [value].flat()) if (!name.startsWith(':')) headers.append(name, one);
+  }
+  const url = new URL(serverUrl.replace(/^ws/, 'http')).origin + targetOf(incoming);
+  // `Request` refuses some methods, such as TRACE. All but POST and OPTIONS are answered alike.
+  if (method !== 'POST') return new Request(url, { method: method === 'OPTIONS' ? method : 'GET', headers });
+  const pull = async (stream: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    stream.enqueue(await buffer(incoming));
+    stream.close();
+  };
+  const init = { method, headers, body: new ReadableStream({ pull }, { highWaterMark: 0 }), duplex: 'half' };
+  return new Request(url, init);
+}
+
+/** Sends a response. After a refusal it closes the connection, because the request's body may be unread. */
+export async function sendResponse(response: Response, target: ServerResponse): Promise<void> {
+  const body = Buffer.from(await response.arrayBuffer());
+  target.writeHead(response.status, {
+    ...Object.fromEntries(response.headers),
+    ...(!response.ok && { connection: 'close' }),
+  });
+  target.end(body);
+}

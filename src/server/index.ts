@@ -1,0 +1,37 @@
+/** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
+import { requirePackages } from '../optional-package.ts';
+import { LevelDatabase } from '../storage/leveldb.ts';
+import { DirectoryStore } from './directory-store.ts';
+import type { FlotillaServer } from './flotilla-server.ts';
+import { NodeServer } from './node-server.ts';
+import { describeEvent, type ServerLog } from './problem-log.ts';
+import { type ServerOptions, settingsOf, validateServerOptions } from './server-options.ts';
+import { ServerUrl } from './server-url.ts';
+
+export type { FlotillaServer };
+export type { ServerLog, ServerLogEvent } from './problem-log.ts';
+export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
+export type { Authorize } from './visitor-access.ts';
+
+// oxlint-disable-next-line no-console -- without a logger, an operator would not learn of a full disk
+const logToConsole: ServerLog = (event) => console.warn(`flotilla: ${describeEvent(event)}`);
+
+/**
+ * Creates a server, and resolves once its store is open. Call `attach` to connect it to your HTTP server.
+ * @throws RaftError INVALID_ARGUMENT; NOT_SUPPORTED if the store's package is not installed; STORAGE_IN_USE if another
+ *   process uses the directory; STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED
+ */
+export async function createServer(options: ServerOptions = {}): Promise<FlotillaServer> {
+  const read = validateServerOptions(options);
+  const { url = '/flotilla', authorize, allowedOrigins = null, addressOf, limits, log = logToConsole } = read;
+  const settings = settingsOf(read);
+  return NodeServer.open({
+    ...{ settings, authorize, log },
+    url: new ServerUrl(url),
+    signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },
+    openStore: async () => {
+      await requirePackages('a server', { 'classic-level': () => import('classic-level') });
+      return DirectoryStore.open(await LevelDatabase.open(settings.data));
+    },
+  });
+}

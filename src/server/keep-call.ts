@@ -1,0 +1,28 @@
+/**
+ * `POST /keep` at the owner of a name: a page registers its group with the server. The invite is encrypted to the
+ * server's key, so a proxy that terminates TLS cannot read it.
+ */
+import { RaftError } from '../errors.ts';
+import { openFromPage } from '../features/server/server-public-key.ts';
+import { accessKindOf } from '../identity/derived-keys.ts';
+import { decodeInvite, type Invite } from '../identity/invite.ts';
+import type { ServerCore } from '../node/serve/server-core.ts';
+import { invalidRequest, type PageRequest, type PageResponse } from './page-requests.ts';
+
+const statuses = { 'too-many-groups': 403, full: 413, invalid: 400, recovering: 503 } as const;
+
+export async function keep(core: ServerCore, { visitor, body }: PageRequest): Promise<PageResponse> {
+  let invite: Invite;
+  try {
+    invite = decodeInvite(new TextDecoder().decode(await openFromPage(core.key, body)));
+  } catch (error) {
+    const isSealed = error instanceof RaftError && error.code === 'INVALID_INVITE';
+    return invalidRequest(
+      isSealed ? error.message : "the invite was not sealed for this server: check the key in the server's address",
+    );
+  }
+  if (accessKindOf(invite.access) !== 'full')
+    return invalidRequest('a server cannot vote with a read-only invite: send one with write access');
+  const refusal = await core.keep(invite, visitor.owner);
+  return refusal === null ? { status: 204 } : { status: statuses[refusal.code], json: refusal };
+}

@@ -1,0 +1,159 @@
+/**
+ * Claims a name when it is first used, and releases it when it is idle. The clock and the store are injected, so the
+ * same code runs in Node, at the edge and in the simulation.
+ */
+import { after } from '../clock.ts';
+import { RaftError } from '../errors.ts';
+import { makeServerKey, type ServerKey } from '../features/server/server-public-key.ts';
+import { backedUpServerKey } from '../node/serve/server-keys.ts';
+import { messageOf } from '../node/serve/server-settings.ts';
+import { SerialQueue } from '../queue.ts';
+import type { NameStore } from './name-store.ts';
+import { NamedServer, type NamedServerInit } from './named-server.ts';
+import { type CallArgument, type CallKind, type CallResult, type OwnerCaller, runCall } from './owner-calls.ts';
+
+export interface NameRegistryInit extends Omit<NamedServerInit, 'key' | 'quota'> {
+  /** Closed with the registry, or if the registry cannot be opened. */
+  readonly store: NameStore;
+}
+
+type NameState =
+  | { readonly kind: 'opening'; readonly done: Promise<unknown> }
+  | { readonly kind: 'open'; readonly server: NamedServer }
+  | { readonly kind: 'closing'; readonly done: Promise<unknown> };
+
+const tickMs = 1000;
+/** How long a shutdown waits for the names' last writes, which do not complete on a full disk. */
+const releaseMs = 2000;
+
+export class NameRegistry implements OwnerCaller {
+  readonly key: ServerKey;
+  readonly store: NameStore;
+  readonly #init: NamedServerInit;
+  readonly #names = new Map<string, NameState>();
+  readonly #stopTicking: () => void;
+  #isClosing = false;
+
+  private constructor({ store, ...init }: NameRegistryInit, key: ServerKey) {
+    this.key = key;
+    this.store = store;
+    const quota = { registrations: new SerialQueue(), countOf: (owner: string | null) => this.countGroups(owner) };
+    this.#init = { ...init, key, quota };
+    this.#stopTicking = init.clock.every(tickMs, () => this.#releaseIdle());
+  }
+
+  /**
+   * Opens the registry on a store. A new store takes its key from the backup folder, if that has one.
+   * @throws RaftError INVALID_ARGUMENT if that key file is damaged; STORAGE_FAILED, STORAGE_CORRUPT
+   */
+  static async open(init: NameRegistryInit): Promise<NameRegistry> {
+    const { store, files, settings } = init;
+    const newKey = async (): Promise<ServerKey> =>
+      (settings.backups && (await backedUpServerKey(files, settings.backups.directory))) ?? makeServerKey();
+    let registry: NameRegistry | null = null;
+    try {
+      registry = new NameRegistry(init, await store.serverKey(newKey));
+      if (store.hasPermanentRoot) await registry.use('', () => undefined);
+      return registry;
+    } catch (error) {
+      await (registry ?? store).close();
+      throw error;
+    }
+  }
+
+  /** The names that this process has open. */
+  get servers(): readonly NamedServer[] {
+    return [...this.#names.values()].flatMap((state) => (state.kind === 'open' ? state.server : []));
+  }
+
+  /** Returns the server of a name if it is open in this process. Claims nothing. */
+  find(name: string): NamedServer | null {
+    const state = this.#names.get(name);
+    return state?.kind === 'open' ? state.server : null;
+  }
+
+  /** Counts the groups that an owner has registered in all names, or without `owner` all groups. */
+  async countGroups(owner?: string | null): Promise<number> {
+    const index = this.store.hasPermanentRoot ? this.find('')?.core.deps.index : undefined;
+    const ofRoot = owner === undefined ? index?.size : index?.countOf(owner);
+    return (ofRoot ?? 0) + (await this.store.countGroups(owner));
+  }
+
+  /**
+   * Runs an action with the server of a name, which stays open meanwhile. Claims the name first if necessary.
+   * @throws RaftError CLOSED during shutdown; any error of opening the name's database
+   */
+  async use<Result>(name: string, action: (server: NamedServer) => Result | Promise<Result>): Promise<Result> {
+    for (;;) {
+      if (this.#isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
+      const state = this.#names.get(name) ?? this.#startOpening(name);
+      if (state.kind !== 'open') {
+        await state.done;
+        continue;
+      }
+      const release = state.server.hold();
+      try {
+        return await action(state.server);
+      } finally {
+        release();
+      }
+    }
+  }
+
+  call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
+    return this.use(name, (server) => runCall(server, kind, argument));
+  }
+
+  #startOpening(name: string): NameState {
+    const open = async (): Promise<void> => {
+      try {
+        const server = await NamedServer.open(name, await this.store.claim(name), this.#init);
+        this.#names.set(name, { kind: 'open', server });
+      } catch (error) {
+        this.#names.delete(name);
+        throw error;
+      }
+    };
+    const state: NameState = { kind: 'opening', done: Promise.resolve().then(open) };
+    this.#names.set(name, state);
+    return state;
+  }
+
+  #releaseIdle(): void {
+    for (const server of this.servers) {
+      if (server.isIdle && !(server.name === '' && this.store.hasPermanentRoot)) this.#release(server);
+    }
+  }
+
+  #release(server: NamedServer): void {
+    const { name } = server;
+    const done = server
+      .close()
+      .catch((error: unknown) => this.#init.log({ name, subject: 'data', problem: messageOf(error) }))
+      .finally(() => this.#names.delete(name));
+    this.#names.set(name, { kind: 'closing', done });
+  }
+
+  #settled(kind: 'opening' | 'closing'): Promise<unknown> {
+    return Promise.allSettled([...this.#names.values()].flatMap((state) => (state.kind === kind ? state.done : [])));
+  }
+
+  /** Starts the shutdown: refuses further use, and unloads all groups while their connections are still open. */
+  async closeGroups(): Promise<void> {
+    this.#isClosing = true;
+    this.#stopTicking();
+    await this.#settled('opening');
+    await Promise.allSettled(this.servers.map((server) => server.closeGroups()));
+  }
+
+  /** Releases all names and closes the store. */
+  async close(): Promise<void> {
+    await this.closeGroups();
+    for (const server of this.servers) this.#release(server);
+    await new Promise<void>((resolve) => {
+      const stopTimer = after(this.#init.clock, releaseMs, resolve);
+      void this.#settled('closing').then(stopTimer).then(resolve);
+    });
+    await this.store.close();
+  }
+}

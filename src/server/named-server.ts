@@ -1,0 +1,102 @@
+/** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
+import { join } from 'node:path';
+import type { Clock } from '../clock.ts';
+import type { ServerKey } from '../features/server/server-public-key.ts';
+import { openHostWith } from '../node/node-host.ts';
+import type { GroupQuota } from '../node/serve/group-registration.ts';
+import { ServerCore } from '../node/serve/server-core.ts';
+import type { ServerFiles } from '../node/serve/server-files.ts';
+import type { ServerSettings } from '../node/serve/server-settings.ts';
+import type { Claim } from './name-store.ts';
+import { folderOfName, pathOfName } from './names.ts';
+import { problemLog, type ServerLog } from './problem-log.ts';
+
+/** What all names of a server share. */
+export interface NamedServerInit {
+  readonly clock: Clock;
+  readonly files: ServerFiles;
+  readonly key: ServerKey;
+  readonly quota: GroupQuota;
+  /** Returns the server's URL, without a name or key. */
+  readonly url: () => string;
+  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly log: ServerLog;
+}
+
+/** How long a name without groups stays open after its last use. It is short, because any visitor can open one. */
+const closeEmptyAfterMs = 2000;
+
+export class NamedServer {
+  readonly name: string;
+  readonly core: ServerCore;
+  readonly #claim: Claim;
+  readonly #clock: Clock;
+  /** The connections and calls that use this name, each with the function that ends it. */
+  readonly #holds = new Set<{ readonly end: () => void }>();
+  #usedAt: number;
+  #closingCore: Promise<void> | null = null;
+
+  private constructor(name: string, core: ServerCore, claim: Claim, clock: Clock) {
+    this.name = name;
+    this.core = core;
+    this.#claim = claim;
+    this.#clock = clock;
+    this.#usedAt = clock.now();
+  }
+
+  /** Opens the server of a claimed name. Releases the claim if that fails. */
+  static async open(name: string, claim: Claim, init: NamedServerInit): Promise<NamedServer> {
+    const { clock, files, key, quota, settings } = init;
+    const { database } = claim;
+    const backups = settings.backups && {
+      ...settings.backups,
+      directory: join(settings.backups.directory, ...(name === '' ? [] : ['names', folderOfName(name)])),
+    };
+    try {
+      const core = await ServerCore.open(
+        {
+          ...{ clock, files, key, quota, database },
+          openHost: (links) => openHostWith(database, links),
+          url: () => init.url() + pathOfName(name),
+        },
+        { ...settings, backups, advise: problemLog(init.log, name) },
+      );
+      return new NamedServer(name, core, claim, clock);
+    } catch (error) {
+      await claim.release('keep').catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /**
+   * Keeps the name open until the returned function is called.
+   * @param end disconnects the holder if the name closes first
+   */
+  hold(end: () => void = () => undefined): () => void {
+    const hold = { end };
+    this.#holds.add(hold);
+    return () => {
+      if (this.#holds.delete(hold)) this.#usedAt = this.#clock.now();
+    };
+  }
+
+  /** Whether nothing has used the name for `closeAfterMs`, and all its groups are unloaded. */
+  get isIdle(): boolean {
+    const { index, settings } = this.core.deps;
+    const afterMs = Math.min(settings.closeAfterMs, index.size === 0 ? closeEmptyAfterMs : Number.POSITIVE_INFINITY);
+    return this.#holds.size === 0 && this.#clock.now() - this.#usedAt >= afterMs && this.core.groups.length === 0;
+  }
+
+  /** Unloads the groups. Connections stay open, because a transfer of leadership needs them. */
+  closeGroups(): Promise<void> {
+    return (this.#closingCore ??= this.core.close());
+  }
+
+  /** Unloads the groups, ends the remaining connections, and releases the name. Deletes a database without data. */
+  async close(): Promise<void> {
+    await this.closeGroups();
+    for (const { end } of [...this.#holds]) end();
+    const isEmpty = await this.core.deps.index.isEmpty().catch(() => false);
+    await this.#claim.release(isEmpty ? 'discard' : 'keep');
+  }
+}

@@ -1,0 +1,155 @@
+/** Assembles a server in Node from its names, its HTTP routes and its monitoring pages. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Server } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { completeOptions, type SignalingServerOptions } from '../../signaling-server/options.ts';
+import { after, type Clock } from '../clock.ts';
+import { orInvalid, validator } from '../arguments.ts';
+import { type Advise, messageOf, type ServerSettings } from '../node/serve/server-settings.ts';
+import type { FlotillaServer } from './flotilla-server.ts';
+import { HttpRouter } from './http/http-router.ts';
+import { intercept } from './http/intercept.ts';
+import { type Monitored, monitoringPages } from './http/monitoring.ts';
+import { targetOf } from './http/web-request.ts';
+import { NameRegistry } from './name-registry.ts';
+import type { NameStore } from './name-store.ts';
+import { pathOfName, routeOf, validateName } from './names.ts';
+import { nodePlatform } from './node-platform.ts';
+import { problemLog, type ServerLog } from './problem-log.ts';
+import { ProcessorLoad } from './processor-load.ts';
+import type { ServerUrl } from './server-url.ts';
+import { type Authorize, VisitorAccess } from './visitor-access.ts';
+
+export interface NodeServerInit {
+  readonly url: ServerUrl;
+  /** Opens the store, after the other options have been checked. The store is closed with the server. */
+  readonly openStore: () => Promise<NameStore>;
+  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly authorize: Authorize | undefined;
+  readonly signaling: Partial<Omit<SignalingServerOptions, 'authorize' | 'report'>>;
+  readonly log: ServerLog;
+}
+
+const loadSampleMs = 1000;
+/** A warning about connections or requests is logged as resolved after this long without another one. */
+const settledMs = 60_000;
+
+const validateHttp = validator('an HTTP server, such as the result of `app.listen()`', (given) => {
+  const http = given as Server;
+  return typeof http.emit === 'function' && typeof http.address === 'function';
+});
+
+export class NodeServer implements FlotillaServer {
+  readonly names: NameRegistry;
+  /** Logs a warning for `settledMs`, unless another about the same subject replaces it. */
+  readonly warn: Advise;
+  readonly #url: ServerUrl;
+  readonly #router: HttpRouter;
+  readonly #monitored: Monitored;
+  readonly #timers = new Map<string, () => void>();
+  #closing: Promise<void> | null = null;
+
+  private constructor(init: NodeServerInit, names: NameRegistry, access: VisitorAccess, clock: Clock) {
+    const advise = problemLog(init.log, '');
+    this.names = names;
+    this.#url = init.url;
+    this.warn = (subject, problem) => {
+      if (this.#closing !== null) return;
+      advise(subject, problem);
+      this.#timers.get(subject)?.();
+      const settle = (): void => advise(subject, null);
+      this.#timers.set(subject, after(clock, settledMs, settle));
+    };
+    const signaling = completeOptions({
+      ...init.signaling,
+      report: (event) => (event.type === 'notice' ? this.warn('connections', event.text) : undefined),
+    });
+    this.#router = new HttpRouter({ names, access, signaling, url: () => init.url.href, advise: this.warn });
+    const load = new ProcessorLoad();
+    const sample = (): void => advise('processor', load.sample(clock.now()));
+    this.#timers.set('processor', clock.every(loadSampleMs, sample));
+    this.#monitored = { names, load, signaling: this.#router.signaling, isClosing: () => this.#closing !== null };
+  }
+
+  /** @throws RaftError INVALID_ARGUMENT, and any error of opening the store */
+  static async open(init: NodeServerInit): Promise<NodeServer> {
+    const { url, settings, authorize, log } = init;
+    const { clock, files } = nodePlatform();
+    const { allowedOrigins } = orInvalid(() => completeOptions(init.signaling));
+    const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins }));
+    const store = await init.openStore();
+    const names = await NameRegistry.open({ clock, files, store, settings, log, url: () => url.href });
+    return new NodeServer(init, names, access, clock);
+  }
+
+  address(name = ''): string {
+    return `${this.#url.href}${pathOfName(validateName(name, 'name'))}#${this.names.key.publicKey}`;
+  }
+
+  attach(http: Server): void {
+    this.#url.follow(validateHttp(http, 'http'));
+    intercept(http, this);
+  }
+
+  handleRequest(request: IncomingMessage, response: ServerResponse): boolean {
+    const path = this.#relativePath(request);
+    return path !== null && this.request(path, request, response);
+  }
+
+  handleUpgrade(request: IncomingMessage, _socket: Duplex, head: Buffer): boolean {
+    const path = this.#relativePath(request);
+    return path !== null && this.upgrade(path, request, head);
+  }
+
+  #relativePath(request: IncomingMessage): string | null {
+    const { server } = request.socket as { readonly server?: Server };
+    if (server !== undefined) this.#url.follow(server);
+    return this.#url.relative(pathOf(request));
+  }
+
+  /** Like `handleRequest`, for a path that is relative to the server's URL. */
+  request(path: string, request: IncomingMessage, response: ServerResponse): boolean {
+    const [page, route] = [monitoringPages.get(path), routeOf(path)];
+    if (page !== undefined) this.answer(response, () => page(this.#monitored, response));
+    else if (route?.kind === 'keep') this.answer(response, () => this.#router.request(route, request, response));
+    else return false;
+    return true;
+  }
+
+  /** Like `handleUpgrade`, for a path that is relative to the server's URL. */
+  upgrade(path: string, request: IncomingMessage, head: Buffer): boolean {
+    const route = routeOf(path);
+    if (route?.kind !== 'signaling' && route?.kind !== 'link') return false;
+    this.#router.upgrade(route, request, head);
+    return true;
+  }
+
+  /** Runs a request handler. An error, such as a disk failure, aborts only this request and not the process. */
+  answer(response: ServerResponse, handler: () => unknown): void {
+    Promise.resolve()
+      .then(handler)
+      .catch((error: unknown) => {
+        this.warn('requests', messageOf(error));
+        response.destroy();
+      });
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    for (const stop of this.#timers.values()) stop();
+    // Leadership must be transferred before the connections close.
+    await this.names.closeGroups();
+    await this.#router.close();
+    await this.names.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** Returns the path of a request, without its query. */
+export const pathOf = (request: IncomingMessage): string => targetOf(request).split('?', 1)[0] ?? '/';

@@ -1,0 +1,41 @@
+/**
+ * The calls that run at the owner of a name: for pages, for the application's backend and for operators. Arguments and
+ * results are plain data, so that a process that does not own the name can forward a call.
+ */
+import type { RestoreResult } from '../node/serve/restore.ts';
+import { keep } from './keep-call.ts';
+import type { NamedServer } from './named-server.ts';
+import type { PageRequest, PageResponse } from './page-requests.ts';
+
+/** The argument and the result of each call. */
+interface OwnerCalls {
+  /** Registers a page's group. */
+  readonly keep: [PageRequest, PageResponse];
+  /** Force-recovers a group, and returns the report. */
+  readonly recover: [group: string, report: string];
+  /** Restores a backup file or folder. */
+  readonly restore: [path: string, RestoreResult];
+}
+
+export type CallKind = keyof OwnerCalls;
+export type CallArgument<Kind extends CallKind> = OwnerCalls[Kind][0];
+export type CallResult<Kind extends CallKind> = OwnerCalls[Kind][1];
+
+/** Sends calls to the owner of a name, wherever that is. */
+export interface OwnerCaller {
+  call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>>;
+}
+
+const handlers: {
+  readonly [Kind in CallKind]: (server: NamedServer, argument: CallArgument<Kind>) => Promise<CallResult<Kind>>;
+} = {
+  keep: ({ core }, argument) => keep(core, argument),
+  recover: ({ core }, group) => core.recover(group),
+  restore: ({ core }, path) => core.restore(path),
+};
+
+export const runCall = <Kind extends CallKind>(
+  server: NamedServer,
+  kind: Kind,
+  argument: CallArgument<Kind>,
+): Promise<CallResult<Kind>> => handlers[kind](server, argument);

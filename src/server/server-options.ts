@@ -1,0 +1,111 @@
+/** The options of `createServer`, their validation and their defaults. */
+import type { IncomingMessage } from 'node:http';
+import { resolve } from 'node:path';
+import { type LimitName, limits, type Limits } from '../../signaling-server/options.ts';
+import {
+  callOptions,
+  flag,
+  integerInRange,
+  text,
+  validateFunction,
+  validator,
+  type Validator,
+  type Validators,
+} from '../arguments.ts';
+import type { ServerSettings } from '../node/serve/server-settings.ts';
+import type { ServerLog } from './problem-log.ts';
+import { validateUrl } from './server-url.ts';
+import type { Authorize } from './visitor-access.ts';
+
+/** Stores all names in a directory, which one process uses at a time. Requires the package `classic-level`. */
+export interface DirectoryOption {
+  /** The directory for the server's keys, logs and snapshots. It is created if necessary. */
+  readonly directory: string;
+}
+
+/** Where and how often a server writes backups. */
+export interface BackupOptions {
+  /** The folder for the backups of all groups, and for the server's keys. */
+  readonly directory: string;
+  /** The interval between two backups of a group that changes, in milliseconds. Default: 24 hours. */
+  readonly everyMs?: number;
+  /** How many backups of each group are retained. Default: 7. */
+  readonly keep?: number;
+}
+
+/** Options of `createServer`. All are optional. */
+export interface ServerOptions {
+  /**
+   * The public URL that pages connect to, such as `wss://example.org/sync`. The server handles the requests below its
+   * path. Given only a path, it uses the address of the attached HTTP server, which suits development. Default:
+   * `/flotilla`.
+   */
+  readonly url?: string;
+  /** Where the data is stored. Default: `{ directory: 'flotilla-data' }`. */
+  readonly store?: DirectoryOption;
+  /** Decides whether a page may connect to a name. By default every page may. */
+  readonly authorize?: Authorize;
+  /** The origins whose pages may connect, such as `https://example.org`. By default all may. */
+  readonly allowedOrigins?: readonly string[];
+  /** Returns a client's IP address, for the limits per address. Default: the socket's remote address. */
+  readonly addressOf?: (request: IncomingMessage) => string;
+  /** The limits on connections and signaling messages. They apply to each process. */
+  readonly limits?: Partial<Limits>;
+  /** The maximum number of groups that pages register: per token with `authorize`, else in total. Default: 10,000. */
+  readonly maxGroups?: number;
+  /** The maximum size of a group in the store, in bytes. Default: 256 MB. */
+  readonly maxGroupBytes?: number;
+  /** How long a group and its name stay loaded without clients, in milliseconds. Default: 30 seconds. */
+  readonly closeAfterMs?: number;
+  /** Deletes the groups that no client has opened for this many milliseconds. By default none are deleted. */
+  readonly forgetAfterMs?: number;
+  /** Whether to stay the leader at shutdown, so that a restart never waits for a browser. Default: false. */
+  readonly keepVote?: boolean;
+  /** Enables periodic backups. */
+  readonly backup?: BackupOptions;
+  /** Receives the problems that need an operator's attention. By default they go to `console.warn`. */
+  readonly log?: ServerLog;
+}
+
+const positive = validator('a number above 0', (given) => typeof given === 'number' && given > 0);
+const path = text(4096);
+const limitValidators = Object.fromEntries(Object.keys(limits).map((name) => [name, integerInRange(1, 1e9)]));
+
+const validators: Validators<ServerOptions> = {
+  url: validateUrl,
+  store: callOptions<DirectoryOption>({ directory: path }, 'directory'),
+  authorize: validateFunction,
+  allowedOrigins: validator(
+    'an array of origins',
+    (given) => Array.isArray(given) && given.every((origin) => typeof origin === 'string'),
+  ),
+  addressOf: validateFunction,
+  limits: callOptions<Limits>(limitValidators as Record<LimitName, Validator>),
+  maxGroups: positive,
+  maxGroupBytes: positive,
+  closeAfterMs: positive,
+  forgetAfterMs: positive,
+  keepVote: flag,
+  backup: callOptions<BackupOptions>({ directory: path, everyMs: positive, keep: positive }, 'directory'),
+  log: validateFunction,
+};
+
+export const validateServerOptions: Validator = callOptions<ServerOptions>(validators);
+
+export const defaultDirectory = 'flotilla-data';
+
+export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'advise'> {
+  const { store, backup } = options;
+  return {
+    data: resolve(store?.directory ?? defaultDirectory),
+    keepsVote: options.keepVote ?? false,
+    maxGroups: options.maxGroups ?? 10_000,
+    maxGroupBytes: options.maxGroupBytes ?? 256e6,
+    closeAfterMs: options.closeAfterMs ?? 30_000,
+    forgetAfterMs: options.forgetAfterMs ?? null,
+    backups:
+      backup === undefined
+        ? null
+        : { directory: resolve(backup.directory), everyMs: backup.everyMs ?? 86_400_000, kept: backup.keep ?? 7 },
+  };
+}

@@ -1,0 +1,67 @@
+/** Names in a directory: their separate stores, their release, and the limits and authorization that they share. */
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
+import { WebSocket } from 'ws';
+import { folderOfName } from '../../src/server/names.ts';
+import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { list } from '../host/tabs.ts';
+import { visitor } from '../node/server-process.ts';
+import { createInPage, metric, mount, polling } from './mounted.ts';
+
+async function storedKeys(directory: string): Promise<readonly string[]> {
+  await using database = await LevelDatabase.open(directory);
+  return await database.connection.read((level) => level.keys().all());
+}
+
+test('each name keeps its own group across a release and a restart', async () => {
+  const server = await mount({ closeAfterMs: 100, keepVote: true });
+  const names = ['a', 'A', 'a-b'];
+  const invites = await Promise.all(
+    names.map(async (name) => {
+      const group = await createInPage(server.flotilla.address(name));
+      await group.propose(name);
+      group.close();
+      return group.invite;
+    }),
+  );
+  await expect.poll(() => metric(server, 'server_open_names'), polling).toBe(1);
+  const restarted = await server.restart();
+  expect(await metric(restarted, 'server_groups')).toBe(3);
+  const states = invites.map(async (invite) => (await (await (await visitor()).join(list, invite)).read()).value);
+  expect(await Promise.all(states)).toEqual(names.map((name) => [name]));
+});
+
+test('maxGroups counts the groups of all names, and without authorize ignores tokens', async () => {
+  const { flotilla } = await mount({ maxGroups: 2 });
+  const addresses = ['', 'a', 'b', 'c'].map((name) => flotilla.address(name).replace('#', `?access_token=t${name}#`));
+  const groups = await Promise.all(addresses.map(createInPage));
+  expect(groups.filter((group) => group.status().server?.isKept)).toHaveLength(2);
+});
+
+test('authorize gets the name and the token, and a refused or empty name leaves nothing in the store', async () => {
+  const seen: unknown[] = [];
+  const server = await mount({
+    authorize(request, name) {
+      seen.push([name, request.headers.get('authorization')]);
+      return name === 'open';
+    },
+  });
+  const [, reason] = (await once(new WebSocket(server.at('/sync/g/private?access_token=t')), 'close')) as unknown[];
+  expect(String(reason)).toContain('unauthorized');
+  expect((await fetch(server.at('/sync/g/private/keep'), { method: 'POST', body: 'x' })).status).toBe(401);
+  expect(await metric(server, 'server_open_names')).toBe(1);
+  expect((await fetch(server.at('/sync/g/open/keep'), { method: 'POST', body: 'x' })).status).toBe(400);
+  expect(seen).toEqual([
+    ['private', 'Bearer t'],
+    ['private', null],
+    ['open', null],
+  ]);
+  await server.flotilla.close();
+  expect((await storedKeys(server.directory)).filter((key) => key.startsWith('names!'))).toEqual([]);
+});
+
+test('names that differ in case have different backup folders on a case-insensitive file system', () => {
+  const folders = ['ab', 'Ab', 'aB', 'AB', 'A'.repeat(128)].map((name) => folderOfName(name).toLowerCase());
+  expect(new Set(folders).size).toBe(5);
+  expect(Math.max(...folders.map(({ length }) => length))).toBeLessThan(255);
+});
