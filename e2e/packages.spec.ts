@@ -1,8 +1,10 @@
 /** The packages as npm packs them, installed in blank projects outside this repository. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { build, type InlineConfig, preview } from 'vite';
 import { ensureChromium } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
@@ -188,13 +190,36 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
   } finally {
     await server.close();
   }
+});
 
-  // A browser project installs no native Node packages, so `openNodeHost` must name the missing one.
-  const opening =
-    "import('flotilla/node').then(({ openNodeHost }) => openNodeHost()).catch(({ message }) => console.log(message))";
-  expect(run(project, 'node', '--eval', opening)).toBe(
-    'the optional package node-datachannel is required: npm install node-datachannel\n',
-  );
+test('a Node project without native packages compiles, and creates and joins a group on a server @long', async () => {
+  const project = install('backend', 'flotilla', '@types/node');
+  for (const name of ['node-datachannel', 'classic-level'])
+    expect(existsSync(join(project, 'node_modules', name))).toBe(false);
+  cpSync(at('e2e/projects/backend.ts'), join(project, 'backend.ts'));
+  run(project, 'node', at('node_modules/typescript7/bin/tsc'), 'backend.ts', ...forNode, '--module', 'nodenext');
+
+  const command = join(install('server', 'flotilla', 'classic-level'), 'node_modules/.bin/flotilla');
+  const options = ['--json', '--host', '127.0.0.1', '--port', '0', '--data', join(folder, 'data')];
+  const server = spawn(command, ['serve', ...options], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const exited = once(server, 'exit');
+  try {
+    let address = '';
+    for await (const line of createInterface(server.stdout)) {
+      address = (JSON.parse(line) as { readonly address?: string }).address ?? '';
+      if (address !== '') break;
+    }
+    server.stdout.resume();
+    // Each step is a process that must exit by itself.
+    const invite = run(project, 'node', 'backend.js', 'create', address).trim();
+    expect(run(project, 'node', 'backend.js', 'join', invite)).toBe('2\n');
+    expect(run(project, 'node', 'backend.js', 'signaling', address.replace(/#.*/, ''))).toBe(
+      'NOT_SUPPORTED the optional package node-datachannel is required: npm install node-datachannel\n',
+    );
+  } finally {
+    server.kill('SIGKILL');
+    await exited;
+  }
 });
 
 test('three members in a blank Node project form a group over the packed signaling server @long', () => {
