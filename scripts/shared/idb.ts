@@ -1,16 +1,23 @@
-/** Builds idb without its shortcuts on the database and its cursor iterators. The package ships the result. */
+/** Builds idb without its shortcuts on the database and its cursor movement. The package ships the result. */
 import type { Rolldown } from 'vite';
-import { bundleDependency, edited } from './trim-dependency.ts';
+import { bundleDependency, type Edit, edited } from './trim-dependency.ts';
+
+const edits: readonly Edit[] = [
+  // Each of the two extensions installs itself with one call.
+  [/^replaceTraps\(\(oldTraps\) => \(\{$[^]*?^\}\)\);$/gm, ''],
+  // The library reads only the first record of a cursor.
+  [/^ {4}if \(getCursorAdvanceMethods\(\).*$[^]*?^ {4}\}$/gm, ''],
+  // The library neither assigns properties of wrapped objects nor tests for them with `in`.
+  [/^ {4}(?:set|has)\(target, prop.*$[^]*?^ {4}\},$/gm, ''],
+  // The library notices a terminated connection when a request fails.
+  [/if \(terminated\)\n.*|, terminated(?= \})/g, ''],
+];
 
 export const smallIdb: Rolldown.Plugin = {
   name: 'small-idb',
   transform: {
     filter: { id: /\/idb\/build\/index\.js$/ },
-    // Each of the two extensions installs itself with one call.
-    handler: (source) => ({
-      code: edited(source, [[/^replaceTraps\(\(oldTraps\) => \(\{$[^]*?^\}\)\);$/gm, '']]),
-      map: null,
-    }),
+    handler: (source) => ({ code: edited(source, edits), map: null }),
   },
 };
 

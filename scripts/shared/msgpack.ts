@@ -1,6 +1,6 @@
 /**
- * Builds `@msgpack/msgpack` without its streaming decoders, and without the options that `src/encoding/msgpack.ts`
- * leaves at their defaults. The package ships the result as a prebuilt file.
+ * Builds `@msgpack/msgpack` without its streaming decoders, the options that `src/encoding/msgpack.ts` leaves at their
+ * defaults, and methods that duplicate others. The package ships the result as a prebuilt file.
  */
 import type { Rolldown } from 'vite';
 import { bundleDependency, type Edit, edited, withoutMethod } from './trim-dependency.ts';
@@ -10,6 +10,24 @@ const withoutOption = (name: string, use = `this\\.${name}\\b`): Edit[] => [
   [new RegExp(`^ +(?:${name};|this\\.${name} = .*|${name}: this\\.${name},)$`, 'gm'), ''],
   [new RegExp(use, 'g'), 'false'],
 ];
+
+/** Removes an option's field, and replaces its uses with `value`. */
+const withDefault = (name: string, value: string): Edit[] => [
+  [new RegExp(`^ +(?:${name};|this\\.${name} = .*|${name}: this\\.${name},)$`, 'gm'), ''],
+  [new RegExp(`this\\.${name}\\b`, 'g'), value],
+];
+
+/** Removes a method, and makes its callers evaluate `callee` instead. */
+const replaceMethod = (name: string, callee: string): Edit[] => [
+  withoutMethod(name, 4),
+  [`this.${name}(`, `${callee}(`],
+];
+
+/** Removes the declarations of fields that the constructor assigns anyway. */
+const withoutDeclarations: Edit = [/^ {4}\w+;$/gm, ''];
+
+/** Removes the `context` option, which is only passed on to extensions. */
+const withoutContext: Edit = [/^ +(?:this\.context = .*|context: this\.context,)$|, this\.context\b/gm, ''];
 
 const streaming = ['decodeMulti', 'decodeAsync', 'decodeArrayStream', 'decodeStream', 'decodeMultiAsync'];
 
@@ -21,6 +39,19 @@ const edits: Readonly<Record<string, readonly Edit[]>> = {
     ...['encodeBigInt64', 'countWithoutUndefined', 'writeF32', 'writeBigUint64', 'writeBigInt64'].map((name) =>
       withoutMethod(name, 4),
     ),
+    ...withDefault('initialBufferSize', 'DEFAULT_INITIAL_BUFFER_SIZE'),
+    withoutContext,
+    withoutDeclarations,
+    // `DataView` writes the same bytes for signed and unsigned integers.
+    ...[8, 16, 32].flatMap((bits) => replaceMethod(`writeI${bits}`, `this.writeU${bits}`)),
+    ...replaceMethod('writeU64', 'this.writeI64'),
+    withoutMethod('reinitializeState', 4),
+    ['this.reinitializeState()', 'this.pos = 0'],
+    [/^ {4}encode\(object\) \{$[^]*?^ {4}\}$/gm, 'encode(object) { return this.encodeSharedRef(object).slice(); }'],
+    // Extension data that is computed while it is written.
+    [/^ {8}if \(typeof ext\.data === "function"\) \{$[^]*?^ {8}\}$/gm, ''],
+    // No string, array or object is too long for a 32-bit length.
+    [/else if \(\w+ < 0x100000000\) (\{[^{}]*\})\s*else \{\s*throw .*Too \w+ (?:string|array|map).*\s*\}/g, 'else $1'],
   ],
   'Decoder.mjs': [
     ...['useBigInt64', 'rawStrings'].flatMap((name) => withoutOption(name)),
@@ -35,13 +66,52 @@ const edits: Readonly<Record<string, readonly Edit[]>> = {
     [/^ {8}const topStackState = .*$[^]*?^ {8}\}$/gm, ''],
     // A check for Internet Explorer.
     [/^try \{$[^]*?^catch \(e\) \{$[^]*?^\}$/gm, ''],
+    ...withDefault('keyDecoder', 'sharedCachedKeyDecoder'),
+    ...withDefault('mapKeyConverter', 'mapKeyConverter'),
+    withoutContext,
+    withoutDeclarations,
+    // Only a streaming decoder resumes in the middle of a value.
+    ...replaceMethod('readHeadByte', 'this.readU8'),
+    withoutMethod('complete', 4),
+    [/^ +(?:this\.complete\(\);|(?:this\.)?(?:totalPos|headByte) = .*)$/gm, ''],
+    withoutMethod('reinitializeState', 4),
+    ['this.reinitializeState()', 'this.stack.reset()'],
+    // `setBuffer` assigns these fields.
+    [/^ {4}(?:pos|view|bytes) = .*$|^const EMPTY_.*$/gm, ''],
+    // Without their options, these methods only call another one.
+    ...replaceMethod('decodeString', 'this.decodeUtf8String'),
+    [/^ {4}push\w+State\(size\) \{\n {8}if [^]*?^ {4}\}$/gm, ''],
+    [/this\.(push\w+State\()/g, 'this.stack.$1'],
+    // Pushing a state initializes it, so releasing one only has to drop its references.
+    [
+      /^ {4}release\(state\) \{$[^]*?^ {4}\}$/gm,
+      'release(state) { state.array = state.map = undefined; this.stackHeadPosition--; }',
+    ],
   ],
+  'ExtensionCodec.mjs': [
+    withoutDeclarations,
+    // The library creates its extension values itself, so their encoders match nothing.
+    [/^ {8}for \(let i = 0; i < this\.encoders\.length.*$[^]*?^ {8}\}$/gm, ''],
+    [/^ +(?:this\.encoders\[type\]|encoders) = .*$|, context\b/gm, ''],
+  ],
+  'CachedKeyDecoder.mjs': [
+    ...withDefault('maxKeyLength', 'DEFAULT_MAX_KEY_LENGTH'),
+    ...withDefault('maxLengthPerKey', 'DEFAULT_MAX_LENGTH_PER_KEY'),
+    [/constructor\(.*\)/g, 'constructor()'],
+    withoutDeclarations,
+    // Statistics that nothing reads.
+    [/^ +(?:this\.)?(?:hit|miss)\b.*$/gm, ''],
+  ],
+  // The constructor makes `instanceof` work in builds for ES5.
+  'DecodeError.mjs': [[/^ {4}constructor\(message\) \{$[^]*?^ {4}\}$/gm, 'name = "DecodeError";']],
+  // The library passes only views of buffers.
+  'typedArrays.mjs': [[/else if \(ArrayBuffer\.isView\(buffer\)\) (\{[^{}]*\})[^]*?^\}$/gm, 'else $1 }']],
 };
 
 export const smallMsgpack: Rolldown.Plugin = {
   name: 'small-msgpack',
   transform: {
-    filter: { id: /\/@msgpack\/msgpack\/dist\.esm\/(?:En|De)coder\.mjs$/ },
+    filter: { id: /\/@msgpack\/msgpack\/dist\.esm\/.*\.mjs$/ },
     handler: (source, id) => ({ code: edited(source, edits[id.slice(id.lastIndexOf('/') + 1)] ?? []), map: null }),
   },
 };

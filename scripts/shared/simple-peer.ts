@@ -89,6 +89,24 @@ const edits: readonly Edit[] = [
   // After the edits above, nothing depends on these fields.
   withoutLines('this\\.(?:_queuedNegotiation|_iceComplete) = |this\\.channelName = this\\._channel\\.label'),
   [' && !this._iceComplete', ''],
+  // Only the constructor starts a negotiation, so there is nothing to batch or to repeat.
+  ...['_needsNegotiation', 'negotiate'].map((name) => withoutMethod(name, 2)),
+  withoutLines('this\\._(?:isNegotiating|firstNegotiation|batchedNegotiation) = '),
+  [
+    'this._needsNegotiation()',
+    'queueMicrotask(() => { if (opts.initiator && !this.destroying) setTimeout(() => this._createOffer(), 0) })',
+  ],
+  [' && !data.renegotiate && !data.transceiverRequest', ''],
+  // Links pass all three options, and only the constructor reads them.
+  [/^ {4}this\.channelName = [^]*?: null$|^ {4}this\.(?:initiator|channelConfig) = .*$/gm, ''],
+  ['this.channelName, this.channelConfig', "opts.initiator ? 'unnamed' : null, opts.channelConfig"],
+  withoutLines('Peer\\.channelConfig = '),
+  // Only the stream passes a callback.
+  withoutMethod('destroy', 2),
+  ['_destroy (err, cb)', 'destroy (err)'],
+  withoutLines('^ +cb\\(\\)'),
+  // Any message on simple-peer's own channel is an error, whatever its content.
+  withoutLines('data instanceof ArrayBuffer'),
 ];
 
 export const smallSimplePeer: Rolldown.Plugin = {
