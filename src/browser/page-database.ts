@@ -46,13 +46,8 @@ export class PageDatabase {
     const page = new PageDatabase(isLinked);
     if (!needsStorage) return page;
     try {
-      const database = await import('./tab-database.ts').then((code) => code.takeDatabase(), notLoaded);
-      // The library never steals this lock, so another script has, for example from the developer console.
-      database.lock.whenLost(() => {
-        page.#terminate(
-          new RaftError('STORAGE_IN_USE', 'this tab lost its storage lock, possibly to another tab: reload the page'),
-        );
-      });
+      const lost = (reason: RaftError): void => page.#terminate(reason);
+      const database = await import('./tab-database.ts').then((code) => code.takeDatabase(lost), notLoaded);
       page.#database = database;
       if (page.#end !== null) database.lock.release();
       return page;

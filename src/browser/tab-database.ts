@@ -25,9 +25,19 @@ export interface LockedDatabase {
  * Locks a database for a tab that is its own host (`member: 'tab'`). A reloaded tab gets its previous database. A new
  * tab takes an unused one, which brings back the member of a closed tab, or otherwise creates one. The most recently
  * closed database is tried first: it has the latest state, and may hold the only remaining voter.
+ * @param lost called if the tab loses the lock
  * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
  */
-export async function takeDatabase(): Promise<LockedDatabase> {
+export async function takeDatabase(lost: (reason: RaftError) => void): Promise<LockedDatabase> {
+  const database = await lockFirstFree();
+  // The library never steals this lock, so another script has, for example from the developer console.
+  database.lock.whenLost(() => {
+    lost(new RaftError('STORAGE_IN_USE', 'this tab lost its storage lock, possibly to another tab: reload the page'));
+  });
+  return database;
+}
+
+async function lockFirstFree(): Promise<LockedDatabase> {
   const remembered = readNumber(sessionStorage, rememberedKey);
   if (remembered !== null) {
     const database = await lock(remembered, { signal: AbortSignal.timeout(reloadGraceMs) });

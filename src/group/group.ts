@@ -26,7 +26,7 @@ import { type OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
 import type { GroupMetrics } from './metrics.ts';
 import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
-import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
+import { checkMayPropose, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
 import type { Invites, Me, People } from './people.ts';
 import { groupStatus, type GroupStatus, signalingStatus, type WaitingListener, whyWaiting } from './status.ts';
 
@@ -679,7 +679,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    */
   async recover(options: RecoverOptions): Promise<void> {
     validateRecoverOptions(options);
-    checkMayRecover(this.#replica);
+    checkMayPropose(this.#replica);
     await this.#capabilities.recover();
   }
 

@@ -110,20 +110,5 @@ export function checkMayChangeMembers(replica: SomeReplica<'stopped'>): void {
   if (!replica.hasJoined) throw notJoinedError();
 }
 
-/**
- * Throws unless the group may be force-recovered from this replica.
- * @throws RaftError READ_ONLY, NOT_A_MEMBER, NOT_RECOVERABLE, or the error that stopped the member
- */
-export function checkMayRecover(replica: SomeReplica<'stopped' | 'isEmpty' | 'hasQuorum' | 'moreUpToDatePeer'>): void {
-  checkMayPropose(replica);
-  const { isEmpty, moreUpToDatePeer: fullerPeer } = replica.member;
-  if (isEmpty) throw notJoinedError();
-  if (hasQuorum(replica))
-    throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it does not need recovery');
-  if (fullerPeer === null) return;
-  const message = `connected member ${fullerPeer} has more recent data: call recover() there instead`;
-  throw new RaftError('NOT_RECOVERABLE', message);
-}
-
-const notJoinedError = (): RaftError =>
+export const notJoinedError = (): RaftError =>
   new RaftError('NOT_A_MEMBER', "this tab has not joined the group yet: wait until status().phase is 'running'");

@@ -43,6 +43,30 @@ export function isSenderAuthenticated(message: GroupMessage, { member, tab }: Ad
   return message.kind !== 'Join' || message.member === member;
 }
 
+/** The kinds of messages that a read-only member may never send. */
+type WriterOnlyKind =
+  | 'RequestVote'
+  | 'RequestVoteResponse'
+  | 'RequestPreVote'
+  | 'RequestPreVoteResponse'
+  | 'AppendEntries'
+  | 'Heartbeat'
+  | 'InstallSnapshot'
+  | 'TimeoutNow'
+  | 'ReadIndexResponse'
+  | 'CommittedEntries'
+  | 'CommittedSnapshot'
+  | 'Propose'
+  | 'ProposeRefused'
+  | 'ChangeRequest'
+  | 'ChangeRefused'
+  | 'CopySnapshot'
+  | 'SnapshotCopy'
+  | 'GroupDigest'
+  | 'RunJobs'
+  | 'JoinRefused'
+  | 'Rooms';
+
 /**
  * Returns whether a read-only member may send this message. It may send presence and what a correct learner sends, but
  * no proposals, votes or leader messages. It may not send committed entries either, because those are accepted only
@@ -65,27 +89,9 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'Fetch':
       // A reader must not advertise subscriber capacity, or other replicas would be redirected to it (F4).
       return message.room === 0;
-    case 'RequestVote':
-    case 'RequestVoteResponse':
-    case 'RequestPreVote':
-    case 'RequestPreVoteResponse':
-    case 'AppendEntries':
-    case 'Heartbeat':
-    case 'InstallSnapshot':
-    case 'TimeoutNow':
-    case 'ReadIndexResponse':
-    case 'CommittedEntries':
-    case 'CommittedSnapshot':
-    case 'Propose':
-    case 'ProposeRefused':
-    case 'ChangeRequest':
-    case 'ChangeRefused':
-    case 'CopySnapshot':
-    case 'SnapshotCopy':
-    case 'GroupDigest':
-    case 'RunJobs':
-    case 'JoinRefused':
-    case 'Rooms':
+    default:
+      // A new kind of message fails to compile here until it is in one of the two lists.
+      message.kind satisfies WriterOnlyKind;
       return false;
   }
 }

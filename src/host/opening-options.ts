@@ -99,8 +99,9 @@ export const validateServer: Validator = validator(
   'an address like wss://HOST#KEY, as `flotilla serve` prints it',
   isServerAddress,
 );
-export const validateFile: Validator = validator('a Blob, or a File', (given) => given instanceof Blob);
-export const validateRestoreKind: Validator = oneOf(...restoreKinds);
+// These two have no side effects, so that bundlers drop them from pages that restore no backups.
+export const validateFile: Validator = /* @__PURE__ */ validator('a Blob, or a File', (given) => given instanceof Blob);
+export const validateRestoreKind: Validator = (given, name) => oneOf(...restoreKinds)(given, name);
 
 const validateSettings: Validator = validator('an object of member settings', (given) => typeof given === 'object');
 const voterPolicy = callOptions<Partial<VoterPolicy>>({

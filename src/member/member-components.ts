@@ -183,7 +183,7 @@ export function createComponents<State, Command, Result>(
     proposals,
     maxCommandBytes: limits.maxCommandBytes,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
-    requestLeader: (successor) => requestLeader(peerServices, successor),
+    membershipRequests: () => peerServices.membershipRequests,
   });
   const forwarding = new Forwarding({
     id,
@@ -266,17 +266,6 @@ function startCore(
 }
 
 const newRaft = (init: RaftInit): RaftCore => new RaftCore(init);
-
-/** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
-function requestLeader(services: PeerServices, id: NodeId): () => void {
-  try {
-    const cancel = services.membershipRequests.add({ kind: 'transfer', id }, null, () => undefined);
-    return () => cancel('ABORTED', 'the transfer is no longer needed');
-  } catch (error) {
-    if (!(error instanceof RaftError)) throw error;
-    return () => undefined;
-  }
-}
 
 /**
  * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read

@@ -25,6 +25,7 @@ import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './propos
 import type { ReadOutcome } from './reads.ts';
 import { createComponents, type MemberInit, type MemberComponents } from './member-components.ts';
 import type { AttachedPolicy } from './member-policy.ts';
+import type { PeerReports } from './peer-reports.ts';
 import type { PendingUpgrades } from './pending-upgrades.ts';
 
 export class Member<State, Command, Result> {
@@ -262,18 +263,9 @@ export class Member<State, Command, Result> {
     this.#components.driver.saveCommit(saved);
   }
 
-  /**
-   * A connected member whose log is more up to date than ours, by last term and then last index (E3); null if none is
-   * known. After quorum loss, recovering from the most up-to-date member loses the fewest commands.
-   */
-  get moreUpToDatePeer(): NodeId | null {
-    const { lastTerm, lastIndex } = this.#components.raft;
-    const isMoreUpToDate = (id: NodeId): boolean => {
-      const report = this.#components.peers.reportOf(id);
-      if (report === null) return false;
-      return report.lastTerm > lastTerm || (report.lastTerm === lastTerm && report.lastIndex > lastIndex);
-    };
-    return this.#components.peers.linked.find(isMoreUpToDate) ?? null;
+  /** The reports of this member and its peers, for comparing their logs before a forced recovery. @internal */
+  get reports(): Pick<PeerReports, 'linked' | 'ownReport' | 'reportOf'> {
+    return this.#components.peers;
   }
 
   /** Whether this member has no configuration and no log entries yet. */
@@ -389,7 +381,7 @@ export class Member<State, Command, Result> {
   /** Computes a checksum of the current state; null if the machine does not support that. See `Group.digest`. */
   digest(): GroupStateDigest | null {
     const { form: version, work } = this.#components.machine.digest() ?? { form: 0, work: null };
-    const digest = work?.advance(Number.POSITIVE_INFINITY) ?? null;
+    const digest = work?.advance(Infinity) ?? null;
     if (digest === null) return null;
     return { index: this.#components.applier.appliedIndex, version, digest: digest.toString(16).padStart(8, '0') };
   }

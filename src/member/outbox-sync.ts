@@ -7,13 +7,13 @@
  * - A withdrawn command is removed from the outbox before its caller is notified.
  * - A settled command is removed from the outbox before the group is allowed to discard its outcome.
  */
-import type { RaftError } from '../errors.ts';
+import { type Outcome, RaftError } from '../errors.ts';
 import type { SessionId } from '../machine/log-command.ts';
 import type { StoredProposal } from '../storage/storage.ts';
 import { Outbox, type OutboxInit } from './outbox.ts';
 import { PendingUpgrades } from './pending-upgrades.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
-import type { OutboxState, Proposal } from './proposal.ts';
+import type { Proposal } from './proposal.ts';
 
 /** For one session, which commands may be sent and which have been removed from the outbox. */
 interface OutboxProgress {
@@ -215,9 +215,16 @@ export class OutboxSync<Result> {
     return number === null || outbox === null || outbox.cancel(number) ? null : { outbox, number };
   }
 
-  /** Returns the outbox state of an unsent command at shutdown. Cancels its write if that has not started. */
-  stateAtShutdown(proposal: Proposal<Result>): OutboxState {
-    return this.#cancelOrLocate(proposal) === null ? 'not-kept' : proposal.outboxState;
+  /**
+   * Returns the error for an unsent command that is or may be in the outbox at shutdown; null if it is not. Cancels the
+   * command's write if that has not started.
+   */
+  errorAtShutdown(proposal: Proposal<Result>, error: (outcome: Outcome) => RaftError): RaftError | null {
+    if (this.#cancelOrLocate(proposal) === null || proposal.outboxState === 'not-kept') return null;
+    if (proposal.outboxState !== 'kept') return error('unknown');
+    const { code, message, cause } = error('unknown');
+    const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
+    return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
   }
 
   /** The sequence number up to which the group may discard this session's outcomes. */

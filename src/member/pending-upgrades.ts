@@ -6,6 +6,7 @@ import type { RaftCore } from '../core/raft-core.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../machine/log-command.ts';
+import type { MembershipRequests } from './membership-requests.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposal } from './proposal.ts';
@@ -20,8 +21,7 @@ export interface UpgradingMember {
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;
-  /** Requests a leadership transfer. Returns a function that cancels the request. */
-  readonly requestLeader: (id: NodeId) => () => void;
+  readonly membershipRequests: () => Pick<MembershipRequests, 'add'>;
 }
 
 type TrackedUpgrade = Pick<Proposal<unknown>, 'payload' | 'sequence' | 'isSentAhead' | 'whenSettled'>;
@@ -99,16 +99,27 @@ function migrationFailure(upgrade: Uint8Array, { definition, machine }: Upgradin
   return decodePayload(upgrade).version === definition.version ? machine.stateError : null;
 }
 
+/** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
+function requestLeader({ membershipRequests }: UpgradingMember, id: NodeId): () => void {
+  try {
+    const cancel = membershipRequests().add({ kind: 'transfer', id }, null, () => undefined);
+    return () => cancel('ABORTED', 'the transfer is no longer needed');
+  } catch (error) {
+    if (!(error instanceof RaftError)) throw error;
+    return () => undefined;
+  }
+}
+
 /**
  * Returns whether the upgrade can be sent to the current leader. A leader from an earlier release has no
  * `VersionGuard`, so this first requests a leadership transfer, and returns false until it happens or times out.
  */
 function isLeaderReady(upgrade: Uint8Array, member: UpgradingMember, currentWait: () => UpgradeWait): boolean {
-  const { raft, requestLeader } = member;
+  const { raft } = member;
   const successor = leaderForUpgrade(versionOf(upgrade), member);
   if (successor === null) return true;
   const wait = currentWait();
-  wait.cancelTransfer ??= requestLeader(successor);
+  wait.cancelTransfer ??= requestLeader(member, successor);
   return wait.ticks >= holdTimeouts * raft.electionTicks - 1;
 }
 

@@ -392,9 +392,8 @@ export class Proposals<Result> {
     this.#endSession();
     for (const proposal of assigned) proposal.settle({ kind: 'failed', error: error('unknown') });
     for (const proposal of unsent) {
-      const left = (mayRestart ? this.#outboxSync?.stateAtShutdown(proposal) : null) ?? 'not-kept';
-      const reason = error(left === 'not-kept' && !proposal.isSentAhead ? 'not-done' : 'unknown');
-      proposal.settle({ kind: 'failed', error: left === 'kept' ? stillInOutboxError(reason) : reason });
+      const inOutbox = mayRestart ? this.#outboxSync?.errorAtShutdown(proposal, error) : null;
+      proposal.settle({ kind: 'failed', error: inOutbox ?? error(proposal.isSentAhead ? 'unknown' : 'not-done') });
     }
   }
 
@@ -427,10 +426,4 @@ export function newProposals<Result>(
   const owner = device === null ? '' : `${device}.`;
   const part = (): string => random.below(0x1_0000_0000).toString(16).padStart(8, '0');
   return new Proposals((opened) => sessionId(`${owner}${part()}${part()}`, opened), clock, limits, outbox);
-}
-
-/** Returns the error, with outcome `unknown`, for a command that remains in the outbox when its member stops. */
-function stillInOutboxError({ code, message, cause }: RaftError): RaftError {
-  const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
-  return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
 }

@@ -23,7 +23,7 @@ export const watermarkRules = {
    */
   isPast(incarnations: Openings, commit: number, { mark, commit: reached }: Point): boolean {
     const position = incarnations.findIndex((incarnation) => incarnation.mark === mark);
-    if (position < 0) return mark < (incarnations[0]?.mark ?? Number.POSITIVE_INFINITY);
+    if (position < 0) return mark < (incarnations[0]?.mark ?? Infinity);
     return reached <= (incarnations[position + 1]?.commit ?? commit);
   },
 

@@ -3,12 +3,12 @@
  * happens, and describes the rules.
  */
 import { RaftError } from '../../errors.ts';
-import { checkMayRecover } from '../../group/replica.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
 import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import type { HostId } from '../../ids.ts';
 import type { AdmissionDenial, RefusalNotice } from '../../transport/transport.ts';
+import { checkMayRecover } from './recovery-precondition.ts';
 import { forceRecover, type RecoveryPolicy, replaceStaleStore, stepDown } from './recovery-steps.ts';
 import { compareRetainedLogs } from './retained-logs.ts';
 
