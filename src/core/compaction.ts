@@ -81,7 +81,7 @@ function tailStart({ log, options }: RaftState, end: Index): Index {
  */
 function neededByTransfers(replica: RaftState, snapshot: Snapshot): Index {
   const { log, links } = replica;
-  let needed = Number.POSITIVE_INFINITY;
+  let needed = Infinity;
   for (const [id, receiver] of receiversOf(replica)) {
     const { transfer, lastTransfer } = receiver;
     const index = Math.max('match' in receiver ? receiver.match : receiver.commit, lastTransfer?.snapshot.index ?? 0);

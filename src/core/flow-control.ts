@@ -100,7 +100,7 @@ export class Inflights {
 
   /** Removes the messages whose entries are all at or below the acknowledged `index`. */
   freeTo(index: Index): void {
-    while ((this.#window[0]?.lastIndex ?? Number.POSITIVE_INFINITY) <= index) {
+    while ((this.#window[0]?.lastIndex ?? Infinity) <= index) {
       this.#bytes -= this.#window.shift()?.bytes ?? 0;
     }
   }

@@ -124,8 +124,7 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
  * longer.
  */
 function measureRoundTrip(replica: RaftState, { progress }: Leader): void {
-  const ticksOf = (id: NodeId): number =>
-    id === replica.id ? 0 : (progress.get(id)?.roundTrip.ticks ?? Number.POSITIVE_INFINITY);
+  const ticksOf = (id: NodeId): number => (id === replica.id ? 0 : (progress.get(id)?.roundTrip.ticks ?? Infinity));
   const slowest = 0 - quorumIndex(replica.configuration, (id) => -ticksOf(id));
   if (Number.isFinite(slowest)) replica.roundTrip = slowest;
   if (replica.isIdle) replica.roundTrip = Math.max(replica.roundTrip, replica.options.electionTicks);

@@ -196,7 +196,7 @@ export function subscriberUnreachable({ subscribers }: RaftState, id: NodeId): v
   const subscriber = subscribers.get(id);
   if (subscriber === undefined) return;
   resetSubscriber(subscriber);
-  subscriber.ticksSinceRequest = Number.POSITIVE_INFINITY;
+  subscriber.ticksSinceRequest = Infinity;
 }
 
 function resetSubscriber(subscriber: Subscriber): void {

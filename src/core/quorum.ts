@@ -29,7 +29,7 @@ export function quorumIndex({ voters, outgoing }: Electorate, reached: (voter: N
 }
 
 function majorityIndex(voters: readonly NodeId[], reached: (voter: NodeId) => Index): Index {
-  if (voters.length === 0) return Number.POSITIVE_INFINITY;
+  if (voters.length === 0) return Infinity;
   // Insertion sort, in descending order. This runs on every acknowledgement, and groups are small.
   const indexes: Index[] = [];
   for (const voter of voters) {

@@ -420,7 +420,7 @@ export class RaftCore {
    * @param index the highest index that may be dropped
    * @returns the index of the last compacted entry
    */
-  compact(index: Index = Number.POSITIVE_INFINITY): Index {
+  compact(index: Index = Infinity): Index {
     return this.#run((replica) => compact(replica, index, true));
   }
 
@@ -431,7 +431,7 @@ export class RaftCore {
   compactWholly(): LogStart | null {
     return this.#run((replica) => {
       const before = replica.log.startIndex;
-      const index = compact(replica, Number.POSITIVE_INFINITY, false);
+      const index = compact(replica, Infinity, false);
       return index > before ? replica.startToWrite : null;
     });
   }

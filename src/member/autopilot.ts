@@ -196,7 +196,7 @@ class MemberFacts {
     const kind = this.#kindOf(id, now - lastActiveAt);
     // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An
     // offline learner gets none, because it may have been offline for days.
-    const first = kind === 'here' || votes ? now : Number.NEGATIVE_INFINITY;
+    const first = kind === 'here' || votes ? now : -Infinity;
     const since = before?.kind === kind ? before.since : before === undefined ? first : now;
     const { isHidden, isPhone } = (id === own ? page() : peers.reportOf(id)) ?? visiblePage;
     const hiddenSince = isHidden ? (before?.hiddenSince ?? now) : null;

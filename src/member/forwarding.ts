@@ -292,7 +292,7 @@ export class Forwarding<Result> {
   #checkedAtOf({ proposer, from }: Propose): Index {
     const { peers, raft, machine } = this.#init;
     const version = peers.machineVersionOf(proposer) ?? peers.machineVersionOf(from) ?? 0;
-    return version >= (machine.version ?? Number.POSITIVE_INFINITY) ? raft.appliedIndex : 0;
+    return version >= (machine.version ?? Infinity) ? raft.appliedIndex : 0;
   }
 
   /**

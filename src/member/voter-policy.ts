@@ -219,7 +219,7 @@ function byTimeOnline(one: KnownMember, other: KnownMember): number {
 /** Returns the first member with the lowest cost; null if there is none. */
 function best(members: readonly KnownMember[], costOf: (member: KnownMember) => number): KnownMember | null {
   let found: KnownMember | null = null;
-  let lowest = Number.POSITIVE_INFINITY;
+  let lowest = Infinity;
   for (const member of members) {
     const itsCost = costOf(member);
     if (itsCost >= lowest) continue;

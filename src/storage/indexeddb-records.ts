@@ -60,7 +60,7 @@ export class IndexedDbRecords implements RecordTables {
   }
 
   async #lastNumber(database: OpenDatabase): Promise<number> {
-    const all = rangeOf(this.#group, 0, Number.POSITIVE_INFINITY);
+    const all = rangeOf(this.#group, 0, Infinity);
     const last = await readAtOnce(database, 'hardStates', (store) => store.openKeyCursor(all, 'prev'));
     return last?.primaryKey[1] ?? 0;
   }
@@ -93,7 +93,7 @@ export class IndexedDbRecords implements RecordTables {
   }
 
   async #readAll(table: TableReader): Promise<StoredRecords> {
-    const all = rangeOf(this.#group, 0, Number.POSITIVE_INFINITY);
+    const all = rangeOf(this.#group, 0, Infinity);
     const [start, snapshots, numbers, states, indexes, values, slots, commands] = await Promise.all([
       table('starts').get(this.#group),
       table('snapshots').get(this.#group),
@@ -139,7 +139,7 @@ export class IndexedDbRecords implements RecordTables {
     for (const change of changes) {
       if (change.table !== 'hardStates' || !('bytes' in change)) continue;
       const [number = 0] = change.key;
-      const behind = rangeOf(this.#group, number, Number.POSITIVE_INFINITY);
+      const behind = rangeOf(this.#group, number, Infinity);
       const [found] = await readAtOnce(database, 'hardStates', (store) => store.getAll(behind, 1));
       if (found === undefined) return false;
       if (found.length !== change.bytes.length || found.some((byte, i) => byte !== change.bytes[i]))
@@ -149,7 +149,7 @@ export class IndexedDbRecords implements RecordTables {
   }
 
   async check(last: number): Promise<void> {
-    const range = rangeOf(this.#group, last, Number.POSITIVE_INFINITY);
+    const range = rangeOf(this.#group, last, Infinity);
     const numbers = await this.#connection.use('reading the storage', (database) =>
       readAtOnce(database, 'hardStates', (store) => store.getAllKeys(range, 2)),
     );

@@ -82,7 +82,7 @@ export async function verifiedStateIn(file: BackupFile): Promise<CommittedState>
   }
   const stored = await storedIn(file);
   if (stored === null) throw new RaftError('INVALID_ARGUMENT', 'the backup contains no data');
-  return { ...stored, state: logUpTo(stored.state, Number.POSITIVE_INFINITY) };
+  return { ...stored, state: logUpTo(stored.state, Infinity) };
 }
 
 /**

@@ -59,13 +59,12 @@ export class StoredEntries {
     const [firsts, checksums] = [this.#firsts, this.#checksums];
     let [compacted, kept] = [0, firsts.length];
     if (start !== null) {
-      while (compacted + 1 < kept && (firsts[compacted + 1] ?? Number.POSITIVE_INFINITY) <= start.index + 1)
-        compacted++;
+      while (compacted + 1 < kept && (firsts[compacted + 1] ?? Infinity) <= start.index + 1) compacted++;
       if (compacted > 0) changes.push({ table: 'entries', from: 0, to: firsts[compacted] ?? 0 });
     }
     if (truncateFrom !== null) {
       while (kept > compacted && (firsts[kept - 1] ?? -1) >= truncateFrom) kept--;
-      changes.push({ table: 'entries', from: truncateFrom, to: Number.POSITIVE_INFINITY });
+      changes.push({ table: 'entries', from: truncateFrom, to: Infinity });
     }
     const records = encodeEntries(entries);
     // If no entries follow a truncation, write an empty record to override the tail of the preceding record.

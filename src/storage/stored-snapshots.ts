@@ -59,7 +59,7 @@ export class StoredSnapshots {
     this.#sum = record instanceof Uint8Array ? checksumOf(record) : 0;
     const slots = this.#retained.map(({ slot }) => slot).sort((a, b) => a - b);
     this.#nextSlot = (slots.at(-1) ?? 0) + 1;
-    const borders = [-1, ...slots, Number.POSITIVE_INFINITY];
+    const borders = [-1, ...slots, Infinity];
     const changes: Change[] = [];
     for (const [i, to] of borders.slice(1).entries()) {
       const from = (borders[i] ?? 0) + 1;
@@ -89,7 +89,7 @@ export class StoredSnapshots {
     }
     const checksum = crc32c(data, staged.checksum);
     const bytes = offset + data.byteLength;
-    const { bytes: whole = Number.POSITIVE_INFINITY } = snapshot;
+    const { bytes: whole = Infinity } = snapshot;
     if (bytes > whole || (bytes === whole && checksum !== snapshot.checksum)) {
       this.abandon(snapshot.id);
       const message = `the snapshot at index ${snapshot.index} has the wrong size or checksum: restart the transfer`;
