@@ -73,7 +73,7 @@ class DistantServer extends SimServer {
     this.sockets++;
     tab.after(2 * roundTripMs, () => {
       const { run } = this;
-      if (run !== null) socket.dial(this.#network, run.process, () => run.accept(url));
+      if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(url, upgrade));
     });
     return socket;
   }

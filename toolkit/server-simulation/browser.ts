@@ -52,7 +52,7 @@ export class Browser {
     const tab = new SimProcess(this.#webRtc.network.scheduler, this.computer);
     this.tabsOpened++;
     tab.environment = {
-      fetch: (body, signal) => this.#server.fetch(tab, body, signal),
+      fetch: (url, body, signal) => this.#server.fetch(tab, url, body, signal),
       openChannel: (name) => this.#channels.open(tab, name),
       session: new Map(),
     };

@@ -100,7 +100,7 @@ export class Page {
     const host = (this.#host = await this.browser.openHost(this.process));
     const options = {
       machine: machineOf(plan, this.build, this.#stage.report),
-      server: this.#stage.server.address,
+      server: this.#stage.server.addressOf(plan.serverName),
       outbox: plan.hasOutbox,
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },
       waiting: ({ reason }: { readonly reason: string }) => void (this.waitsFor = reason),

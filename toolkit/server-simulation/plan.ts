@@ -6,6 +6,8 @@ export const dayMs: number = 24 * hourMs;
 
 export interface GroupPlan {
   readonly name: string;
+  /** The name on the server that hosts it, as in `/g/NAME`. */
+  readonly serverName: string;
   /** The first machine version that has `may`; null for a group without access control. */
   readonly accessControlFrom: 1 | 2 | null;
   /** Whether pages open it by its name. */
@@ -30,6 +32,8 @@ export interface ServerPlan {
 export interface Plan {
   readonly groups: readonly GroupPlan[];
   readonly server: ServerPlan;
+  /** Whether the server is part of an application, with names and a backend. */
+  readonly hasBackend: boolean;
   readonly browsers: number;
   /** The share of browsers that can reach other browsers. */
   readonly webRtcShare: number;
@@ -39,6 +43,9 @@ export interface Plan {
   readonly rounds: number;
   readonly stepsPerRound: number;
 }
+
+/** Seeds from here on have names and a backend. Those below run `flotilla serve` at its root address. */
+export const firstBackendSeed = 4_000_000_000;
 
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
@@ -50,6 +57,7 @@ export function drawPlan(dice: Dice): Plan {
   return {
     groups: names.map((name) => ({
       name,
+      serverName: '',
       accessControlFrom: dice.pick([null, null, 1, 1, 1, 2]),
       isRoom: dice.chance(0.4),
       hasOutbox: dice.chance(0.5),
@@ -64,10 +72,20 @@ export function drawPlan(dice: Dice): Plan {
       backupsKept: dice.pick([1, 3]),
       keepsVote: dice.chance(0.6),
     },
+    hasBackend: false,
     browsers: dice.between(2, 4),
     webRtcShare: 0.7,
     isFirstClockWrong: false,
     rounds: names.length === 1 && dice.chance(0.25) ? 2 : 1,
     stepsPerRound: dice.between(20, 40),
   };
+}
+
+/** Adds the choices of the seeds from `firstBackendSeed` on. Two groups may share a name. */
+export function withBackend(plan: Plan, dice: Dice): Plan {
+  const groups = plan.groups.map((group) => ({
+    ...group,
+    serverName: dice.pick(['', 'team', 'team', 'Team-2', 'Team-2']),
+  }));
+  return { ...plan, groups, hasBackend: true };
 }

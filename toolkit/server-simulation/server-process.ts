@@ -1,56 +1,62 @@
-/**
- * One run of `flotilla serve`: the real `ServerCore` and the real signaling connections, with simulated sockets in
- * place of the HTTP server.
- */
-import type { WebSocket } from 'ws';
-import { Connection } from '../../signaling-server/connection.ts';
-import { defaultSignalingServerOptions } from '../../signaling-server/options.ts';
-import { decodeInvite } from '../../src/identity/invite.ts';
-import { openFromPage } from '../../src/features/server/server-public-key.ts';
+/** One run of a server: the real `NameRegistry` on a `DirectoryStore`, with a simulated router in place of HTTP. */
 import { openHostWith } from '../../src/node/node-host.ts';
+import type { AnyGroup } from '../../src/node/always-on.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
-import { ServerCore, type ServerPlatform } from '../../src/node/serve/server-core.ts';
+import { type Readiness, ServerCore, type ServerPlatform } from '../../src/node/serve/server-core.ts';
+import type { ServerSettings } from '../../src/node/serve/server-settings.ts';
+import { DirectoryStore } from '../../src/server/directory-store.ts';
+import { NameRegistry } from '../../src/server/name-registry.ts';
+import type { NameStore } from '../../src/server/name-store.ts';
+import { pathOfName } from '../../src/server/names.ts';
+import { describeEvent, type ServerLogEvent } from '../../src/server/problem-log.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { watchClaims } from './claims.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
+import { SimRouter } from './router.ts';
 import type { LevelDisk } from './world/level-disk.ts';
 import type { MemoryFiles } from './world/memory-files.ts';
 import type { SimProcess } from './world/scheduler.ts';
-import type { SimSocket } from './world/web-socket.ts';
+import type { TakeSocket } from './world/web-socket.ts';
 
 const url = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */
 const gracePeriodMs = 10_000;
 
-const openDatabase = (process: SimProcess, disk: LevelDisk): Promise<LevelDatabase> =>
+/** What a server process gets from its computer and from the run. */
+export interface ServerProcessInit {
+  readonly process: SimProcess;
+  readonly disk: LevelDisk;
+  readonly files: MemoryFiles;
+  readonly plan: ServerPlan;
+  readonly report: Report;
+}
+
+const openDatabase = ({ process, disk }: ServerProcessInit): Promise<LevelDatabase> =>
   LevelDatabase.openWith(() => Promise.resolve(disk.open(process)), 'data');
 
-const platformOf = (process: SimProcess, database: LevelDatabase, files: MemoryFiles): ServerPlatform => ({
-  clock: process,
-  database,
-  files: files.open(process),
-  openHost: (links) => openHostWith(database, links),
-  url: () => url,
+const openStore = async (init: ServerProcessInit): Promise<NameStore> =>
+  watchClaims(await DirectoryStore.open(await openDatabase(init)), init.report);
+
+const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'advise'> => ({
+  ...plan,
+  data: 'data',
+  maxGroups: 10,
+  backups: { directory: files.folder, everyMs: plan.backupEveryMs, kept: plan.backupsKept },
 });
 
 /** Restores the backup folder as `runAdminCommand` does when no server runs. Call it in an event of the process. */
-export async function restoreOffline(
-  process: SimProcess,
-  disk: LevelDisk,
-  files: MemoryFiles,
-  plan: ServerPlan,
-): Promise<RestoreResult> {
-  const database = await openDatabase(process, disk);
-  const settings = {
-    ...plan,
-    data: 'data',
-    maxGroups: 10,
-    backups: null,
-    forgetAfterMs: null,
-    advise: () => undefined,
+export async function restoreOffline(init: ServerProcessInit): Promise<RestoreResult> {
+  const { process, files } = init;
+  const database = await openDatabase(init);
+  const settings = { ...settingsOf(init), backups: null, forgetAfterMs: null, advise: () => undefined };
+  const platform: ServerPlatform = {
+    ...{ clock: process, database, files: files.open(process) },
+    openHost: (links) => openHostWith(database, links),
+    url: () => url,
   };
   try {
-    const core = await ServerCore.open(platformOf(process, database, files), settings, files.folder);
+    const core = await ServerCore.open(platform, settings, files.folder);
     return await core.restore(files.folder).finally(() => core.close());
   } finally {
     await database.close();
@@ -62,113 +68,104 @@ export class ServerProcess {
   /** The lines of its log that are not resolved, by subject. */
   readonly advice: Map<string, string> = new Map();
   /** Null while it starts. */
-  core: ServerCore | null = null;
+  names: NameRegistry | null = null;
+  router: SimRouter | null = null;
   servingSince: number = Number.POSITIVE_INFINITY;
   isClosing = false;
-  readonly #report: Report;
-  readonly #connections = new Set<Connection>();
-  #database: LevelDatabase | null = null;
+  readonly #init: ServerProcessInit;
 
-  constructor(process: SimProcess, disk: LevelDisk, files: MemoryFiles, plan: ServerPlan, report: Report) {
+  constructor(init: ServerProcessInit) {
+    const { process, report } = init;
     this.process = process;
-    this.#report = report;
+    this.#init = init;
     process.later(() => {
-      this.#start(disk, files, plan).catch((error: unknown) => {
+      this.#start().catch((error: unknown) => {
         report.tell(`the server cannot start: ${String(error)}`);
         process.exit();
       });
     });
   }
 
-  async #start(disk: LevelDisk, files: MemoryFiles, plan: ServerPlan): Promise<void> {
-    const { process } = this;
-    const database = await openDatabase(process, disk);
-    this.#database = database;
-    const backups = { directory: files.folder, everyMs: plan.backupEveryMs, kept: plan.backupsKept };
-    this.core = await ServerCore.open(platformOf(process, database, files), {
-      ...plan,
-      data: 'data',
-      maxGroups: 10,
-      backups,
-      advise: (subject, advice) => this.#log(subject, advice),
+  async #start(): Promise<void> {
+    const { process, files, report } = this.#init;
+    this.names = await NameRegistry.open({
+      store: await openStore(this.#init),
+      clock: process,
+      files: files.open(process),
+      settings: settingsOf(this.#init),
+      url: () => url,
+      log: (event) => this.#log(event),
     });
+    this.router = new SimRouter(process, this.names, report);
     this.servingSince = process.trueNow;
-    process.every(1000, () => {
-      for (const connection of this.#connections) connection.check(process.now());
-    });
   }
 
-  #log(subject: string, advice: string | null): void {
-    if ((this.advice.get(subject) ?? null) === advice) return;
-    if (advice === null) this.advice.delete(subject);
-    else this.advice.set(subject, advice);
-    this.#report.tell(`server log: ${subject}: ${advice ?? 'resolved'}`);
+  #log(event: ServerLogEvent): void {
+    const { name, subject, problem } = event;
+    // A group has only one name.
+    const key = name === '' || subject.startsWith('group ') ? subject : `${name}: ${subject}`;
+    if (problem === null) this.advice.delete(key);
+    else this.advice.set(key, problem);
+    this.#init.report.tell(`server log: ${describeEvent(event)}`);
   }
 
   /** What applications pass as `server`. */
-  get address(): string {
-    return `${url}#${this.core?.key.publicKey ?? ''}`;
+  address(name: string): string {
+    return `${url}${pathOfName(name)}#${this.names?.key.publicKey ?? ''}`;
+  }
+
+  /** The core of the empty name, which is always open. Null while the process starts. */
+  get core(): ServerCore | null {
+    return this.names?.find('')?.core ?? null;
+  }
+
+  /** The groups that are loaded, in all names. */
+  get groups(): readonly AnyGroup[] {
+    return this.names?.servers.flatMap(({ core }) => core.groups) ?? [];
+  }
+
+  /** The readiness of each open name. */
+  get readiness(): readonly Readiness[] {
+    return this.names?.servers.map(({ core }) => core.readiness()) ?? [];
   }
 
   describe(): string {
-    const groups = this.core?.groups.map((group) => {
+    const groups = this.groups.map((group) => {
       const { role, term, commit, lastIndex, members } = group.status().member;
       const peers = members.map(({ id, kind, connected }) => `${id.slice(0, 4)} ${kind}${connected ? '' : ' away'}`);
       return { role, term, commit, lastIndex, members: peers.join(', ') };
     });
-    return JSON.stringify({ readyz: this.core?.readiness(), log: [...this.advice.values()], groups });
+    return JSON.stringify({ readyz: this.readiness, log: [...this.advice.values()], groups });
   }
 
-  /** SIGTERM. */
+  /** See `SimRouter.accept`. A process that is starting refuses the connection. */
+  accept(target: URL, upgrade: (take: TakeSocket | null) => void): void {
+    if (this.router === null) upgrade(null);
+    else this.router.accept(target, upgrade);
+  }
+
+  /** SIGTERM. Closes in the order of `NodeServer.close`. */
   terminate(): void {
-    const { process, core } = this;
+    const { process, names, router } = this;
     if (this.isClosing) return;
     this.isClosing = true;
-    process.after(core === null ? 0 : gracePeriodMs, () => process.exit());
+    process.after(names === null ? 0 : gracePeriodMs, () => process.exit());
     const close = async (): Promise<void> => {
-      await core?.close();
-      for (const connection of this.#connections) connection.end('draining', 'the server is closing');
-      await this.#database?.close();
+      await names?.closeGroups();
+      router?.close();
+      await names?.close();
       process.later(() => process.exit());
     };
-    if (core !== null) process.later(() => void close());
-  }
-
-  /** Returns what takes a WebSocket to this address; null refuses it. */
-  accept({ pathname }: URL): ((socket: SimSocket) => void) | null {
-    const { core } = this;
-    const [, ticket] = /^\/link\/(.+)$/.exec(pathname) ?? [];
-    if (core === null) return null;
-    if (ticket !== undefined)
-      return core.acceptor.isExpected(ticket) ? (socket) => core.acceptor.accept(ticket, socket) : null;
-    return (socket) => {
-      const connection = new Connection(socket as unknown as WebSocket, '', core.topics, defaultSignalingServerOptions);
-      this.#connections.add(connection);
-      socket.once('close', () => this.#connections.delete(connection));
-    };
-  }
-
-  /** `POST /keep`. Resolves with null if the request ends without an answer. */
-  async keep(body: Uint8Array): Promise<Response | null> {
-    const { core } = this;
-    if (core === null) return null;
-    try {
-      const invite = decodeInvite(new TextDecoder().decode(await openFromPage(core.key, body)));
-      const refusal = await core.keep(invite, null);
-      return { ok: refusal === null, status: refusal ? 400 : 204, json: () => Promise.resolve(refusal) } as Response;
-    } catch (error) {
-      this.#report.tell(`the server fails a request: ${String(error)}`);
-      return null;
-    }
+    if (names !== null) process.later(() => void close());
   }
 
   /** Runs a command of the operator. Resolves with its error if it fails, or if the process exits first. */
-  command<Result>(action: (core: ServerCore) => Promise<Result>): Promise<Result | Error> {
+  command<Result>(action: (names: NameRegistry) => Promise<Result>): Promise<Result | Error> {
     return new Promise((resolve) => {
-      const { core, process } = this;
-      if (core === null) throw new Error('the server has not started');
+      const { names, process } = this;
+      if (names === null) throw new Error('the server has not started');
       process.atExit(() => resolve(new Error('the server has exited')));
-      process.later(() => void action(core).then(resolve, resolve));
+      process.later(() => void action(names).then(resolve, resolve));
     });
   }
 }

@@ -1,9 +1,11 @@
 /** The server's computer: its disks, which outlive the process, and the faults that the workload causes there. */
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
+import { pathOfName } from '../../src/server/names.ts';
+import type { PageResponse } from '../../src/server/page-requests.ts';
 import type { ServerPlan } from './plan.ts';
 import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
-import { restoreOffline, ServerProcess } from './server-process.ts';
+import { restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
 import { LevelDisk } from './world/level-disk.ts';
 import { MemoryFiles } from './world/memory-files.ts';
 import type { Network } from './world/network.ts';
@@ -11,6 +13,10 @@ import { Computer, SimProcess } from './world/scheduler.ts';
 import { SimSocket } from './world/web-socket.ts';
 
 const backupWithinMs = 900;
+
+/** Node's `Response` may return to the real event loop while its body is read. */
+const responseOf = ({ status, json }: PageResponse): Response =>
+  ({ ok: status < 300, status, json: () => Promise.resolve(json) }) as Response;
 
 export class SimServer {
   readonly computer: Computer = new Computer();
@@ -71,7 +77,7 @@ export class SimServer {
   /** The process, if it serves pages. */
   get serving(): ServerProcess | null {
     const { run } = this;
-    return run?.process.isAlive === true && run.core !== null && !run.isClosing ? run : null;
+    return run?.process.isAlive === true && run.names !== null && !run.isClosing ? run : null;
   }
 
   /** Since when it has served without any fault; in the future while there is one. */
@@ -81,7 +87,7 @@ export class SimServer {
   }
 
   get isReady(): boolean {
-    return this.serving?.core?.readiness().status === 'ok';
+    return this.serving?.readiness.every(({ status }) => status === 'ok') === true;
   }
 
   /** The unsettled lines of its log. */
@@ -118,7 +124,17 @@ export class SimServer {
     if (this.run?.process.isAlive === true || this.#isLocked) return;
     const process = new SimProcess(this.#network.scheduler, this.computer);
     this.#report.tell('the server starts');
-    this.run = new ServerProcess(process, this.disk, this.files, this.#plan, this.#report);
+    this.run = new ServerProcess(this.#initOf(process));
+  }
+
+  #initOf(process: SimProcess): ServerProcessInit {
+    const { disk, files } = this;
+    return { process, disk, files, plan: this.#plan, report: this.#report };
+  }
+
+  /** The address of a name, as applications were given it. */
+  addressOf(name: string): string {
+    return this.address.replace('#', `${pathOfName(name)}#`);
   }
 
   /** `--restore FOLDER` in a process of its own. Fails if the server runs. */
@@ -127,7 +143,7 @@ export class SimServer {
     this.#isLocked = true;
     const process = new SimProcess(this.#network.scheduler, this.computer);
     const result = await new Promise<RestoreResult | Error>((resolve) => {
-      process.later(() => void restoreOffline(process, this.disk, this.files, this.#plan).then(resolve, resolve));
+      process.later(() => void restoreOffline(this.#initOf(process)).then(resolve, resolve));
     });
     await this.#network.scheduler.sleep(1);
     process.exit();
@@ -163,7 +179,7 @@ export class SimServer {
       return this.serving?.process.isStalled === false;
     };
     if (!(await scheduler.until(isUp, 60_000))) this.#report.fail('liveness', 'the server does not start');
-    const address = this.serving?.address ?? '';
+    const address = this.serving?.address('') ?? '';
     this.address ||= address;
     if (address !== this.address) this.#report.fail('liveness', 'the address of the server has changed');
   }
@@ -171,12 +187,12 @@ export class SimServer {
   dial(tab: SimProcess, url: URL): SimSocket {
     const socket = new SimSocket(tab);
     const { run } = this;
-    if (run !== null) socket.dial(this.#network, run.process, () => run.accept(url));
+    if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(url, upgrade));
     return socket;
   }
 
   /** `POST /keep`, the only request that pages make. */
-  fetch(tab: SimProcess, body: Uint8Array, signal: AbortSignal | null): Promise<Response> {
+  fetch(tab: SimProcess, url: URL, body: Uint8Array, signal: AbortSignal | null): Promise<Response> {
     return new Promise((resolve, reject) => {
       const { run } = this;
       const unreachable = (): void => reject(new TypeError('fetch failed'));
@@ -188,9 +204,9 @@ export class SimServer {
       const forget = run.process.atExit(() => back.send(unreachable));
       signal?.addEventListener('abort', unreachable);
       this.#network.pipe(tab, run.process).send(() => {
-        void run.keep(body).then((response) => {
+        void Promise.resolve(run.router?.request(url, body) ?? null).then((response) => {
           forget();
-          back.send(response === null ? unreachable : () => resolve(response));
+          back.send(response === null ? unreachable : () => resolve(responseOf(response)));
         });
       });
     });

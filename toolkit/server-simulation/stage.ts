@@ -5,7 +5,7 @@ import { Browser } from './browser.ts';
 import { focuses, type FocusName, focusOf, withFocus } from './focus.ts';
 import type { Link } from './model/rights.ts';
 import { Page, type PageContext } from './page.ts';
-import { drawClockError, drawPlan, hourMs, type Plan } from './plan.ts';
+import { drawClockError, drawPlan, firstBackendSeed, hourMs, type Plan, withBackend } from './plan.ts';
 import { Report } from './report.ts';
 import { SimServer } from './server.ts';
 import { Site } from './site.ts';
@@ -31,7 +31,8 @@ export class Stage implements PageContext {
   constructor(seed: number) {
     this.dice = new Dice(seed, 1);
     this.focus = focusOf(seed);
-    const plan = drawPlan(this.dice);
+    const drawn = drawPlan(this.dice);
+    const plan = seed < firstBackendSeed ? drawn : withBackend(drawn, new Dice(seed, 3));
     this.plan = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);

@@ -35,7 +35,9 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
   );
   site.rollBack(file.createdAt, ({ storedAt }) => storedAt !== null);
   const restore = async (): Promise<void> => {
-    const result = await server.serving?.command(async (core) => (await core.restore(file.path)).report);
+    const result = await server.serving?.command(
+      async (names) => (await names.call(site.plan.serverName, 'restore', file.path)).report,
+    );
     report.tell(`--restore ${outcomeOf(result)}`);
     if (typeof result === 'string') report.count('group restored');
   };
@@ -50,7 +52,7 @@ function recover({ server, scheduler, report }: Stage, site: Site): Promise<void
   report.tell(`the operator recovers ${site.name}`);
   site.rollBack(scheduler.now, ({ storedAt }) => storedAt !== null);
   const run = async (): Promise<void> => {
-    const result = await server.serving?.command((core) => core.recover(id));
+    const result = await server.serving?.command((names) => names.call(site.plan.serverName, 'recover', id));
     report.tell(`--recover ${outcomeOf(result)}`);
     if (typeof result === 'string') report.count('group recovered');
   };
@@ -108,7 +110,7 @@ async function loseDisk(stage: Stage): Promise<void> {
   for (let attempts = 1; ; attempts++) {
     await server.untilServing();
     const wasHealthy = server.healthySince <= scheduler.now;
-    const result = await server.serving?.command((core) => core.restore(server.files.folder));
+    const result = await server.serving?.command((names) => names.call('', 'restore', server.files.folder));
     report.tell(`--restore ${outcomeOf(result instanceof Error ? result : result?.report)}`);
     if (result !== undefined && !(result instanceof Error) && isRestored(result)) break;
     if (wasHealthy && attempts >= 5) report.fail('liveness', 'the server cannot be restored from its backup folder');

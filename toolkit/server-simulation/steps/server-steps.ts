@@ -53,7 +53,7 @@ async function unload(stage: Stage): Promise<boolean> {
   const { server, scheduler, report, plan } = stage;
   for (const page of stage.pages) stage.close(page);
   const limitMs = plan.server.closeAfterMs + 20_000;
-  const isUnloaded = await scheduler.until(() => server.serving?.core?.groups.length === 0, limitMs);
+  const isUnloaded = await scheduler.until(() => server.serving?.groups.length === 0, limitMs);
   if (isUnloaded) report.count('group unloaded');
   return isUnloaded;
 }
@@ -76,7 +76,7 @@ async function passDays(stage: Stage): Promise<boolean> {
     site.expire();
   }
   const due = sites.filter(({ kept, rights }) => kept !== null && rights.areClocksTrusted).length;
-  const hosted = server.serving?.core?.readiness().groups ?? due;
+  const hosted = (await server.serving?.names?.countGroups()) ?? due;
   if (hosted < due) report.fail('durability', `the server has ${hosted} groups, but ${due} have not expired`);
   return true;
 }

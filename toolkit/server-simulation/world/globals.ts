@@ -73,7 +73,8 @@ function install(): void {
     clearTimeout: clear,
     clearInterval: clear,
     queueMicrotask: (action: () => void) => current().defer(action),
-    fetch: (_url: unknown, { body, signal = null }: RequestInit) => environment().fetch(body as Uint8Array, signal),
+    fetch: (url: URL | string, { body, signal = null }: RequestInit) =>
+      environment().fetch(new URL(url), body as Uint8Array, signal),
     BroadcastChannel: function openChannel(name: string) {
       return environment().openChannel(name);
     },

@@ -1,5 +1,5 @@
-/** The backup volume: one folder whose files and names survive a power loss only after they were synced. */
-import { basename } from 'node:path';
+/** The backup volume: folders whose files and names survive a power loss only after they were synced. */
+import { basename, dirname } from 'node:path';
 import type { ServerFiles } from '../../../src/node/serve/server-files.ts';
 import type { Dice } from './dice.ts';
 import type { SimProcess } from './scheduler.ts';
@@ -25,7 +25,9 @@ function blobOf(bytes: Uint8Array): Blob {
 export class MemoryFiles {
   readonly folder = '/backups';
   readonly #dice: Dice;
-  #names = new Map<string, Inode>();
+  readonly #folders = new Set([this.folder]);
+  /** By path. */
+  readonly #names = new Map<string, Inode>();
   #syncedNames = new Map<string, Inode>();
 
   constructor(dice: Dice) {
@@ -34,8 +36,8 @@ export class MemoryFiles {
 
   /** The files whose names match. */
   find(pattern: RegExp): readonly { readonly path: string; readonly createdAt: number }[] {
-    const matching = [...this.#names].filter(([name]) => pattern.test(name));
-    return matching.map(([name, { createdAt }]) => ({ path: `${this.folder}/${name}`, createdAt }));
+    const matching = [...this.#names].filter(([path]) => pattern.test(basename(path)));
+    return matching.map(([path, { createdAt }]) => ({ path, createdAt }));
   }
 
   /** Each name that was not synced may have its old or its new file, and each such file may be empty. */
@@ -49,38 +51,56 @@ export class MemoryFiles {
     this.#syncedNames = new Map(this.#names);
   }
 
+  #list(folder: string): readonly string[] | null {
+    if (!this.#folders.has(folder)) return null;
+    return [...this.#names.keys(), ...this.#folders]
+      .filter((path) => dirname(path) === folder)
+      .map((path) => basename(path));
+  }
+
+  #syncFolder(folder: string): void {
+    this.#syncedNames = new Map([
+      ...[...this.#syncedNames].filter(([path]) => dirname(path) !== folder),
+      ...[...this.#names].filter(([path]) => dirname(path) === folder),
+    ]);
+  }
+
   open(process: SimProcess): ServerFiles {
     const perform = async <Value>(action: () => Value): Promise<Value> => {
       await process.pause(this.#dice.fraction() * 3);
       return action();
     };
     const inodeAt = (path: string): Inode => {
-      const inode = this.#names.get(basename(path));
+      const inode = this.#names.get(path);
       if (inode === undefined) throw new Error(`ENOENT: no such file or directory, ${path}`);
       return inode;
     };
     return {
-      makeFolder: () => Promise.resolve(),
-      list: (path) => perform(() => (path === this.folder ? [...this.#names.keys()] : null)),
-      open: (path) => perform(() => (this.#names.has(basename(path)) ? blobOf(inodeAt(path).bytes) : null)),
+      makeFolder: (path) => {
+        for (let folder = path; folder.startsWith(this.folder); folder = dirname(folder)) this.#folders.add(folder);
+        return Promise.resolve();
+      },
+      list: (path) => perform(() => this.#list(path)),
+      open: (path) => perform(() => (this.#names.has(path) ? blobOf(inodeAt(path).bytes) : null)),
       write: async (path, content) => {
+        if (!this.#folders.has(dirname(path))) throw new Error(`ENOENT: no such file or directory, ${path}`);
         const inode: Inode = { createdAt: process.trueNow, bytes: new Uint8Array(0), isSynced: false };
-        this.#names.set(basename(path), inode);
+        this.#names.set(path, inode);
         const pieces: Uint8Array[] = [];
         for await (const piece of content) pieces.push(new Uint8Array(piece));
         await perform(() => (inode.bytes = new Uint8Array(Buffer.concat(pieces))));
       },
       sync: (path) =>
         perform(() => {
-          if (path === this.folder) this.#syncedNames = new Map(this.#names);
+          if (this.#folders.has(path)) this.#syncFolder(path);
           else inodeAt(path).isSynced = true;
         }),
       rename: (from, to) =>
         perform(() => {
-          this.#names.set(basename(to), inodeAt(from));
-          this.#names.delete(basename(from));
+          this.#names.set(to, inodeAt(from));
+          this.#names.delete(from);
         }),
-      remove: (path) => perform(() => void this.#names.delete(basename(path))),
+      remove: (path) => perform(() => void this.#names.delete(path)),
     };
   }
 }

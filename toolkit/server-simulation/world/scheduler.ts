@@ -54,7 +54,7 @@ export class Scheduler {
 
 /** The web APIs that differ from process to process. */
 export interface Environment {
-  readonly fetch: (body: Uint8Array, signal: AbortSignal | null) => Promise<Response>;
+  readonly fetch: (url: URL, body: Uint8Array, signal: AbortSignal | null) => Promise<Response>;
   readonly openChannel: (name: string) => Pick<BroadcastChannel, 'postMessage' | 'close'>;
   readonly session: Map<string, string>;
 }

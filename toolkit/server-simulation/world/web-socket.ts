@@ -8,6 +8,9 @@ const abnormalClosure = 1006;
 
 type Listener = (event: { readonly data: unknown; readonly reason: string }) => void;
 
+/** Takes the server's end of a new connection. */
+export type TakeSocket = (socket: SimSocket) => void;
+
 export class SimSocket extends EventEmitter {
   readonly OPEN: number = open;
   readonly bufferedAmount = 0;
@@ -27,9 +30,9 @@ export class SimSocket extends EventEmitter {
 
   /**
    * Connects this socket to a process.
-   * @param accept runs there, and returns what takes the other end; null refuses the connection
+   * @param accept runs there, and calls `upgrade` with what takes the other end; null refuses the connection
    */
-  dial(network: Network, server: SimProcess, accept: () => ((socket: SimSocket) => void) | null): void {
+  dial(network: Network, server: SimProcess, accept: (upgrade: (take: TakeSocket | null) => void) => void): void {
     const [there, back] = [network.pipe(this.#process, server), network.pipe(server, this.#process)];
     const refuse = (): void => back.send(() => this.#closed(abnormalClosure, ''));
     if (!server.isAlive) {
@@ -37,10 +40,9 @@ export class SimSocket extends EventEmitter {
       return;
     }
     const forget = server.atExit(refuse);
-    there.send(() => {
+    const upgrade = (take: TakeSocket | null): void => {
       forget();
-      const take = this.readyState === connecting ? accept() : null;
-      if (take === null) {
+      if (take === null || this.readyState !== connecting) {
         refuse();
         return;
       }
@@ -54,7 +56,8 @@ export class SimSocket extends EventEmitter {
         this.emit('open');
       });
       take(other);
-    });
+    };
+    there.send(() => (this.readyState === connecting ? accept(upgrade) : upgrade(null)));
   }
 
   addEventListener(type: string, listener: Listener): void {

@@ -1,0 +1,23 @@
+/** Records the claims of a store, and checks that a name has one owner at a time. */
+import type { NameStore } from '../../src/server/name-store.ts';
+import type { Report } from './report.ts';
+
+export function watchClaims(store: NameStore, report: Report): NameStore {
+  const claim = store.claim.bind(store);
+  const owned = new Set<string>();
+  store.claim = async (name) => {
+    const claimed = await claim(name);
+    if (owned.has(name)) report.fail('durability', `the name "${name}" is claimed twice`);
+    owned.add(name);
+    if (name === '') return claimed;
+    report.tell(`the server claims the name ${name}`);
+    report.count('name claimed');
+    const release: typeof claimed.release = async (how) => {
+      await claimed.release(how).finally(() => owned.delete(name));
+      report.tell(`the server ${how === 'keep' ? 'releases' : 'discards'} the name ${name}`);
+      report.count(how === 'keep' ? 'name released' : 'name discarded');
+    };
+    return { ...claimed, release };
+  };
+  return store;
+}
