@@ -2,6 +2,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { RestoreResult } from '../node/serve/restore.ts';
+import type { DeleteResult } from './delete-call.ts';
+import type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
 
 /** A server that connects pages and hosts their groups, inside your own HTTP server. Returned by `createServer`. */
 export interface FlotillaServer extends AsyncDisposable {
@@ -20,6 +23,24 @@ export interface FlotillaServer extends AsyncDisposable {
   handleRequest(request: IncomingMessage, response: ServerResponse): boolean;
   /** Handles a WebSocket upgrade if it is for this server, and returns whether it was. An alternative to `attach`. */
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): boolean;
+  /** Lists the groups of all names, sorted by name and id. Opens none of them. */
+  groups(): Promise<readonly ListedGroup[]>;
+  /**
+   * Deletes a group, or all groups of a name. Pages cannot register it again; only `restore` with a file undoes this.
+   * @throws RaftError INVALID_ARGUMENT, NO_SUCH_GROUP; CLOSED or a storage error, after which the call can be repeated
+   */
+  delete(options: DeleteOptions): Promise<DeleteResult>;
+  /**
+   * Force-recovers a group that has lost its quorum, with the server as its only voter. Resolves to a report.
+   * @throws RaftError INVALID_ARGUMENT, NO_SUCH_GROUP, NOT_RECOVERABLE, NOT_ALLOWED, CLOSED
+   */
+  recover(options: RecoverOptions): Promise<string>;
+  /**
+   * Given a backup file, rolls its group back, or undoes its deletion. Given a backup folder, imports the groups that
+   * the server lacks.
+   * @throws RaftError INVALID_ARGUMENT if the path is not a backup of this server; NOT_ALLOWED, STORAGE_CORRUPT, CLOSED
+   */
+  restore(options: RestoreOptions): Promise<RestoreResult>;
   /** Unloads all groups, closes the pages' connections and the store. An attached HTTP server keeps listening. */
   close(): Promise<void>;
 }

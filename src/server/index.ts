@@ -1,6 +1,8 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
+import { messageOf, type SuggestCommand } from '../node/serve/server-settings.ts';
 import { requirePackages } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
+import { canListenForAdmin, listenForAdmin } from './command/admin-socket.ts';
 import { DirectoryStore } from './directory-store.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
 import { NodeServer } from './node-server.ts';
@@ -9,12 +11,21 @@ import { type ServerOptions, settingsOf, validateServerOptions } from './server-
 import { ServerUrl } from './server-url.ts';
 
 export type { FlotillaServer };
+export type { RestoreResult } from '../node/serve/restore.ts';
+export type { DeleteResult } from './delete-call.ts';
+export type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
 export type { ServerLog, ServerLogEvent } from './problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
 export type { Authorize } from './visitor-access.ts';
 
 // oxlint-disable-next-line no-console -- without a logger, an operator would not learn of a full disk
 const logToConsole: ServerLog = (event) => console.warn(`flotilla: ${describeEvent(event)}`);
+
+/** Suggests a method call, for a server that `flotilla serve --data` cannot reach. */
+const suggestCall: SuggestCommand = (operation, argument, name) => {
+  const options = { [operation === 'recover' ? 'id' : 'path']: argument, ...(name && { name }) };
+  return `flotilla.${operation}(${JSON.stringify(options)})`;
+};
 
 /**
  * Creates a server, and resolves once its store is open. Call `attach` to connect it to your HTTP server.
@@ -24,8 +35,10 @@ const logToConsole: ServerLog = (event) => console.warn(`flotilla: ${describeEve
 export async function createServer(options: ServerOptions = {}): Promise<FlotillaServer> {
   const read = validateServerOptions(options);
   const { url = '/flotilla', authorize, allowedOrigins = null, addressOf, limits, log = logToConsole } = read;
-  const settings = settingsOf(read);
-  return NodeServer.open({
+  const given = settingsOf(read);
+  const hasAdminSocket = canListenForAdmin(given.data);
+  const settings = hasAdminSocket ? given : { ...given, suggest: suggestCall };
+  const server = await NodeServer.open({
     ...{ settings, authorize, log },
     url: new ServerUrl(url),
     signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },
@@ -34,4 +47,12 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
       return DirectoryStore.open(await LevelDatabase.open(settings.data));
     },
   });
+  if (!hasAdminSocket) return server;
+  try {
+    const admin = (await listenForAdmin(settings.data, server.operations)).unref();
+    server.onClose(() => admin.close());
+  } catch (error) {
+    server.warn('admin socket', `\`flotilla serve\` cannot reach this server, so use its methods: ${messageOf(error)}`);
+  }
+  return server;
 }

@@ -5,12 +5,19 @@
 import { after } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import { makeServerKey, type ServerKey } from '../features/server/server-public-key.ts';
-import { backedUpServerKey } from '../node/serve/server-keys.ts';
 import { messageOf } from '../node/serve/server-settings.ts';
 import { SerialQueue } from '../queue.ts';
+import { locateBackupFolder, serverKeyIn } from './backup-layout.ts';
 import type { NameStore } from './name-store.ts';
 import { NamedServer, type NamedServerInit } from './named-server.ts';
-import { type CallArgument, type CallKind, type CallResult, type OwnerCaller, runCall } from './owner-calls.ts';
+import {
+  bulkCalls,
+  type CallArgument,
+  type CallKind,
+  type CallResult,
+  type OwnerCaller,
+  runCall,
+} from './owner-calls.ts';
 
 export interface NameRegistryInit extends Omit<NamedServerInit, 'key' | 'quota'> {
   /** Closed with the registry, or if the registry cannot be opened. */
@@ -21,6 +28,11 @@ type NameState =
   | { readonly kind: 'opening'; readonly done: Promise<unknown> }
   | { readonly kind: 'open'; readonly server: NamedServer }
   | { readonly kind: 'closing'; readonly done: Promise<unknown> };
+
+interface UseOptions extends Pick<NamedServerInit, 'restoreFrom'> {
+  /** Whether the name stays open for `closeAfterMs` afterwards. Default: true. */
+  readonly isVisit?: boolean;
+}
 
 const tickMs = 1000;
 /** How long a shutdown waits for the names' last writes, which do not complete on a full disk. */
@@ -47,9 +59,9 @@ export class NameRegistry implements OwnerCaller {
    * @throws RaftError INVALID_ARGUMENT if that key file is damaged; STORAGE_FAILED, STORAGE_CORRUPT
    */
   static async open(init: NameRegistryInit): Promise<NameRegistry> {
-    const { store, files, settings } = init;
+    const { store, files, settings, restoreFrom = settings.backups?.directory } = init;
     const newKey = async (): Promise<ServerKey> =>
-      (settings.backups && (await backedUpServerKey(files, settings.backups.directory))) ?? makeServerKey();
+      (restoreFrom === undefined ? null : await serverKeyIn(files, restoreFrom)) ?? makeServerKey();
     let registry: NameRegistry | null = null;
     try {
       registry = new NameRegistry(init, await store.serverKey(newKey));
@@ -83,15 +95,19 @@ export class NameRegistry implements OwnerCaller {
    * Runs an action with the server of a name, which stays open meanwhile. Claims the name first if necessary.
    * @throws RaftError CLOSED during shutdown; any error of opening the name's database
    */
-  async use<Result>(name: string, action: (server: NamedServer) => Result | Promise<Result>): Promise<Result> {
+  async use<Result>(
+    name: string,
+    action: (server: NamedServer) => Result | Promise<Result>,
+    { isVisit, ...opening }: UseOptions = {},
+  ): Promise<Result> {
     for (;;) {
       if (this.#isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
-      const state = this.#names.get(name) ?? this.#startOpening(name);
+      const state = this.#names.get(name) ?? this.#startOpening(name, opening);
       if (state.kind !== 'open') {
         await state.done;
         continue;
       }
-      const release = state.server.hold();
+      const release = state.server.hold(undefined, isVisit);
       try {
         return await action(state.server);
       } finally {
@@ -101,13 +117,17 @@ export class NameRegistry implements OwnerCaller {
   }
 
   call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
-    return this.use(name, (server) => runCall(server, kind, argument));
+    return this.use(name, (server) => runCall(server, kind, argument), {
+      isVisit: !bulkCalls.has(kind),
+      // Access-controlled groups know the name by the host key in the folder that it is restored from.
+      ...(kind === 'restoreFolder' && { restoreFrom: locateBackupFolder(argument as string).root }),
+    });
   }
 
-  #startOpening(name: string): NameState {
+  #startOpening(name: string, opening: Pick<NamedServerInit, 'restoreFrom'>): NameState {
     const open = async (): Promise<void> => {
       try {
-        const server = await NamedServer.open(name, await this.store.claim(name), this.#init);
+        const server = await NamedServer.open(name, await this.store.claim(name), { ...this.#init, ...opening });
         this.#names.set(name, { kind: 'open', server });
       } catch (error) {
         this.#names.delete(name);

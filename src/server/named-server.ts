@@ -1,5 +1,4 @@
 /** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
-import { join } from 'node:path';
 import type { Clock } from '../clock.ts';
 import type { ServerKey } from '../features/server/server-public-key.ts';
 import { openHostWith } from '../node/node-host.ts';
@@ -7,8 +6,9 @@ import type { GroupQuota } from '../node/serve/group-registration.ts';
 import { ServerCore } from '../node/serve/server-core.ts';
 import type { ServerFiles } from '../node/serve/server-files.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
+import { backupFolderOf } from './backup-layout.ts';
 import type { Claim } from './name-store.ts';
-import { folderOfName, pathOfName } from './names.ts';
+import { pathOfName } from './names.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
 
 /** What all names of a server share. */
@@ -21,6 +21,8 @@ export interface NamedServerInit {
   readonly url: () => string;
   readonly settings: Omit<ServerSettings, 'advise'>;
   readonly log: ServerLog;
+  /** The server's backup folder from which new databases take their keys. Default: that of `settings`. */
+  readonly restoreFrom?: string;
 }
 
 /** How long a name without groups stays open after its last use. It is short, because any visitor can open one. */
@@ -33,7 +35,7 @@ export class NamedServer {
   readonly #clock: Clock;
   /** The connections and calls that use this name, each with the function that ends it. */
   readonly #holds = new Set<{ readonly end: () => void }>();
-  #usedAt: number;
+  #usedAt = Number.NEGATIVE_INFINITY;
   #closingCore: Promise<void> | null = null;
 
   private constructor(name: string, core: ServerCore, claim: Claim, clock: Clock) {
@@ -41,7 +43,6 @@ export class NamedServer {
     this.core = core;
     this.#claim = claim;
     this.#clock = clock;
-    this.#usedAt = clock.now();
   }
 
   /** Opens the server of a claimed name. Releases the claim if that fails. */
@@ -50,8 +51,12 @@ export class NamedServer {
     const { database } = claim;
     const backups = settings.backups && {
       ...settings.backups,
-      directory: join(settings.backups.directory, ...(name === '' ? [] : ['names', folderOfName(name)])),
+      directory: backupFolderOf(settings.backups.directory, name),
     };
+    const log = problemLog(init.log, name);
+    // `NameSweep` logs the names that await a restore in one line.
+    const advise: typeof log = (subject, problem) =>
+      log(subject, subject === 'restore' && name !== '' ? null : problem);
     try {
       const core = await ServerCore.open(
         {
@@ -59,7 +64,8 @@ export class NamedServer {
           openHost: (links) => openHostWith(database, links),
           url: () => init.url() + pathOfName(name),
         },
-        { ...settings, backups, advise: problemLog(init.log, name) },
+        { ...settings, name, backups, advise },
+        init.restoreFrom === undefined ? undefined : backupFolderOf(init.restoreFrom, name),
       );
       return new NamedServer(name, core, claim, clock);
     } catch (error) {
@@ -71,12 +77,13 @@ export class NamedServer {
   /**
    * Keeps the name open until the returned function is called.
    * @param end disconnects the holder if the name closes first
+   * @param isVisit whether the name stays open for `closeAfterMs` afterwards
    */
-  hold(end: () => void = () => undefined): () => void {
+  hold(end: () => void = () => undefined, isVisit = true): () => void {
     const hold = { end };
     this.#holds.add(hold);
     return () => {
-      if (this.#holds.delete(hold)) this.#usedAt = this.#clock.now();
+      if (this.#holds.delete(hold) && isVisit) this.#usedAt = this.#clock.now();
     };
   }
 

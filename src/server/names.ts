@@ -39,3 +39,11 @@ export function folderOfName(name: string): string {
   const capitals = BigInt(`0b0${name.replaceAll(/./g, (letter) => (/[A-Z]/.test(letter) ? '1' : '0'))}`);
   return `g-${name.toLowerCase()}${capitals === 0n ? '' : `+${capitals.toString(16)}`}`;
 }
+
+/** The inverse of `folderOfName`. Returns null for any other folder. */
+export function nameOfFolder(folder: string): string | null {
+  const [, lower = '', bits = '0'] = /^g-([\w-]{1,128})(?:\+([\da-f]+))?$/.exec(folder) ?? [];
+  const capitals = BigInt(`0x${bits}`).toString(2).padStart(lower.length, '0');
+  const name = lower.replaceAll(/./g, (letter, i: number) => (capitals[i] === '1' ? letter.toUpperCase() : letter));
+  return name !== '' && folderOfName(name) === folder ? name : null;
+}

@@ -5,7 +5,10 @@ import type { Duplex } from 'node:stream';
 import { completeOptions, type SignalingServerOptions } from '../../signaling-server/options.ts';
 import { after, type Clock } from '../clock.ts';
 import { orInvalid, validator } from '../arguments.ts';
+import type { RestoreResult } from '../node/serve/restore.ts';
+import type { ServerFiles } from '../node/serve/server-files.ts';
 import { type Advise, messageOf, type ServerSettings } from '../node/serve/server-settings.ts';
+import type { DeleteResult } from './delete-call.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
@@ -13,8 +16,16 @@ import { type Monitored, monitoringPages } from './http/monitoring.ts';
 import { targetOf } from './http/web-request.ts';
 import { NameRegistry } from './name-registry.ts';
 import type { NameStore } from './name-store.ts';
+import { NameSweep } from './name-sweep.ts';
 import { pathOfName, routeOf, validateName } from './names.ts';
 import { nodePlatform } from './node-platform.ts';
+import {
+  type DeleteOptions,
+  type ListedGroup,
+  Operations,
+  type RecoverOptions,
+  type RestoreOptions,
+} from './operations.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
 import { ProcessorLoad } from './processor-load.ts';
 import type { ServerUrl } from './server-url.ts';
@@ -41,15 +52,23 @@ const validateHttp = validator('an HTTP server, such as the result of `app.liste
 
 export class NodeServer implements FlotillaServer {
   readonly names: NameRegistry;
+  readonly operations: Operations;
   /** Logs a warning for `settledMs`, unless another about the same subject replaces it. */
   readonly warn: Advise;
   readonly #url: ServerUrl;
   readonly #router: HttpRouter;
   readonly #monitored: Monitored;
   readonly #timers = new Map<string, () => void>();
+  readonly #cleanups: (() => void)[] = [];
   #closing: Promise<void> | null = null;
 
-  private constructor(init: NodeServerInit, names: NameRegistry, access: VisitorAccess, clock: Clock) {
+  private constructor(
+    init: NodeServerInit,
+    names: NameRegistry,
+    access: VisitorAccess,
+    clock: Clock,
+    files: ServerFiles,
+  ) {
     const advise = problemLog(init.log, '');
     this.names = names;
     this.#url = init.url;
@@ -68,7 +87,17 @@ export class NodeServer implements FlotillaServer {
     const load = new ProcessorLoad();
     const sample = (): void => advise('processor', load.sample(clock.now()));
     this.#timers.set('processor', clock.every(loadSampleMs, sample));
-    this.#monitored = { names, load, signaling: this.#router.signaling, isClosing: () => this.#closing !== null };
+    const shared = { clock, files, store: names.store, owners: names, settings: init.settings };
+    const sweep = new NameSweep({ ...shared, advise });
+    this.onClose(() => sweep.stop());
+    this.operations = new Operations(shared, () => sweep.recount());
+    this.#monitored = {
+      names,
+      sweep,
+      load,
+      signaling: this.#router.signaling,
+      isClosing: () => this.#closing !== null,
+    };
   }
 
   /** @throws RaftError INVALID_ARGUMENT, and any error of opening the store */
@@ -79,7 +108,7 @@ export class NodeServer implements FlotillaServer {
     const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins }));
     const store = await init.openStore();
     const names = await NameRegistry.open({ clock, files, store, settings, log, url: () => url.href });
-    return new NodeServer(init, names, access, clock);
+    return new NodeServer(init, names, access, clock, files);
   }
 
   address(name = ''): string {
@@ -134,12 +163,33 @@ export class NodeServer implements FlotillaServer {
       });
   }
 
+  groups(): Promise<readonly ListedGroup[]> {
+    return this.operations.groups();
+  }
+
+  delete(options: DeleteOptions): Promise<DeleteResult> {
+    return this.operations.delete(options);
+  }
+
+  recover(options: RecoverOptions): Promise<string> {
+    return this.operations.recover(options);
+  }
+
+  restore(options: RestoreOptions): Promise<RestoreResult> {
+    return this.operations.restore(options);
+  }
+
+  /** Registers a function that runs when the shutdown starts. */
+  onClose(cleanup: () => void): void {
+    this.#cleanups.push(cleanup);
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
 
   async #close(): Promise<void> {
-    for (const stop of this.#timers.values()) stop();
+    for (const stop of [...this.#timers.values(), ...this.#cleanups]) stop();
     // Leadership must be transferred before the connections close.
     await this.names.closeGroups();
     await this.#router.close();

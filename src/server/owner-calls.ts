@@ -2,7 +2,9 @@
  * The calls that run at the owner of a name: for pages, for the application's backend and for operators. Arguments and
  * results are plain data, so that a process that does not own the name can forward a call.
  */
-import type { RestoreResult } from '../node/serve/restore.ts';
+import type { GroupId } from '../ids.ts';
+import type { FolderOutcome, RestoreResult } from '../node/serve/restore.ts';
+import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import { keep } from './keep-call.ts';
 import type { NamedServer } from './named-server.ts';
 import type { PageRequest, PageResponse } from './page-requests.ts';
@@ -13,8 +15,14 @@ interface OwnerCalls {
   readonly keep: [PageRequest, PageResponse];
   /** Force-recovers a group, and returns the report. */
   readonly recover: [group: string, report: string];
-  /** Restores a backup file or folder. */
+  /** Restores a backup file. */
   readonly restore: [path: string, RestoreResult];
+  /** Restores the name's own backup folder. */
+  readonly restoreFolder: [path: string, FolderOutcome];
+  /** Deletes a group, or all groups of the name. */
+  readonly delete: [group: GroupId | null, DeleteResult];
+  /** Makes the backups that are due, and deletes the expired groups. */
+  readonly maintain: [null, null];
 }
 
 export type CallKind = keyof OwnerCalls;
@@ -32,7 +40,13 @@ const handlers: {
   keep: ({ core }, argument) => keep(core, argument),
   recover: ({ core }, group) => core.recover(group),
   restore: ({ core }, path) => core.restore(path),
+  restoreFolder: ({ core }, path) => core.restoreFolder(path),
+  delete: ({ core }, group) => deleteGroups(core, group),
+  maintain: ({ core }) => core.maintain().then(() => null),
 };
+
+/** The calls that run for many names in a row. They do not keep a name open after they have ended. */
+export const bulkCalls: ReadonlySet<CallKind> = new Set(['maintain', 'restoreFolder', 'delete'] as const);
 
 export const runCall = <Kind extends CallKind>(
   server: NamedServer,

@@ -3,6 +3,7 @@
  *
  *     GROUP.DATE.flotilla   exported stores, as `flotilla inspect --export` writes them
  *     GROUP.manifest        what a server needs besides a store, and the order in which the stores were written
+ *     GROUP.deleted         a tombstone, if an operator has deleted the group: its topics, one on each line
  *
  * The manifest is one record of `storage/record-format.ts`. Release 3c4d2b2 wrote none, so it is always optional. The
  * dates in file names come from a clock that may have been wrong: they only order files that no manifest lists.
@@ -41,6 +42,7 @@ export interface Manifest {
 const manifestFormat = 'flotilla manifest 1';
 const storeName = /^([\w-]+)\.(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.flotilla$/;
 const manifestName = /^([\w-]+)\.manifest$/;
+const tombstoneName = /^([\w-]+)\.deleted$/;
 
 export const nameOfStore = (group: GroupId, wallTime: number): string =>
   `${group}.${new Date(wallTime).toISOString().replaceAll(':', '-')}.flotilla`;
@@ -90,6 +92,27 @@ export class BackupFolder {
       if (storeName.test(name)) stores.push(name);
     }
     return groups;
+  }
+
+  /** Returns the groups that have a tombstone here. */
+  async deletedGroups(): Promise<ReadonlySet<GroupId>> {
+    const names = (await this.files.list(this.path)) ?? [];
+    return new Set(names.map((name) => tombstoneName.exec(name)?.[1]).filter(isGroupId));
+  }
+
+  /** Returns the topics in a group's tombstone. */
+  async tombstone(group: GroupId): Promise<readonly string[]> {
+    const bytes = await readBytes(this.files, this.pathOf(`${group}.deleted`));
+    return new TextDecoder().decode(bytes ?? undefined).match(/\S+/g) ?? [];
+  }
+
+  writeTombstone(group: GroupId, topics: readonly string[]): Promise<void> {
+    return writeDurably(this.files, this.pathOf(`${group}.deleted`), [new TextEncoder().encode(topics.join('\n'))]);
+  }
+
+  async removeTombstone(group: GroupId): Promise<void> {
+    await this.files.remove(this.pathOf(`${group}.deleted`));
+    await this.files.sync(this.path);
   }
 
   /** Deletes the stores that a killed process has left incomplete. */

@@ -35,11 +35,30 @@ export interface BackupsInit {
   /** How many stores of each group are retained. */
   readonly kept: number;
   readonly advise: Advise;
+  /** Whether the folder and its key files are only created for the first group. Any visitor can open a name. */
+  readonly isLazy?: boolean;
 }
 
 /** How often per interval the groups are checked for a backup that is due. */
 const passesPerInterval = 10;
 const maxPassMs = 600_000;
+
+/** Returns the interval between two checks for backups that are due. */
+export const backupCheckMs = (everyMs: number): number => Math.min(maxPassMs, everyMs / passesPerInterval);
+
+/** Returns whether a group has no backup, or has changed since a backup that is at least `everyMs` old. */
+export function needsBackup(
+  entry: IndexEntry,
+  manifest: Manifest,
+  present: readonly string[],
+  { wallTime, everyMs }: { readonly wallTime: number; readonly everyMs: number },
+): boolean {
+  const newest = inWriteOrder(present, manifest).at(-1);
+  if (newest === undefined) return true;
+  const age = wallTime - dateOfStore(newest);
+  // A date in the future means that some clock was wrong. Treat that backup as old, so that backups continue.
+  return hasChanged(entry, manifest) && !(age >= 0 && age < everyMs);
+}
 
 /** Thrown to discard the backup of a store without committed entries, which would only displace useful backups. */
 class EmptyStore extends Error {}
@@ -55,29 +74,30 @@ export class Backups {
   readonly #unsaved = new Map<GroupId, Checkpoint>();
   /** Groups that are being deleted. A backup pass that still sees one must not clear `isDeleted` in its manifest. */
   readonly #retired = new Set<GroupId>();
-  #isPassRunning = false;
+  /** Serializes the writes of the key files. */
+  readonly #keys = new SerialQueue();
+  #running: Promise<void> | null = null;
   #isClosed = false;
 
   constructor(init: BackupsInit) {
     this.#init = init;
-    this.#stopTimer = init.clock.every(Math.min(maxPassMs, init.everyMs / passesPerInterval), () => this.#startPass());
-    this.#startPass();
+    this.#stopTimer = init.clock.every(backupCheckMs(init.everyMs), () => void this.runPass());
+    void this.runPass();
   }
 
-  #startPass(): void {
-    if (this.#isPassRunning) return;
-    this.#isPassRunning = true;
-    void this.#pass().finally(() => (this.#isPassRunning = false));
+  /** Makes the backups that are due, or waits for the pass that is running. Logs its failures. */
+  runPass(): Promise<void> {
+    return (this.#running ??= this.#pass().finally(() => (this.#running = null)));
   }
 
   async #pass(): Promise<void> {
-    const { index, folder, advise } = this.#init;
+    const { index, folder, advise, isLazy = false } = this.#init;
+    if (isLazy && index.size + index.tombstones.all.size === 0) return;
     const problems: unknown[] = [];
     try {
       await this.#exports.run(async () => {
         if (this.#isClosed) return;
-        await folder.files.makeFolder(folder.path);
-        await this.#copyKeys();
+        await this.#prepareFolder();
         await folder.removePartialStores();
       });
       for (const group of this.#retired) if ((await index.entry(group)) === null) this.#retired.delete(group);
@@ -86,6 +106,7 @@ export class Backups {
         // One damaged group must not keep the others from being backed up.
         await this.#exportIfDue(group, stores.get(group) ?? []).catch((error: unknown) => problems.push(error));
       }
+      await this.saveTombstones();
     } catch (error) {
       problems.push(error);
     }
@@ -94,6 +115,14 @@ export class Backups {
 
   #failure(error: unknown): string {
     return `not every group is backed up to ${this.#init.folder.path}: ${messageOf(error)}`;
+  }
+
+  #prepareFolder(): Promise<void> {
+    const { folder } = this.#init;
+    return this.#keys.run(async () => {
+      await folder.files.makeFolder(folder.path);
+      await this.#copyKeys();
+    });
   }
 
   async #copyKeys(): Promise<void> {
@@ -113,11 +142,8 @@ export class Backups {
       const entry = this.#isClosed ? null : await index.entry(group);
       const manifest = entry && (await this.#updateManifest(group));
       if (entry === null || manifest === null) return;
-      const newest = inWriteOrder(present, manifest).at(-1);
-      const age = newest === undefined ? Number.NaN : clock.wallTime() - dateOfStore(newest);
-      // A date in the future means that some clock was wrong. Treat that backup as old, so that backups continue.
-      const isRecent = age >= 0 && age < everyMs;
-      if (newest === undefined || (hasChanged(entry, manifest) && !isRecent)) await this.#export(group, present);
+      if (needsBackup(entry, manifest, present, { wallTime: clock.wallTime(), everyMs }))
+        await this.#export(group, present);
     });
   }
 
@@ -177,6 +203,7 @@ export class Backups {
         isDeleted: before?.isDeleted === true && this.#retired.has(group),
       });
       if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
+        if (before === null && this.#init.isLazy === true) await this.#prepareFolder();
         await folder.files.makeFolder(folder.path);
         await folder.writeManifest(group, manifest);
       }
@@ -210,7 +237,10 @@ export class Backups {
    * @returns the path of the file; null if there was nothing to export
    */
   exportNow(group: GroupId): Promise<string | null> {
-    return this.#exports.run(() => this.#export(group, []));
+    return this.#exports.run(async () => {
+      if (this.#init.isLazy === true) await this.#prepareFolder();
+      return this.#export(group, []);
+    });
   }
 
   /**
@@ -228,6 +258,30 @@ export class Backups {
     if (entry !== null && manifest !== null && hasChanged(entry, manifest)) await this.exportNow(group);
     this.#retired.add(group);
     await this.#updateManifest(group, (latest) => ({ ...latest, isDeleted: true }));
+  }
+
+  /**
+   * Exports a group that an operator is deleting, unless the server has no complete copy of it.
+   * @returns the path of the file; null if there was nothing to export
+   */
+  async exportLast(group: GroupId): Promise<string | null> {
+    return (await this.#updateManifest(group)) && this.exportNow(group);
+  }
+
+  /** Copies the server's tombstones to the folder, and removes those of groups that the server has again. */
+  saveTombstones(): Promise<void> {
+    const { index, folder } = this.#init;
+    return this.#manifests.run(async () => {
+      if (this.#isClosed) return;
+      const saved = await folder.deletedGroups();
+      const unsaved = [...index.tombstones.all].filter(([group]) => !saved.has(group));
+      if (unsaved.length > 0) await this.#prepareFolder();
+      for (const [group, topics] of unsaved) await folder.writeTombstone(group, topics);
+      for (const group of saved) {
+        const entry = index.tombstones.has(group) ? null : await index.entry(group);
+        if (entry !== null && entry.restore !== 'awaited') await folder.removeTombstone(group);
+      }
+    });
   }
 
   /** Stops the periodic backups, and waits until the files being written are complete. */

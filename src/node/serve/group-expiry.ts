@@ -1,61 +1,53 @@
 /** `flotilla serve --forget-after`: deletes the groups that no page has visited within the given time. */
-import type { GroupId } from '../../ids.ts';
-import { CarriedRights } from './carried-rights.ts';
+import { deleteExpiredGroup } from './group-deletion.ts';
 import { type IndexEntry, isIncomplete } from './group-index.ts';
 import type { ServerDeps } from './server-deps.ts';
 import { messageOf } from './server-settings.ts';
-import { checkpointOfStore } from './store-replay.ts';
 
-const maxSweepMs = 3_600_000;
+/** Returns the interval between two checks for expired groups. */
+export const expiryCheckMs = (afterMs: number): number => Math.min(3_600_000, afterMs);
 
-/**
- * Starts a periodic sweep that deletes groups unused for `afterMs`, except those whose restore is unfinished. Returns a
- * function that stops the sweep.
- */
-export function expireGroups(deps: ServerDeps, afterMs: number): () => void {
-  const { clock, index, groups, settings } = deps;
-  let state: 'idle' | 'sweeping' | 'stopped' = 'idle';
-  const isStopped = (): boolean => state === 'stopped';
-  const isExpired = (entry: IndexEntry | null): boolean =>
-    entry !== null && entry.usedAt !== null && clock.wallTime() - entry.usedAt >= afterMs && !isIncomplete(entry);
-  const sweep = async (): Promise<void> => {
+/** Returns whether a group has been unused for `afterMs`. A group whose restore is unfinished never expires. */
+export const isExpired = (entry: IndexEntry | null, wallTime: number, afterMs: number): boolean =>
+  entry !== null && entry.usedAt !== null && wallTime - entry.usedAt >= afterMs && !isIncomplete(entry);
+
+export class GroupExpiry {
+  readonly #deps: ServerDeps;
+  readonly #afterMs: number;
+  readonly #stopTimer: () => void;
+  #sweeping: Promise<void> | null = null;
+  #isStopped = false;
+
+  /** Starts to delete expired groups periodically. */
+  constructor(deps: ServerDeps, afterMs: number) {
+    this.#deps = deps;
+    this.#afterMs = afterMs;
+    this.#stopTimer = deps.clock.every(expiryCheckMs(afterMs), () => void this.sweep());
+  }
+
+  /** Deletes the expired groups now, or waits for the sweep that is running. Logs its failures. */
+  sweep(): Promise<void> {
+    return (this.#sweeping ??= this.#sweep()
+      .catch((error: unknown) => this.#deps.settings.advise('data', messageOf(error)))
+      .finally(() => (this.#sweeping = null)));
+  }
+
+  async #sweep(): Promise<void> {
+    const { clock, index, groups, settings } = this.#deps;
+    const isDue = (entry: IndexEntry | null): boolean => isExpired(entry, clock.wallTime(), this.#afterMs);
     for (const [group, listed] of await index.all()) {
       // The group may have been visited since the list was read.
-      if (!isExpired(listed) || !isExpired(await index.entry(group)) || groups.isInUse(group) || isStopped()) continue;
+      if (!isDue(listed) || !isDue(await index.entry(group)) || groups.isInUse(group) || this.#isStopped) continue;
       await groups
-        .whileUnloaded(group, () => deleteGroup(deps, group))
+        .whileUnloaded(group, () => deleteExpiredGroup(this.#deps, group))
         .catch((error: unknown) => {
           settings.advise(`group ${group}`, `it has expired, but cannot be deleted: ${messageOf(error)}`);
         });
     }
-  };
-  const stopTimer = clock.every(Math.min(maxSweepMs, afterMs), () => {
-    if (state !== 'idle') return;
-    state = 'sweeping';
-    void sweep()
-      .catch((error: unknown) => settings.advise('data', messageOf(error)))
-      .finally(() => (state = isStopped() ? 'stopped' : 'idle'));
-  });
-  return () => {
-    state = 'stopped';
-    stopTimer();
-  };
-}
-
-/**
- * Deletes the log, the snapshots and the secrets of a group. A checkpoint without names remains: if a browser brings
- * the group back from an outdated copy, removed people stay removed.
- */
-async function deleteGroup({ host, database, index, backups }: ServerDeps, group: GroupId): Promise<void> {
-  const record = await database.group(group);
-  if (record !== null) {
-    await backups?.retire(group);
-    const checkpoint = await checkpointOfStore(database, record);
-    if (checkpoint !== null) {
-      const people = checkpoint.people && new CarriedRights(checkpoint.people).anonymize().encode();
-      await index.retainCheckpoint(group, { ...checkpoint, people });
-    }
-    await host.forget(group);
   }
-  await index.remove(group);
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopTimer();
+  }
 }

@@ -12,6 +12,7 @@ import type { GroupRecord } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
 import { type Checkpoint, checkpointFields, latestOf, readCheckpoint } from './checkpoint.ts';
+import { Tombstones } from './tombstones.ts';
 
 /** The progress of restoring a group whose copy the server has lost. */
 export type RestoreState =
@@ -54,6 +55,7 @@ const checkpointPrefix = 'checkpoint ';
 const checkpointKey = (group: GroupId): string => checkpointPrefix + group;
 
 export class GroupIndex {
+  readonly tombstones: Tombstones;
   readonly #database: LevelDatabase;
   /** The number of groups of each owner. */
   readonly #counts = new Map<string | null, number>();
@@ -64,7 +66,8 @@ export class GroupIndex {
   /** Called when a topic stops resolving to a group. */
   onTopicReleased: (topic: string) => void = () => undefined;
 
-  private constructor(database: LevelDatabase) {
+  private constructor(database: LevelDatabase, tombstones: Tombstones) {
+    this.tombstones = tombstones;
     this.#database = database;
   }
 
@@ -80,7 +83,7 @@ export class GroupIndex {
     now: number,
     onDamage: (group: GroupId, error: RaftError) => void,
   ): Promise<GroupIndex> {
-    const index = new GroupIndex(database);
+    const index = new GroupIndex(database, await Tombstones.open(database));
     const stale = new Set(await database.groupIds());
     for (const [group, entry] of await index.all()) {
       index.#count(entry, 1);
@@ -105,8 +108,9 @@ export class GroupIndex {
     return [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Returns whether the database has no group, and no checkpoint of a deleted one. */
+  /** Returns whether the database has no group, and no checkpoint or tombstone of a deleted one. */
   async isEmpty(): Promise<boolean> {
+    if (this.tombstones.all.size > 0) return false;
     const database = this.#database;
     return this.size + (await database.groupIds()).length + (await database.notes(checkpointPrefix)).length === 0;
   }

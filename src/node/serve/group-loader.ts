@@ -43,6 +43,11 @@ export class GroupLoader {
     const { clock, host, database, index, sizeLimit, backups } = this.#context.deps;
     try {
       slot.entry = (await index.entry(id)) ?? noEntry;
+      if (index.tombstones.has(id)) {
+        // A registration that began before the deletion must not store the group again.
+        slot.state = { kind: 'failed', retryAt: clock.now() };
+        return null;
+      }
       const { access } = invite ?? (await database.group(id)) ?? {};
       const key = invite?.key;
       if (access === undefined) return this.#failWithoutRecord(slot);

@@ -9,7 +9,7 @@ import type { ServerDeps } from './server-deps.ts';
 
 /** Why the server cannot host a group at the moment. The page shows the message and retries later. */
 export interface KeepRefusal {
-  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering';
+  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering' | 'deleted';
   readonly message: string;
 }
 
@@ -21,6 +21,7 @@ export interface GroupQuota {
   countOf(owner: string | null): Promise<number>;
 }
 
+const deleted: KeepRefusal = { code: 'deleted', message: 'its operator has deleted the group' };
 const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
@@ -60,6 +61,7 @@ export class GroupRegistration {
       await groups.whileUnloaded(id, () => this.#storeInvite(id, given), given);
       hosted = await groups.load(id, given);
     }
+    if (index.tombstones.has(id)) return deleted;
     const entry = await index.entry(id);
     const size = entry && (await sizeLimit.check(id, entry));
     if (size) return { code: 'full', message: size.problem.advice };
@@ -87,6 +89,7 @@ export class GroupRegistration {
   async #register({ group, access }: Invite, owner: string | null): Promise<KeepRefusal | null> {
     const { index, settings } = this.#deps;
     const entry = await index.entry(group);
+    if (index.tombstones.has(group)) return deleted;
     if (entry !== null) {
       // The topic is derived from the secret. Accepting another secret would take the group from its members.
       const isSame = entry.topics[0] === (await deriveTopic(group, access));

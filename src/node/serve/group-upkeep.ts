@@ -39,7 +39,7 @@ export class GroupUpkeep {
     const now = clock.now();
     const { member, quorum } = status;
     hosted.tick(status);
-    const problem = hosted.problem(status, slot.entry, settings.data);
+    const problem = hosted.problem(status, slot.entry, settings);
     if (problem !== null || !hosted.isLeaving) {
       slot.report(problem, problem?.advice ?? member.snapshotError?.message);
     }

@@ -10,6 +10,7 @@ import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
 import { type AnyReplica, CatchUp, writersOf } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { IndexEntry } from './group-index.ts';
+import { type ServerSettings, suggestCommand } from './server-settings.ts';
 import { tableOf } from '../../features/access-control/access-policy.ts';
 
 /** Why a group cannot commit on this server. `/readyz` counts the groups by cause. */
@@ -160,21 +161,20 @@ export class HostedGroup {
   /**
    * Returns why the group has no quorum. Returns null if it has one, or has lacked one for less than `stuckMs` and does
    * not await a restore.
-   * @param data the data directory, for the suggested command
    */
-  problem(status: GroupStatus, { restore }: IndexEntry, data: string): GroupProblem | null {
+  problem(status: GroupStatus, { restore }: IndexEntry, settings: ServerSettings): GroupProblem | null {
     if (this.#noQuorumSince === null) return null;
     if (restore === 'awaited') {
       return { cause: 'needs-restore', advice: 'clients are waiting for it, and it has not been restored yet' };
     }
     if (this.#clock.now() - this.#noQuorumSince < stuckMs) return null;
-    const recover = `run: flotilla serve --data ${data} --recover ${this.group.id}`;
+    const recover = `run: ${suggestCommand(settings, 'recover', this.group.id)}`;
     if (this.isClone) {
       const advice = `its store was cloned or rolled back. If no other server hosts the group, ${recover}`;
       return { cause: 'no-majority', advice };
     }
     if (this.isEmpty) {
-      const remedy = `If none will come back, run: flotilla serve --data ${data} --restore BACKUP_FILE`;
+      const remedy = `If none will come back, run: ${suggestCommand(settings, 'restore', 'BACKUP_FILE')}`;
       const advice = `this server has only its invite, and waits for a browser that has its data. ${remedy}`;
       return { cause: 'no-data', advice };
     }

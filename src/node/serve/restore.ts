@@ -6,6 +6,7 @@
  * - **A complete copy**: a file rolls the group back; if browsers have brought the copy back while a restore was
  *   awaited, only when the command is repeated. A folder leaves the group alone.
  * - **A later generation without any data**: a file continues the group in a generation that succeeds it.
+ * - **A tombstone**: a file undoes the deletion. A folder skips the group.
  */
 import { dirname } from 'node:path';
 import { isMember } from '../../core/configuration.ts';
@@ -34,6 +35,25 @@ export interface RestoreResult {
   readonly report: string;
   /** False if some groups of a folder could not be restored. */
   readonly isComplete: boolean;
+}
+
+/** What restoring one backup folder has done. */
+export interface FolderOutcome {
+  readonly notes: readonly string[];
+  /** The number of groups with each outcome. */
+  readonly counts: Readonly<Record<'restored' | 'present' | 'deleted' | 'failed', number>>;
+}
+
+/** Combines the outcomes of one or more folders into a report. */
+export function describeRestore(outcomes: readonly FolderOutcome[]): RestoreResult {
+  const sum = (kind: keyof FolderOutcome['counts']): number => outcomes.reduce((n, { counts }) => n + counts[kind], 0);
+  const lines = [
+    ...outcomes.flatMap(({ notes }) => notes),
+    `restored: ${sum('restored')}, already present: ${sum('present')}, skipped as deleted: ${sum('deleted')}, ` +
+      `failed: ${sum('failed')}`,
+    'Each restored group accepts writes a few seconds after its next visit, with what the connected browsers have added',
+  ];
+  return { report: lines.join('\n'), isComplete: sum('failed') === 0 };
 }
 
 interface OpenedBackup extends Backup {
@@ -85,21 +105,30 @@ const isStored = (database: LevelDatabase, group: GroupId): Promise<boolean> =>
  * @throws RaftError if the database fails. Skipping the group would free its names, because this runs only once.
  */
 export async function awaitRestore(folder: BackupFolder, database: LevelDatabase, index: GroupIndex): Promise<void> {
+  await adoptTombstones(folder, index);
   for (const [group, stores] of await folder.groups()) {
     const manifest = await folder.intactManifest(group, () => undefined);
     const secrets = manifest ?? (await readGroup(folder, group, stores)).newest?.record;
     if (secrets === undefined || (await isStored(database, group))) continue;
     await index.retainCheckpoint(group, manifest?.checkpoint ?? null);
-    if (manifest?.isDeleted === true) continue;
+    if (manifest?.isDeleted === true || index.tombstones.has(group)) continue;
     const { access, rooms = [] } = secrets;
     await index.add({ group, access, rooms }, { owner: manifest?.owner ?? null, usedAt: 0, restore: 'awaited' });
+  }
+}
+
+/** Copies the tombstones of a backup folder, except those of groups that the server has. */
+async function adoptTombstones(folder: BackupFolder, index: GroupIndex): Promise<void> {
+  for (const group of await folder.deletedGroups()) {
+    if (index.tombstones.has(group) || (await index.entry(group)) !== null) continue;
+    await index.tombstones.add(group, await folder.tombstone(group));
   }
 }
 
 /** Implements `--restore`: restores all groups if `path` is a backup folder, or one group if it is a file. */
 export async function restore(deps: ServerDeps, path: string): Promise<RestoreResult> {
   const isFolder = (await deps.files.list(path).catch(() => null)) !== null;
-  if (isFolder) return restoreFolder(deps, new BackupFolder(deps.files, path));
+  if (isFolder) return describeRestore([await restoreFolder(deps, new BackupFolder(deps.files, path))]);
   return { report: await restoreFile(deps, path), isComplete: true };
 }
 
@@ -112,7 +141,8 @@ export async function checkBackupFolder(folder: BackupFolder): Promise<void> {
   throw new RaftError('INVALID_ARGUMENT', `${folder.path} has no backups: pass the folder that --backup has written`);
 }
 
-async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<RestoreResult> {
+/** Restores the groups of a backup folder that the server lacks. */
+export async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<FolderOutcome> {
   const { groups, index, key } = deps;
   await checkBackupFolder(folder);
   const theirs = await backedUpServerKey(folder.files, folder.path);
@@ -121,9 +151,11 @@ async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<Re
     throw new RaftError('INVALID_ARGUMENT', `${folder.path} belongs to a server with another key: ${remedy}`);
   }
   const lines = theirs === null ? ['the folder has no server-key.json, so this server has a new key and address'] : [];
+  await adoptTombstones(folder, index);
   const counts = { restored: 0, present: 0, deleted: 0, failed: 0 };
   const restoreGroup = async (id: GroupId, stores: readonly string[]): Promise<keyof typeof counts> => {
     const entry = await index.entry(id);
+    if (index.tombstones.has(id)) return 'deleted';
     if ((await folder.intactManifest(id, () => undefined))?.isDeleted === true && entry === null) return 'deleted';
     if (await hasCompleteCopy(deps, id)) {
       await index.update(id, { restore: undefined });
@@ -131,7 +163,10 @@ async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<Re
     }
     const content = await readGroup(folder, id, stores);
     lines.push(...content.problems.map((problem) => `group ${id}: ${problem}`));
-    await groups.whileUnloaded(id, () => importGroup(deps, id, content.newest, content));
+    await groups.whileUnloaded(id, async () => {
+      if (!index.tombstones.has(id)) await importGroup(deps, id, content.newest, content);
+    });
+    if (index.tombstones.has(id)) return 'deleted';
     if (content.newest !== null) return 'restored';
     throw new RaftError(
       'STORAGE_CORRUPT',
@@ -145,12 +180,7 @@ async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<Re
     });
     counts[outcome]++;
   }
-  const { restored, present, deleted, failed } = counts;
-  lines.push(
-    `restored: ${restored}, already present: ${present}, deleted by --forget-after: ${deleted}, failed: ${failed}`,
-    'Each restored group accepts writes a few seconds after its next visit, with what the connected browsers have added',
-  );
-  return { report: lines.join('\n'), isComplete: failed === 0 };
+  return { notes: lines, counts };
 }
 
 async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
@@ -161,7 +191,7 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
   if (record !== null && record.access !== access) {
     throw new RaftError('INVALID_ARGUMENT', `the file and this server have different secrets for group ${id}`);
   }
-  if (await hasCompleteCopy(deps, id)) {
+  if (!index.tombstones.has(id) && (await hasCompleteCopy(deps, id))) {
     if ((await index.entry(id))?.restore === 'superseded') {
       await index.update(id, { restore: undefined });
       const remedy = 'To roll the group back to this file, run the command again';
@@ -185,7 +215,13 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
   const related = contents.filter(({ manifest, newest }) => (manifest ?? newest?.record)?.access === access);
   const notes = await groups.whileUnloaded(id, async () => {
     const later = await emptyGenerationAfter(deps, backup);
+    await checkRoomsAreFree(index, id);
     await importGroup(deps, id, backup, ...related);
+    if (index.tombstones.has(id)) {
+      await index.tombstones.remove(id);
+      // The next backup pass repeats this, and reports a failure.
+      await backups?.saveTombstones().catch(() => undefined);
+    }
     return later && startGeneration(deps, id, null, true, later);
   });
   if (notes !== null) {
@@ -193,6 +229,18 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
     return [summary, ...notes, reopenNote].join('. ');
   }
   return `the group ${id} was restored. It accepts writes a few seconds after its next visit, with what the connected browsers have added`;
+}
+
+/** Refuses to undo a deletion if a new group has taken one of the rooms, because a room leads to only one group. */
+async function checkRoomsAreFree(index: GroupIndex, id: GroupId): Promise<void> {
+  for (const topic of index.tombstones.all.get(id) ?? []) {
+    const other = await index.groupIn(topic);
+    if (other === null || other === id) continue;
+    throw new RaftError(
+      'INVALID_ARGUMENT',
+      `group ${other} has taken a room of the deleted group ${id}: delete it first`,
+    );
+  }
 }
 
 /**

@@ -5,6 +5,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Host } from '../../host/host.ts';
 import type { Invite } from '../../identity/invite.ts';
+import type { GroupId } from '../../ids.ts';
 import type { ServerKey } from '../../features/server/server-public-key.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
@@ -13,18 +14,19 @@ import type { AnyGroup } from '../always-on.ts';
 import type { HostLinks } from '../node-host.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { Backups } from './backups.ts';
-import { expireGroups } from './group-expiry.ts';
+import { deleteGroup, finishDeletions } from './group-deletion.ts';
+import { GroupExpiry } from './group-expiry.ts';
 import { GroupIndex } from './group-index.ts';
 import { type GroupQuota, GroupRegistration, type KeepRefusal } from './group-registration.ts';
 import type { ProblemCause } from './hosted-group.ts';
 import { HostedGroups } from './hosted-groups.ts';
 import { nativeCipher } from './native-cipher.ts';
 import { recoverGroup, recoverLostGroup } from './recovery.ts';
-import { awaitRestore, restore, type RestoreResult } from './restore.ts';
+import { awaitRestore, type FolderOutcome, restore, restoreFolder, type RestoreResult } from './restore.ts';
 import type { ServerFiles } from './server-files.ts';
 import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from './server-keys.ts';
 import type { ServerDeps } from './server-deps.ts';
-import type { ServerSettings } from './server-settings.ts';
+import { messageOf, type ServerSettings, suggestCommand } from './server-settings.ts';
 import { ServerTopics } from './server-topics.ts';
 import { SizeLimit } from './size-limit.ts';
 
@@ -69,7 +71,7 @@ export class ServerCore {
   /** The server's components, for the calls of a backend and of an operator. */
   readonly deps: ServerDeps;
   readonly #registration: GroupRegistration;
-  readonly #stopExpiry: () => void;
+  readonly #expiry: GroupExpiry | null;
 
   private constructor(deps: ServerDeps, topics: ServerTopics, acceptor: SocketAcceptor, quota?: GroupQuota) {
     const { forgetAfterMs } = deps.settings;
@@ -78,7 +80,7 @@ export class ServerCore {
     this.acceptor = acceptor;
     this.deps = deps;
     this.#registration = new GroupRegistration(deps, quota);
-    this.#stopExpiry = forgetAfterMs === null ? () => undefined : expireGroups(deps, forgetAfterMs);
+    this.#expiry = forgetAfterMs === null ? null : new GroupExpiry(deps, forgetAfterMs);
     this.#adviseRestore();
   }
 
@@ -101,6 +103,7 @@ export class ServerCore {
     const topics = new ServerTopics({
       groupIn: (topic) => index.groupIn(topic),
       load: async (group) => (await groups.load(group)) !== null,
+      deletedRoomsOf: (topic) => index.tombstones.roomsOf(topic),
     });
     index.onTopicReleased = (topic) => topics.release(topic);
     const acceptor = new SocketAcceptor(() => `${platform.url()}/link`, nativeCipher);
@@ -114,7 +117,8 @@ export class ServerCore {
       ...settings.backups,
       folder: new BackupFolder(files, settings.backups.directory),
     };
-    const backups = folder && new Backups({ ...folder, key, clock, database, index, advise });
+    const isLazy = (settings.name ?? '') !== '';
+    const backups = folder && new Backups({ ...folder, key, clock, database, index, advise, isLazy });
     const common = { settings, clock, host, database, index, backups };
     const sizeLimit = new SizeLimit(database, settings.maxGroupBytes);
     const groups: HostedGroups = new HostedGroups({
@@ -128,6 +132,7 @@ export class ServerCore {
     database.onGroupUpdated = (group, change) => {
       if ('rooms' in change || 'keys' in change || 'generation' in change) groups.recordChanged(group);
     };
+    await finishDeletions(deps).catch((error: unknown) => advise('deleted groups', messageOf(error)));
     return new ServerCore(deps, topics, acceptor, platform.quota);
   }
 
@@ -156,7 +161,7 @@ export class ServerCore {
 
   #adviseRestore(): void {
     const { index, settings } = this.deps;
-    const command = `flotilla serve --data ${settings.data} --restore ${settings.backups?.directory ?? 'BACKUP_FOLDER'}`;
+    const command = suggestCommand(settings, 'restore', settings.backups?.directory ?? 'BACKUP_FOLDER');
     const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
     settings.advise('restore', index.awaitedCount === 0 ? null : advice);
   }
@@ -167,6 +172,25 @@ export class ServerCore {
    */
   restore(path: string): Promise<RestoreResult> {
     return restore(this.deps, path).finally(() => this.#adviseRestore());
+  }
+
+  /** Like `restore` for a folder, with a result that can be combined with those of other names. */
+  restoreFolder(path: string): Promise<FolderOutcome> {
+    return restoreFolder(this.deps, new BackupFolder(this.deps.files, path)).finally(() => this.#adviseRestore());
+  }
+
+  /**
+   * `--delete`: deletes a group, and refuses it from then on.
+   * @returns a report for the operator; null if the server does not have the group
+   */
+  delete(group: GroupId): Promise<string | null> {
+    return deleteGroup(this.deps, group).finally(() => this.#adviseRestore());
+  }
+
+  /** Makes the backups that are due and deletes the expired groups, without waiting for their timers. */
+  async maintain(): Promise<void> {
+    await this.deps.backups?.runPass();
+    await this.#expiry?.sweep();
   }
 
   /**
@@ -183,7 +207,7 @@ export class ServerCore {
    * `HostedGroups.close`.
    */
   async close(): Promise<void> {
-    this.#stopExpiry();
+    this.#expiry?.stop();
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
     await this.deps.groups.close();
     await this.deps.backups?.close();

@@ -11,7 +11,14 @@ export interface BackupSettings {
   readonly kept: number;
 }
 
+/** Returns what an operator runs to recover a group or to restore a path, for the log. */
+export type SuggestCommand = (operation: 'recover' | 'restore', argument: string, name: string) => string;
+
 export interface ServerSettings {
+  /** The name that this server is for. Default: the empty name. */
+  readonly name?: string;
+  /** Replaces the commands that the log suggests, if `flotilla serve --data` cannot reach this server. */
+  readonly suggest?: SuggestCommand;
   /** The data directory, for the commands that the log suggests. */
   readonly data: string;
   /** The maximum number of groups per token, or in total if there are no tokens. */
@@ -26,6 +33,15 @@ export interface ServerSettings {
   readonly keepsVote: boolean;
   readonly backups: BackupSettings | null;
   readonly advise: Advise;
+}
+
+export function suggestCommand(
+  { data, name = '', suggest }: Pick<ServerSettings, 'data' | 'name' | 'suggest'>,
+  operation: 'recover' | 'restore',
+  argument: string,
+): string {
+  const command = `flotilla serve --data ${data} --${operation} ${argument}${name === '' ? '' : ` --name ${name}`}`;
+  return suggest?.(operation, argument, name) ?? command;
 }
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -23,6 +23,8 @@ export interface TopicResolver {
   groupIn(topic: string): Promise<GroupId | null>;
   /** Loads a group. Resolves to false if it cannot be loaded now. */
   load(group: GroupId): Promise<boolean>;
+  /** Returns the topics of the rooms of a deleted group, given its own topic. Empty for any other topic. */
+  deletedRoomsOf?(topic: string): readonly string[];
 }
 
 interface Visit {
@@ -40,6 +42,9 @@ const maxHeldMessages = 2;
 const unavailable = (topic: string): ProtocolError =>
   new ProtocolError('unavailable', 'the group of this room cannot be opened at the moment', topic);
 
+const deleted = (topic: string): ProtocolError =>
+  new ProtocolError('unavailable', 'the group that this page has for the room was deleted', topic);
+
 export class ServerTopics extends LocalTopics {
   readonly #resolver: TopicResolver;
   readonly #visits = new Map<string, Map<PeerName, Visit>>();
@@ -47,6 +52,8 @@ export class ServerTopics extends LocalTopics {
   readonly #own = new Set<string>();
   /** The occupied topics that are known to belong to a group. */
   readonly #hosted = new Set<string>();
+  /** The topics of deleted groups that each page is in. */
+  readonly #deletedTopics = new WeakMap<Peer, Set<string>>();
   /** The name of the server's own member in all topics. */
   readonly #ownName: PeerName = toBase64Url(randomBytes(16));
   member: LocalMember | undefined;
@@ -68,15 +75,34 @@ export class ServerTopics extends LocalTopics {
       this.#admitWaiting(topic);
       return;
     }
+    if (wish === 'done' && this.#hasDeletedGroupOf(peer, topic)) throw deleted(topic);
     const admit = (): void => super.join(peer, topic, wish, maxPeers);
     if (wish !== 'ask') admit();
     const visit: Visit = { peer, wish, admit: wish === 'ask' ? admit : null, held: [] };
     this.#visits.set(topic, (this.#visits.get(topic) ?? new Map<PeerName, Visit>()).set(peer.name, visit));
+    this.#evictFromDeletedRooms(peer, topic);
     void this.#resolve(topic, visit)
       .catch(() => {
         if (visit.admit !== null) this.#refuse(topic, visit);
       })
       .then(() => this.#releaseHeld(topic, visit));
+  }
+
+  #hasDeletedGroupOf(peer: Peer, room: string): boolean {
+    return [...(this.#deletedTopics.get(peer) ?? [])].some((own) =>
+      this.#resolver.deletedRoomsOf?.(own).includes(room),
+    );
+  }
+
+  /** Removes a page that has a deleted group open from that group's rooms, where it would offer it to new visitors. */
+  #evictFromDeletedRooms(peer: Peer, topic: string): void {
+    const rooms = this.#resolver.deletedRoomsOf?.(topic) ?? [];
+    if (rooms.length === 0) return;
+    this.#deletedTopics.set(peer, (this.#deletedTopics.get(peer) ?? new Set<string>()).add(topic));
+    for (const room of rooms) {
+      const visit = this.#visits.get(room)?.get(peer.name);
+      if (visit !== undefined) this.#refuse(room, visit, deleted(room));
+    }
   }
 
   /**
@@ -154,6 +180,7 @@ export class ServerTopics extends LocalTopics {
       for (const visit of this.#visitsOf(topic)) if (visit.wish === 'ask') this.#refuse(topic, visit);
     }
     super.leave(peer, topic);
+    this.#deletedTopics.get(peer)?.delete(topic);
     const visits = this.#visits.get(topic);
     if (visits?.delete(peer.name) === true && visits.size === 0) this.#visits.delete(topic);
     if (!this.#visits.has(topic) && !this.#own.has(topic)) this.#hosted.delete(topic);
@@ -167,6 +194,7 @@ export class ServerTopics extends LocalTopics {
   release(topic: string): void {
     this.#hosted.delete(topic);
     this.refresh(topic);
+    for (const { peer } of this.#visitsOf(topic)) this.#evictFromDeletedRooms(peer, topic);
     for (const visit of this.#visitsOf(topic)) this.#admit(topic, visit);
   }
 

@@ -1,18 +1,18 @@
 /**
- * How `flotilla serve --recover` and `--restore` reach the running server: through a socket in its data directory. Only
- * file permissions protect the socket: it is accessible only to the server's user.
+ * How the operator's commands reach the running server: through a socket in its data directory. Only file
+ * permissions protect the socket: it is accessible only to the server's user.
  */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { isMainThread } from 'node:worker_threads';
 import { RaftError } from '../../errors.ts';
 import type { RestoreResult } from '../../node/serve/restore.ts';
-import type { OwnerCaller } from '../owner-calls.ts';
 import { messageOf } from '../../node/serve/server-settings.ts';
-
-export type AdminRequest = { readonly recover: string } | { readonly restore: string };
+import type { Operations } from '../operations.ts';
+import { type AdminRequest, runAdminRequest } from './admin-requests.ts';
 
 type AdminResponse = { readonly done: string; readonly isComplete?: boolean } | { readonly problem: string };
 
@@ -25,17 +25,22 @@ function socketIn(directory: string): string {
   return process.platform === 'win32' ? join('\\\\?\\pipe', path) : path;
 }
 
-async function execute(server: OwnerCaller, request: AdminRequest): Promise<AdminResponse> {
-  if ('recover' in request) return { done: await server.call('', 'recover', request.recover) };
-  const { report, isComplete } = await server.call('', 'restore', request.restore);
+/** Node would silently truncate a longer path, and the stale socket could then not be removed after a crash. */
+const fitsSocket = (directory: string): boolean =>
+  process.platform === 'win32' || Buffer.byteLength(socketIn(directory)) <= maxSocketPath;
+
+/** Returns whether `listenForAdmin` is possible. A worker thread cannot set the umask that protects the socket. */
+export const canListenForAdmin = (directory: string): boolean => isMainThread && fitsSocket(directory);
+
+async function execute(server: Operations, request: AdminRequest): Promise<AdminResponse> {
+  const { report, isComplete } = await runAdminRequest(server, request);
   return { done: report, isComplete };
 }
 
 /** Listens on the admin socket. Call it after opening the database, whose lock excludes other processes. */
-export async function listenForAdmin(directory: string, server: OwnerCaller): Promise<Server> {
+export async function listenForAdmin(directory: string, server: Operations): Promise<Server> {
   const path = socketIn(directory);
-  // Node would silently truncate the path, and the stale socket could then not be removed after a crash.
-  if (process.platform !== 'win32' && Buffer.byteLength(path) > maxSocketPath) {
+  if (!fitsSocket(directory)) {
     throw new RaftError('INVALID_ARGUMENT', `${path} is too long for a socket: use a shorter path for --data`);
   }
   const admin = createServer({ allowHalfOpen: true }, (socket) => {
@@ -65,6 +70,7 @@ export async function listenForAdmin(directory: string, server: OwnerCaller): Pr
  * @throws RaftError if the server refuses the request, or stops before responding (the outcome is then unknown)
  */
 export async function sendAdminRequest(directory: string, request: AdminRequest): Promise<RestoreResult | null> {
+  if (!fitsSocket(directory)) return null;
   const socket = connect(socketIn(directory));
   try {
     await once(socket, 'connect');

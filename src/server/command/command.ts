@@ -15,6 +15,7 @@ import type { ServerSettings } from '../../node/serve/server-settings.ts';
 import { DirectoryStore } from '../directory-store.ts';
 import { describeEvent, problemLog, type ServerLog } from '../problem-log.ts';
 import { defaultDirectory, settingsOf } from '../server-options.ts';
+import type { AdminRequest } from './admin-requests.ts';
 import type { ServerInit } from './standalone-server.ts';
 
 export interface ServeOptions extends Pick<
@@ -37,6 +38,9 @@ export interface ServeOptions extends Pick<
   readonly backupEvery: number;
   readonly backupKeep: number;
   readonly keepVote?: boolean;
+  readonly list?: boolean;
+  readonly delete?: string;
+  readonly name?: string;
   readonly recover?: string;
   readonly restore?: string;
 }
@@ -79,7 +83,7 @@ export function addServe(program: Command): void {
     )
     .option('--data <directory>', 'the directory for its keys, logs and snapshots', defaultDirectory)
     .option('--files <directory>', "serve the application's static files from this directory")
-    .option('--json', 'log one line of JSON for each event')
+    .option('--json', 'log one line of JSON for each event; with --list, print JSON')
     .addOption(
       new Option('--metrics-port <n>', 'also serve /metrics on this port, with series for each group').argParser(
         parsePort,
@@ -99,6 +103,9 @@ export function addServe(program: Command): void {
   command
     .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
     .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
+    .option('--list', 'list the groups of all names')
+    .option('--delete <group-or-name>', 'delete a group, or all groups of a name')
+    .option('--name <name>', 'the name that --list, --delete, --recover or --restore applies to')
     .option('--recover <group>', 'tell the running server to force-recover a group that has lost its quorum')
     .option(
       '--restore <file>',
@@ -112,12 +119,25 @@ export function addServe(program: Command): void {
 const maxClosingMs = 5000;
 const hourMs = 3_600_000;
 
+function adminRequestIn({ list, json, delete: target, recover, restore, name }: ServeOptions): AdminRequest | null {
+  const requests: AdminRequest[] = [];
+  if (list === true) requests.push({ list: json === true ? 'json' : 'table' });
+  if (target !== undefined) requests.push({ delete: target });
+  if (recover !== undefined) requests.push({ recover });
+  if (restore !== undefined) requests.push({ restore: resolve(restore) });
+  const [request, another] = requests;
+  const choices = 'one of --list, --delete, --recover and --restore';
+  if (another !== undefined) throw new RaftError('INVALID_ARGUMENT', `pass only ${choices}`);
+  if (request === undefined && name !== undefined) throw new RaftError('INVALID_ARGUMENT', `--name needs ${choices}`);
+  return request === undefined ? null : { ...request, ...(name !== undefined && { name }) };
+}
+
 async function run(options: ServeOptions): Promise<number> {
-  const { data, recover, restore } = options;
-  if (recover !== undefined || restore !== undefined) {
+  const { data } = options;
+  const request = adminRequestIn(options);
+  if (request !== null) {
     const { runAdminCommand } = await import('./admin-command.ts');
-    const request = recover === undefined ? { restore: resolve(restore ?? '') } : { recover };
-    return runAdminCommand(request, { ...settingsIn(options), advise: () => undefined });
+    return runAdminCommand(request, settingsIn(options));
   }
   const ending = endSignal();
   // Ignore errors on stdout: a closed log pipe must not interrupt the leadership transfer at shutdown.

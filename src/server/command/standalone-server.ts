@@ -67,7 +67,7 @@ export async function startServer(store: NameStore, init: ServerInit): Promise<R
     await listen(http, completeOptions({ ...signaling, report })).catch((cause: unknown) => {
       throw new SignalingServerError(cause);
     });
-    admin = await listenForAdmin(settings.data, names);
+    admin = await listenForAdmin(settings.data, server.operations);
     const members = {
       get groups() {
         return names.servers.flatMap(({ core }) => core.groups);

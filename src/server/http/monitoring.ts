@@ -5,18 +5,25 @@ import { prometheusContentType } from '../../node/prometheus.ts';
 import type { ProblemCause } from '../../node/serve/hosted-group.ts';
 import { type Readiness, readinessOrder } from '../../node/serve/server-core.ts';
 import type { NameRegistry } from '../name-registry.ts';
+import type { NameSweep } from '../name-sweep.ts';
 import type { ProcessorLoad } from '../processor-load.ts';
 
 export interface Monitored {
   readonly names: NameRegistry;
+  readonly sweep: NameSweep;
   readonly signaling: SignalingEndpoint;
   readonly load: ProcessorLoad;
   readonly isClosing: () => boolean;
 }
 
-/** Combines the readiness of the open names. The most serious status wins. */
-async function readinessOf(names: NameRegistry): Promise<Readiness> {
+/** Combines the readiness of the open names, and of those that await a restore. The most serious status wins. */
+async function readinessOf({ names, sweep }: Monitored): Promise<Readiness> {
+  const awaited = [...(await sweep.awaited())].filter(([name]) => names.find(name) === null);
   const all = names.servers.map(({ core }) => core.readiness());
+  for (const [, count] of awaited) {
+    const problems = { 'needs-restore': count };
+    all.push({ status: 'needs-restore', groups: count, open: 0, withoutMajority: 0, problems });
+  }
   const problems: Partial<Record<ProblemCause, number>> = {};
   for (const [cause, count] of all.flatMap((one) => Object.entries(one.problems ?? {}) as [ProblemCause, number][])) {
     problems[cause] = (problems[cause] ?? 0) + count;
@@ -31,8 +38,9 @@ async function readinessOf(names: NameRegistry): Promise<Readiness> {
 }
 
 /** Renders the public `/metrics` page. It contains no names or group ids, because any client can read it. */
-async function renderMetrics({ names, signaling, load }: Monitored): Promise<string> {
-  const { groups, open, withoutMajority } = await readinessOf(names);
+async function renderMetrics(server: Monitored): Promise<string> {
+  const { names, signaling, load } = server;
+  const { groups, open, withoutMajority } = await readinessOf(server);
   const topics = names.servers.reduce((sum, { core }) => sum + core.topics.size, 0);
   const typeOf = (name: string): string => (name.endsWith('_total') ? 'counter' : 'gauge');
   const metrics: readonly (readonly [string, string, number])[] = [
@@ -67,8 +75,8 @@ export const monitoringPages: ReadonlyMap<string, MonitoringPage> = new Map<stri
   ['/healthz', ({ isClosing }, response) => sendStatus(response, { status: isClosing() ? 'draining' : 'ok' })],
   [
     '/readyz',
-    async ({ names, isClosing }, response) =>
-      sendStatus(response, { ...(await readinessOf(names)), ...(isClosing() && { status: 'closing' }) }),
+    async (server, response) =>
+      sendStatus(response, { ...(await readinessOf(server)), ...(server.isClosing() && { status: 'closing' }) }),
   ],
   [
     '/metrics',
