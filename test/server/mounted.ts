@@ -59,7 +59,8 @@ export async function createInPage(address: string): Promise<List> {
   const group = await (await visitor()).create(list, signalingOf(address));
   await until(
     group,
-    ({ server, member }) => Boolean(server?.problem) || (member.role === 'follower' && member.leader !== null),
+    ({ server, member }) =>
+      Boolean(server?.problem) || (server?.isKept === true && member.role === 'follower' && member.leader !== null),
   );
   return group;
 }
