@@ -34,6 +34,7 @@ const guides = [
   'multi-tab',
   'react',
   'testing',
+  'change-feed',
 ].map((name) => `guides/${name}`);
 const internals = ['decisions', 'rules', 'wire-format', 'simulation'].map((name) => `internals/${name}`);
 

@@ -618,7 +618,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * The member retains up to 10,000 commands or 8 MiB, counted since it was opened or last installed a snapshot. If its
    * stored log was never compacted, they include the commands from before it was opened. An iterator that falls further
    * behind throws COMPACTED, with the oldest available index in `firstIndex`. Iteration ends when the group is closed.
-   * It can also throw ABORTED, INVALID_ARGUMENT, or the error of the `stopped` or `outgrown` event.
+   * It can also throw ABORTED, INVALID_ARGUMENT, or the error of the `stopped` or `outgrown` event. A backend that
+   * must see every command uses `changes` of `flotilla/server`, for which the server retains the log.
    */
   commands(options: CommandsOptions = {}): AsyncIterableIterator<CommittedCommand<Command, Result>> {
     return iterateCommands(() => this.#member, this.#calls, options);

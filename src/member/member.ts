@@ -47,6 +47,11 @@ export class Member<State, Command, Result> {
     driver.schedule();
   }
 
+  /** The log and the store, from which a server reads its change feeds. @internal */
+  get log(): Pick<MemberComponents<State, Command, Result>, 'raft' | 'storage'> {
+    return this.#components;
+  }
+
   /** For the test tools, which add operations that a page never calls. */
   protected get components(): MemberComponents<State, Command, Result> {
     return this.#components;

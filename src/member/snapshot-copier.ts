@@ -29,6 +29,7 @@ export interface SnapshotCopierInit {
   /** The number of ticks without progress after which a transfer is abandoned. */
   readonly timeoutTicks: number;
   readonly chunkBytes: number;
+  readonly options: { readonly isHeldBack?: (index: Index) => boolean };
   /**
    * Runs `action` immediately inside the driver, and schedules the processing of the core's output. For storage
    * callbacks.
@@ -74,6 +75,11 @@ export class SnapshotCopier {
   #transfer: Transfer | null = null;
   /** The last transfer that timed out, which the next one resumes; null if there is none. */
   #interrupted: Transfer | null = null;
+  /**
+   * A snapshot that is completely staged and held back. No newer one replaces it, so a change feed that always lags a
+   * little still passes it.
+   */
+  #heldBack: Snapshot | null = null;
   readonly #served = new Map<NodeId, Served>();
   /** The last snapshot that the store failed to read. Its requesters restart once a newer one exists. */
   #unreadable: Snapshot | null = null;
@@ -133,7 +139,7 @@ export class SnapshotCopier {
    */
   start(): void {
     const { sources, random } = this.#init;
-    if (this.#transfer !== null) return;
+    if (this.#transfer !== null || this.#heldBack !== null) return;
     const all = sources(this.#timeouts);
     const last = this.#interrupted;
     const keepsSource = last?.isResponsive === true && all.includes(last.source);
@@ -147,6 +153,7 @@ export class SnapshotCopier {
 
   tick(ticks: number): void {
     const { transport, timeoutTicks } = this.#init;
+    if (this.#heldBack !== null) this.#finish(this.#heldBack);
     this.#answerDeferred(ticks);
     for (const [to, served] of this.#served) {
       if (!transport.isDelivering(to)) served.ticks += ticks;
@@ -254,10 +261,11 @@ export class SnapshotCopier {
   }
 
   #finish(snapshot: Snapshot): void {
-    const { raft, copied } = this.#init;
+    const { raft, copied, options } = this.#init;
     this.#transfer = null;
     this.#interrupted = null;
     this.#timeouts = 0;
-    if (raft.snapshotTaken(snapshot)) copied(snapshot.index);
+    this.#heldBack = options.isHeldBack?.(snapshot.index) ? snapshot : null;
+    if (this.#heldBack === null && raft.snapshotTaken(snapshot)) copied(snapshot.index);
   }
 }

@@ -24,6 +24,8 @@ export interface SnapshotOptions {
    * larger.
    */
   readonly bytes: number;
+  /** Returns whether a copied snapshot at `index` must wait, because the log before it is still needed. @internal */
+  readonly isHeldBack?: (index: Index) => boolean;
 }
 
 export const defaultSnapshotOptions: SnapshotOptions = { entries: 10_000, bytes: 4 * 1024 * 1024 };

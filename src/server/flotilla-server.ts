@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { RestoreResult } from '../node/serve/restore.ts';
 import type { DeleteResult } from './delete-call.ts';
 import type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
+import type { Change, ChangesOptions, FeedOptions } from './feed/feed-options.ts';
 
 /** A server that connects pages and hosts their groups, inside your own HTTP server. Returned by `createServer`. */
 export interface FlotillaServer extends AsyncDisposable {
@@ -41,6 +42,18 @@ export interface FlotillaServer extends AsyncDisposable {
    * @throws RaftError INVALID_ARGUMENT if the path is not a backup of this server; NOT_ALLOWED, STORAGE_CORRUPT, CLOSED
    */
   restore(options: RestoreOptions): Promise<RestoreResult>;
+  /**
+   * Iterates over a durable change feed: every command that a group has applied after the cursor `after`, once and in
+   * order. The first call registers the feed, and the server then retains the log for it, up to `maxFeedBytes`. Asking
+   * for the next item acknowledges the previous one. The iteration ends when the server closes.
+   * @throws RaftError COMPACTED or RECOVERED, unless `resync` is given; INVALID_ARGUMENT, NO_SUCH_GROUP, WRONG_MACHINE,
+   *   UPGRADE_REQUIRED, QUOTA_EXCEEDED, ABORTED
+   */
+  changes<State, Command, Result>(
+    options: ChangesOptions<State, Command, Result>,
+  ): AsyncIterableIterator<Change<Command, Result>>;
+  /** Unregisters a change feed whose consumer has stopped, and returns whether it was registered. */
+  removeFeed(options: FeedOptions): Promise<boolean>;
   /** Unloads all groups, closes the pages' connections and the store. An attached HTTP server keeps listening. */
   close(): Promise<void>;
 }

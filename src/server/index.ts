@@ -14,6 +14,7 @@ export type { FlotillaServer };
 export type { RestoreResult } from '../node/serve/restore.ts';
 export type { DeleteResult } from './delete-call.ts';
 export type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
+export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from './feed/feed-options.ts';
 export type { ServerLog, ServerLogEvent } from './problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
 export type { Authorize } from './visitor-access.ts';

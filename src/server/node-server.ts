@@ -9,6 +9,8 @@ import type { RestoreResult } from '../node/serve/restore.ts';
 import type { ServerFiles } from '../node/serve/server-files.ts';
 import { type Advise, messageOf, type ServerSettings } from '../node/serve/server-settings.ts';
 import type { DeleteResult } from './delete-call.ts';
+import { ChangeFeeds } from './feed/change-feeds.ts';
+import type { Change, ChangesOptions, FeedOptions } from './feed/feed-options.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
@@ -56,6 +58,7 @@ export class NodeServer implements FlotillaServer {
   /** Logs a warning for `settledMs`, unless another about the same subject replaces it. */
   readonly warn: Advise;
   readonly #url: ServerUrl;
+  readonly #feeds: ChangeFeeds;
   readonly #router: HttpRouter;
   readonly #monitored: Monitored;
   readonly #timers = new Map<string, () => void>();
@@ -72,6 +75,7 @@ export class NodeServer implements FlotillaServer {
     const advise = problemLog(init.log, '');
     this.names = names;
     this.#url = init.url;
+    this.#feeds = new ChangeFeeds({ names, clock });
     this.warn = (subject, problem) => {
       if (this.#closing !== null) return;
       advise(subject, problem);
@@ -113,6 +117,16 @@ export class NodeServer implements FlotillaServer {
 
   address(name = ''): string {
     return `${this.#url.href}${pathOfName(validateName(name, 'name'))}#${this.names.key.publicKey}`;
+  }
+
+  changes<State, Command, Result>(
+    options: ChangesOptions<State, Command, Result>,
+  ): AsyncIterableIterator<Change<Command, Result>> {
+    return this.#feeds.changes(options);
+  }
+
+  removeFeed(options: FeedOptions): Promise<boolean> {
+    return this.#feeds.remove(options);
   }
 
   attach(http: Server): void {
@@ -190,6 +204,7 @@ export class NodeServer implements FlotillaServer {
 
   async #close(): Promise<void> {
     for (const stop of [...this.#timers.values(), ...this.#cleanups]) stop();
+    this.#feeds.close();
     // Leadership must be transferred before the connections close.
     await this.names.closeGroups();
     await this.#router.close();

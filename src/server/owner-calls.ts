@@ -5,6 +5,14 @@
 import type { GroupId } from '../ids.ts';
 import type { FolderOutcome, RestoreResult } from '../node/serve/restore.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
+import type {
+  FeedChunkRequest,
+  FeedName,
+  FeedRequest,
+  FeedResponse,
+  FeedWait,
+} from '../node/serve/feeds/feed-reads.ts';
+import { onlyGroupOf } from './feed/feed-group.ts';
 import { keep } from './keep-call.ts';
 import type { NamedServer } from './named-server.ts';
 import type { PageRequest, PageResponse } from './page-requests.ts';
@@ -13,6 +21,13 @@ import type { PageRequest, PageResponse } from './page-requests.ts';
 interface OwnerCalls {
   /** Registers a page's group. */
   readonly keep: [PageRequest, PageResponse];
+  /** Returns the name's only group, if it has one. */
+  readonly onlyGroup: [null, GroupId | null];
+  /** The calls of a change feed. See `FeedReads`. */
+  readonly readFeed: [FeedRequest, FeedResponse];
+  readonly readFeedSnapshot: [FeedChunkRequest, Uint8Array | null];
+  readonly awaitFeed: [FeedWait, unknown];
+  readonly removeFeed: [FeedName, boolean];
   /** Force-recovers a group, and returns the report. */
   readonly recover: [group: string, report: string];
   /** Restores a backup file. */
@@ -38,6 +53,11 @@ const handlers: {
   readonly [Kind in CallKind]: (server: NamedServer, argument: CallArgument<Kind>) => Promise<CallResult<Kind>>;
 } = {
   keep: ({ core }, argument) => keep(core, argument),
+  onlyGroup: ({ core }) => onlyGroupOf(core),
+  readFeed: ({ core }, request) => core.feeds.read(request),
+  readFeedSnapshot: ({ core }, request) => core.feeds.readSnapshot(request),
+  awaitFeed: ({ core }, request) => core.feeds.wait(request),
+  removeFeed: ({ core }, request) => core.feeds.remove(request),
   recover: ({ core }, group) => core.recover(group),
   restore: ({ core }, path) => core.restore(path),
   restoreFolder: ({ core }, path) => core.restoreFolder(path),

@@ -6,6 +6,7 @@ import {
   callOptions,
   flag,
   integerInRange,
+  invalid,
   text,
   validateFunction,
   validator,
@@ -55,6 +56,11 @@ export interface ServerOptions {
   readonly maxGroups?: number;
   /** The maximum size of a group in the store, in bytes. Default: 256 MB. */
   readonly maxGroupBytes?: number;
+  /**
+   * How far a change feed may lag, in bytes of log entries, before the server stops retaining the log for it. At most a
+   * third of `maxGroupBytes`. Default: a quarter of `maxGroupBytes`, and at most 64 MB.
+   */
+  readonly maxFeedBytes?: number;
   /** How long a group and its name stay loaded without clients, in milliseconds. Default: 30 seconds. */
   readonly closeAfterMs?: number;
   /** Deletes the groups that no client has opened for this many milliseconds. By default none are deleted. */
@@ -83,6 +89,7 @@ const validators: Validators<ServerOptions> = {
   limits: callOptions<Limits>(limitValidators as Record<LimitName, Validator>),
   maxGroups: positive,
   maxGroupBytes: positive,
+  maxFeedBytes: positive,
   closeAfterMs: positive,
   forgetAfterMs: positive,
   keepVote: flag,
@@ -94,13 +101,19 @@ export const validateServerOptions: Validator = callOptions<ServerOptions>(valid
 
 export const defaultDirectory = 'flotilla-data';
 
+/** @throws RaftError INVALID_ARGUMENT if the limits contradict each other */
 export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'advise'> {
-  const { store, backup } = options;
+  const { store, backup, maxGroupBytes = 256e6, maxFeedBytes } = options;
+  // The log of a lagging feed can grow to twice the limit, and the server gives up a group that is too large.
+  if (maxFeedBytes !== undefined && 3 * maxFeedBytes > maxGroupBytes) {
+    throw invalid(`maxFeedBytes must be at most a third of maxGroupBytes (${maxGroupBytes}): raise that as well`);
+  }
   return {
     data: resolve(store?.directory ?? defaultDirectory),
     keepsVote: options.keepVote ?? false,
     maxGroups: options.maxGroups ?? 10_000,
-    maxGroupBytes: options.maxGroupBytes ?? 256e6,
+    maxGroupBytes,
+    maxFeedBytes,
     closeAfterMs: options.closeAfterMs ?? 30_000,
     forgetAfterMs: options.forgetAfterMs ?? null,
     backups:

@@ -37,6 +37,8 @@ export interface Manifest {
   readonly usedAt: number | null;
   /** Whether `--forget-after` has deleted the group. Restoring the whole server then skips it. */
   readonly isDeleted: boolean;
+  /** The names of the registered change feeds; absent if there are none. */
+  readonly feeds?: readonly string[];
 }
 
 const manifestFormat = 'flotilla manifest 1';
@@ -150,7 +152,8 @@ export class BackupFolder {
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const { access, owner, rooms, secrets, checkpoint, stores, usedAt, isDeleted } = manifest;
   const latest = checkpoint && checkpointFields(checkpoint);
-  return encodeRecord([manifestFormat, access, owner, roomFields(rooms), secrets, latest, stores, usedAt, isDeleted]);
+  const fields = [manifestFormat, access, owner, roomFields(rooms), secrets, latest, stores, usedAt, isDeleted];
+  return encodeRecord(manifest.feeds === undefined ? fields : [...fields, manifest.feeds]);
 }
 
 const isText = (text: string): text is string => text.length > 0;
@@ -166,5 +169,6 @@ function readManifest(fields: FieldReader): Manifest {
     stores: fields.list((list) => list.text(isText)),
     usedAt: fields.integerOrNull(),
     isDeleted: fields.boolean(),
+    ...(fields.remaining > 0 && { feeds: fields.list((list) => list.text(isText)) }),
   };
 }

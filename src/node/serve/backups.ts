@@ -201,6 +201,7 @@ export class Backups {
         stores: before?.stores ?? [],
         usedAt: before?.usedAt ?? null,
         isDeleted: before?.isDeleted === true && this.#retired.has(group),
+        ...(entry.feeds && { feeds: entry.feeds.map(([feed]) => feed) }),
       });
       if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
         if (before === null && this.#init.isLazy === true) await this.#prepareFolder();

@@ -13,6 +13,7 @@ import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
 import { type Checkpoint, checkpointFields, latestOf, readCheckpoint } from './checkpoint.ts';
 import { Tombstones } from './tombstones.ts';
+import type { FeedProgress, FeedRegistrations } from './feeds/feed-position.ts';
 
 /** The progress of restoring a group whose copy the server has lost. */
 export type RestoreState =
@@ -40,6 +41,8 @@ export interface IndexEntry {
   readonly handedOverBytes?: number | undefined;
   /** Whether a recovery or restore may have started a generation that has no backup yet. */
   readonly isBackupDue?: true | undefined;
+  /** The registered change feeds; absent if there are none. */
+  readonly feeds?: FeedRegistrations | undefined;
 }
 
 /** Returns whether the server's copy may lack data that the backups have. Such a group is not backed up or deleted. */
@@ -155,6 +158,21 @@ export class GroupIndex {
       const [record, before] = [await this.#database.group(group), await this.entry(group)];
       if (record !== null) return this.#put(record, change, false);
       return before && this.#replace(group, { ...before, ...change });
+    });
+  }
+
+  /** Changes the registered feeds of a group, and returns them. An unknown group has none. */
+  updateFeeds(
+    group: GroupId,
+    change: (feeds: Map<string, FeedProgress | null>) => unknown,
+  ): Promise<FeedRegistrations> {
+    return this.#changes.run(async () => {
+      const before = await this.entry(group);
+      if (before === null) return [];
+      const feeds = new Map(before.feeds);
+      change(feeds);
+      await this.#replace(group, { ...before, feeds: feeds.size === 0 ? undefined : [...feeds] });
+      return [...feeds];
     });
   }
 

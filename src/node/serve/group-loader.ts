@@ -2,8 +2,11 @@
 import { RaftError } from '../../errors.ts';
 import type { Invite } from '../../identity/invite.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
+import { defaultSnapshotOptions } from '../../member/snapshots.ts';
 import { Queue } from '../../queue.ts';
 import { type AnyGroup, withoutHistory } from '../always-on.ts';
+import { FeedLog } from './feeds/feed-log.ts';
+import { FeedRetention } from './feeds/feed-retention.ts';
 import { type GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { type GroupProblem, HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
@@ -57,8 +60,10 @@ export class GroupLoader {
       if (slot.entry.isBackupDue) await backups?.exportGeneration(id).catch(() => undefined);
       const update = { usedAt: null, ...(size === null && { handedOverBytes: undefined }) };
       slot.entry = (await index.update(id, update)) ?? slot.entry;
-      const group = await this.#join({ group: id, access, signaling: this.#context.deps.url(), ...(key && { key }) });
-      const hosted = new HostedGroup(group, () => host.replicaOf(id), clock);
+      const feeds = this.#feedsOf(slot);
+      const signaling = this.#context.deps.url();
+      const group = await this.#join({ group: id, access, signaling, ...(key && { key }) }, feeds);
+      const hosted = new HostedGroup(group, () => host.replicaOf(id), clock, feeds);
       slot.state = { kind: 'loaded', hosted };
       hosted.isLeaving = size !== null;
       if (size !== null) slot.report(size.problem);
@@ -72,12 +77,25 @@ export class GroupLoader {
     }
   }
 
-  async #join(invite: Invite): Promise<AnyGroup> {
+  #feedsOf(slot: GroupSlot): FeedRetention {
+    const { id: group } = slot;
+    const { host, index, settings, backups } = this.#context.deps;
+    const log = (): FeedLog | null => {
+      const replica = host.replicaOf(group);
+      return replica && new FeedLog(replica, slot.generation ?? replica.record.generation ?? []);
+    };
+    const registered = (): void => backups?.groupChanged(group);
+    return new FeedRetention({ group, index, settings, log, registered }, slot.entry.feeds);
+  }
+
+  async #join(invite: Invite, feeds: FeedRetention): Promise<AnyGroup> {
+    const snapshots = { ...defaultSnapshotOptions, isHeldBack: (index: number) => feeds.needsLogBefore(index) };
+    const settings = { ...withoutHistory.settings, snapshots };
     if (this.#loading < maxLoading) this.#loading++;
     else await new Promise<void>((resolve) => this.#loadQueue.push(resolve));
     try {
       if (this.#context.isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
-      return await this.#context.deps.host.join(statelessMachine, invite, withoutHistory);
+      return await this.#context.deps.host.join(statelessMachine, invite, { settings });
     } finally {
       const next = this.#loadQueue.shift();
       if (next === undefined) this.#loading--;

@@ -1,4 +1,5 @@
 /** The bookkeeping of one group that is in use on a server: its loading state, its index entry and its problem. */
+import type { Generation } from '../../identity/group-generation.ts';
 import type { GroupId } from '../../ids.ts';
 import type { IndexEntry } from './group-index.ts';
 import type { GroupProblem, HostedGroup } from './hosted-group.ts';
@@ -26,6 +27,8 @@ export class GroupSlot {
   state: SlotState;
   entry: IndexEntry;
   problem: GroupProblem | null = null;
+  /** The generation that the member has adopted since it was opened; null if that of its record still applies. */
+  generation: Generation | null = null;
   visitedAt: number;
   /** When the group's size was last measured, and its last log index at that time. */
   measured: { readonly at: number; readonly lastIndex: number };

@@ -28,6 +28,7 @@ export class GroupUpkeep {
   tick(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, isPinned: boolean): void {
     const { clock, settings } = this.#context.deps;
     const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && !isPinned;
+    this.#context.inBackground(hosted.feeds.save());
     if (isIdle) void this.#unloadIdle(slot, hosted, status);
     else this.#maintain(slot, hosted, status, isPinned);
     if (slot.hasJoined) this.#context.inBackground(this.saveCheckpoint(slot, hosted));

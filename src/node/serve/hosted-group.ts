@@ -9,6 +9,7 @@ import { haveSameHost, hostOf } from '../../ids.ts';
 import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
 import { type AnyReplica, CatchUp, writersOf } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
+import type { FeedRetention } from './feeds/feed-retention.ts';
 import type { IndexEntry } from './group-index.ts';
 import { type ServerSettings, suggestCommand } from './server-settings.ts';
 import { tableOf } from '../../features/access-control/access-policy.ts';
@@ -34,6 +35,7 @@ export const stuckMs = 30_000;
 
 export class HostedGroup {
   readonly group: AnyGroup;
+  readonly feeds: FeedRetention;
   readonly #replica: () => AnyReplica | null;
   readonly #clock: Clock;
   #requestedAt = Number.NEGATIVE_INFINITY;
@@ -45,8 +47,9 @@ export class HostedGroup {
   /** Whether the group is too large or the server is shutting down. The member then does not request leadership. */
   isLeaving = false;
 
-  constructor(group: AnyGroup, replica: () => AnyReplica | null, clock: Clock) {
+  constructor(group: AnyGroup, replica: () => AnyReplica | null, clock: Clock, feeds: FeedRetention) {
     this.group = group;
+    this.feeds = feeds;
     this.#replica = replica;
     this.#clock = clock;
     this.#noQuorumSince = clock.now();
@@ -105,6 +108,12 @@ export class HostedGroup {
   /** Whether the server's member has no log entries yet. */
   get isEmpty(): boolean {
     return this.#replica()?.member.isEmpty ?? true;
+  }
+
+  /** The group's machine version if the group has access control, else null. */
+  get controlledVersion(): number | null {
+    const member = this.#replica()?.member;
+    return tableOf(member)?.isEnabled === true ? (member?.machineVersion ?? null) : null;
   }
 
   /** Whether the store is a clone or was rolled back, for example to a volume snapshot, and must not vote (I3). */

@@ -3,6 +3,7 @@
  * and for `closeAfterMs` longer. Unloaded groups take only disk space, so one process can host thousands.
  */
 import { RaftError } from '../../errors.ts';
+import type { Generation } from '../../identity/group-generation.ts';
 import type { GroupId } from '../../ids.ts';
 import type { AnyGroup } from '../always-on.ts';
 import { type GroupInvite, GroupLoader } from './group-loader.ts';
@@ -25,6 +26,8 @@ export class HostedGroups {
   readonly #unrefreshed = new Set<GroupId>();
   /** Why the database currently cannot store data, or null if it can. */
   storageProblem: string | null = null;
+  /** Called when a group starts to load, or its store is about to be changed. */
+  onUse: (id: GroupId) => void = () => undefined;
 
   constructor(deps: HostingDeps) {
     this.#context = new HostingContext(deps);
@@ -45,6 +48,12 @@ export class HostedGroups {
       if (problem !== null) counts[problem.cause] = (counts[problem.cause] ?? 0) + 1;
     }
     return counts;
+  }
+
+  /** Returns a group if it is loaded. */
+  loaded(id: GroupId): HostedGroup | null {
+    const state = this.#slots.get(id)?.state;
+    return state?.kind === 'loaded' ? state.hosted : null;
   }
 
   isInUse(id: GroupId): boolean {
@@ -77,6 +86,7 @@ export class HostedGroups {
     slot.errors = errors;
     this.#slots.set(id, slot);
     slot.state = { kind: 'loading', done: this.#loader.load(slot, invite, (reason) => this.#stopped(slot, reason)) };
+    this.onUse(id);
     return slot;
   }
 
@@ -140,6 +150,7 @@ export class HostedGroups {
     const slot = new GroupSlot(this.#context, id, before?.entry);
     slot.state = { kind: 'locked', done };
     this.#slots.set(id, slot);
+    this.onUse(id);
     try {
       if (before?.state.kind === 'loaded') {
         const { group } = before.state.hosted;
@@ -167,7 +178,9 @@ export class HostedGroups {
   }
 
   /** Refreshes a group's index entry and manifest. Call it when its rooms, secrets or generation have changed. */
-  recordChanged(id: GroupId): void {
+  recordChanged(id: GroupId, generation?: Generation): void {
+    const current = this.#slots.get(id);
+    if (current !== undefined && generation !== undefined) current.generation = generation;
     if (this.#context.isClosing) return;
     const refresh = async (): Promise<void> => {
       const entry = await this.#context.deps.index.update(id);
@@ -199,7 +212,10 @@ export class HostedGroups {
     settings.advise('data', this.storageProblem);
   }
 
-  /** Closes the host. Unless the server keeps its vote, it first transfers the leadership of each group to a page. */
+  /**
+   * Closes the host. Unless the server keeps its vote, it first transfers the leadership of each group to a page. It
+   * always keeps the vote of a group with a change feed, whose pages could otherwise commit and compact without it.
+   */
   async close(): Promise<void> {
     this.#context.isClosing = true;
     this.#stopTicking();
@@ -210,7 +226,8 @@ export class HostedGroups {
       if (hosted === null) return;
       hosted.isLeaving = true;
       await this.#upkeep.saveCheckpoint(slot, hosted).catch(() => undefined);
-      if (!this.#context.deps.settings.keepsVote) await hosted.handOver();
+      await hosted.feeds.save().catch(() => undefined);
+      if (!this.#context.deps.settings.keepsVote && !hosted.feeds.hasFeeds) await hosted.handOver();
     };
     await Promise.all([...this.#slots.values()].map(leave));
     this.#context.deps.host.close();

@@ -114,6 +114,7 @@ export async function awaitRestore(folder: BackupFolder, database: LevelDatabase
     if (manifest?.isDeleted === true || index.tombstones.has(group)) continue;
     const { access, rooms = [] } = secrets;
     await index.add({ group, access, rooms }, { owner: manifest?.owner ?? null, usedAt: 0, restore: 'awaited' });
+    await restoreFeeds(index, group, manifest);
   }
 }
 
@@ -123,6 +124,13 @@ async function adoptTombstones(folder: BackupFolder, index: GroupIndex): Promise
     if (index.tombstones.has(group) || (await index.entry(group)) !== null) continue;
     await index.tombstones.add(group, await folder.tombstone(group));
   }
+}
+
+/** Registers the feeds of a backup, so that the log is retained until their consumers return. */
+async function restoreFeeds(index: GroupIndex, group: GroupId, manifest: Manifest | null): Promise<void> {
+  await index.updateFeeds(group, (feeds) => {
+    for (const feed of manifest?.feeds ?? []) if (!feeds.has(feed)) feeds.set(feed, null);
+  });
 }
 
 /** Implements `--restore`: restores all groups if `path` is a backup folder, or one group if it is a file. */
@@ -299,6 +307,7 @@ async function importGroup(
   // If the process is killed during the import, the group is reported as waiting for it, unless an earlier one stands.
   const state = (await index.entry(group))?.restore === 'imported' ? 'imported' : 'awaited';
   await index.add({ group, access, rooms }, { restore: state, ...(manifest && { owner }) });
+  await restoreFeeds(index, group, manifest);
   await host.restore(async (stores, random) => {
     const before = await stores.group(group).catch(nullIfCorrupt);
     const stored = before && (await readStore(database, before).catch(nullIfCorrupt));

@@ -16,6 +16,7 @@ import { BackupFolder } from './backup-folder.ts';
 import { Backups } from './backups.ts';
 import { deleteGroup, finishDeletions } from './group-deletion.ts';
 import { GroupExpiry } from './group-expiry.ts';
+import { FeedReads } from './feeds/feed-reads.ts';
 import { GroupIndex } from './group-index.ts';
 import { type GroupQuota, GroupRegistration, type KeepRefusal } from './group-registration.ts';
 import type { ProblemCause } from './hosted-group.ts';
@@ -70,6 +71,7 @@ export class ServerCore {
   readonly acceptor: SocketAcceptor;
   /** The server's components, for the calls of a backend and of an operator. */
   readonly deps: ServerDeps;
+  readonly feeds: FeedReads;
   readonly #registration: GroupRegistration;
   readonly #expiry: GroupExpiry | null;
 
@@ -79,6 +81,7 @@ export class ServerCore {
     this.topics = topics;
     this.acceptor = acceptor;
     this.deps = deps;
+    this.feeds = new FeedReads(deps);
     this.#registration = new GroupRegistration(deps, quota);
     this.#expiry = forgetAfterMs === null ? null : new GroupExpiry(deps, forgetAfterMs);
     this.#adviseRestore();
@@ -130,7 +133,8 @@ export class ServerCore {
     });
     const deps: ServerDeps = { ...common, key, files, groups, sizeLimit };
     database.onGroupUpdated = (group, change) => {
-      if ('rooms' in change || 'keys' in change || 'generation' in change) groups.recordChanged(group);
+      const isRelevant = 'rooms' in change || 'keys' in change || 'generation' in change;
+      if (isRelevant) groups.recordChanged(group, change.generation);
     };
     await finishDeletions(deps).catch((error: unknown) => advise('deleted groups', messageOf(error)));
     return new ServerCore(deps, topics, acceptor, platform.quota);
@@ -208,6 +212,7 @@ export class ServerCore {
    */
   async close(): Promise<void> {
     this.#expiry?.stop();
+    this.feeds.close();
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
     await this.deps.groups.close();
     await this.deps.backups?.close();

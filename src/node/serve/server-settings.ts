@@ -25,6 +25,8 @@ export interface ServerSettings {
   readonly maxGroups: number;
   /** The maximum size of one group on disk. */
   readonly maxGroupBytes: number;
+  /** The size of the log entries by which a change feed may lag. See `feedLimitOf` for the default. */
+  readonly maxFeedBytes?: number | undefined;
   /** How long a group stays loaded without clients. */
   readonly closeAfterMs: number;
   /** How long an unvisited group is retained; null to retain all groups. */

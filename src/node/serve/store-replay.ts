@@ -4,7 +4,7 @@
  */
 import type { Entry } from '../../core/types.ts';
 import { WebCryptoKeys } from '../../features/access-control/device-keys.ts';
-import { recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
+import { type Generation, recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { isUnapplied, ReplicatedMachine } from '../../machine/replicated-machine.ts';
@@ -52,6 +52,29 @@ export async function readFile(file: BackupFile): Promise<Backup> {
   return { ...(await verifiedStateIn(file)), generation: file.record.generation ?? [] };
 }
 
+/**
+ * Verifies the signatures of entries concurrently.
+ * @throws RaftError NOT_SUPPORTED if Web Crypto fails
+ */
+export async function proofsOf(
+  identity: HostIdentity,
+  group: GroupId,
+  generation: Generation,
+  entries: readonly Entry[],
+): Promise<Proof[]> {
+  const signer = await hostSigner(identity);
+  return new Promise((resolve, failed) => {
+    const context: ProofContext = {
+      table: new PeopleTable(),
+      keys: new WebCryptoKeys(signer, { pause: () => Promise.resolve(), failed }),
+      group: signedGroup(group, generation),
+      generationAt: (index) => recoveryBefore(generation, index),
+    };
+    const proofs = entries.map((entry) => new Promise<Proof>((done) => authenticateEntry(context, entry, done)));
+    Promise.all(proofs).then(resolve, failed);
+  });
+}
+
 export async function replay(identity: HostIdentity, group: GroupId, backup: Backup): Promise<Replayed> {
   const { state, read, generation } = backup;
   const { snapshot = null } = state;
@@ -64,18 +87,10 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
     }
     machine.restore(reader.sections.slice(0, sharedSections));
   }
-  const context: ProofContext = {
-    table,
-    keys: new WebCryptoKeys(await hostSigner(identity)),
-    group: signedGroup(group, generation),
-    generationAt: (index) => recoveryBefore(generation, index),
-  };
   const entries = state.entries.filter(({ index }) => index > (snapshot?.index ?? 0));
   for (let first = 0; first < entries.length; first += batchSize) {
     const batch = entries.slice(first, first + batchSize);
-    const proofs = await Promise.all(
-      batch.map((entry) => new Promise<Proof>((done) => authenticateEntry(context, entry, done))),
-    );
+    const proofs = await proofsOf(identity, group, generation, batch);
     for (const [i, entry] of batch.entries()) machine.apply(entry, proofs[i]);
   }
   const people = table.isEnabled ? table.encode() : null;
