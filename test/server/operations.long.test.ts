@@ -1,6 +1,6 @@
 /** An operator's work on a server with names: listing, deletion, backups, expiry, recovery and restore. */
 import { once } from 'node:events';
-import { cpSync, existsSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
@@ -97,6 +97,17 @@ test('an idle name gets its backup after a restart, then expires; an empty one g
   expect(readdirSync(join(directory, 'names'))).toEqual(['g-board+10']);
   server = await server.restart({ ...quick, forgetAfterMs: 200 });
   await expect.poll(() => server.flotilla.groups(), polling).toEqual([]);
+}, 60_000);
+
+test('a name that is released before its backup is due gets it without a visitor', async () => {
+  const directory = temporaryFolder();
+  const server = await mount({ ...quick, backup: { directory, everyMs: 4000 } });
+  const group = await createInPage(server.flotilla.address('a'));
+  await expect.poll(() => storesOf(directory, 'a'), polling).not.toEqual([]);
+  await group.propose('after the first backup');
+  group.close();
+  const newest = (): string => readFileSync(storesOf(directory, 'a').at(-1) ?? '', 'latin1');
+  await expect.poll(newest, polling).toContain('after the first backup');
 }, 60_000);
 
 test('an empty store awaits the restore of all names, which works running and offline', async () => {

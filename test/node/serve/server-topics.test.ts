@@ -140,3 +140,21 @@ test("a page learns that the server's member is absent if the group does not loa
   await ownMember('join');
   expect(relayed).toEqual([]);
 });
+
+test('a page cannot advertise in the room of a deleted group while it has that group open', async () => {
+  let rooms: readonly string[] = [];
+  const { topics, visit } = start({
+    groupIn: () => Promise.resolve(null),
+    deletedRoomsOf: (own) => (own === 'group' ? rooms : []),
+  });
+  const { peer, received } = await visit('done', 'stale');
+  topics.join(peer, 'group', undefined, 10);
+  rooms = [topic];
+  topics.release('group');
+  expect(received).toContainEqual(unavailable);
+  expect(() => topics.join(peer, topic, 'done', 10)).toThrow('was deleted');
+  expect((await visit()).received).toMatchObject([mayCreate]);
+  topics.leave(peer, 'group');
+  topics.join(peer, topic, 'done', 10);
+  expect(topics.visitors(topic)).toBe(2);
+});
