@@ -36,7 +36,13 @@ export const maxLinkBufferBytes: number = 4 * 1024 * 1024;
  * The errors that do not count toward `maxFaults`, because a correct client can cause them. A host with many groups
  * must not lose the one connection that they all share.
  */
-const faultless: ReadonlySet<ErrorCode> = new Set(['no-such-peer', 'topic-full', 'too-many-topics', 'unavailable']);
+const faultless: ReadonlySet<ErrorCode> = new Set([
+  'no-such-peer',
+  'topic-full',
+  'too-many-topics',
+  'unavailable',
+  'invite-required',
+]);
 
 /** A connection's activity in one topic, used to determine whether it is idle. */
 interface TopicActivity {

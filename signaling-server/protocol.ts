@@ -105,7 +105,9 @@ export type MessageErrorCode =
   | 'not-in-topic'
   | 'no-such-peer'
   /** This server cannot reach the other servers that share its topics. */
-  | 'unavailable';
+  | 'unavailable'
+  /** No room can be opened here, because the application's backend has created the only group. */
+  | 'invite-required';
 
 /**
  * Maps each reason for refusing or closing a connection to its WebSocket close code: 1001 (going away), 1008 (policy

@@ -43,6 +43,7 @@ const sidebar = [
   chapter('Guides', guides),
   chapter('Production', [
     'self-hosting',
+    'backend',
     'performance',
     'browser-support',
     'guarantees',

@@ -5,14 +5,14 @@
 import { Upgrade } from '../group/upgrade.ts';
 import type { Features } from '../host/feature-context.ts';
 import * as outbox from '../host/tab-outbox.ts';
-import { featuresWith } from './feature-set.ts';
+import { featuresWith, type OptionalCode } from './feature-set.ts';
 import { recoveryCode } from './recovery/generation-changes.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { chooseAddress } from './server/server-address.ts';
 import { serverFeatures } from './server/server-features.ts';
 import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
 
-export const features: Features = featuresWith({
+export const optionalCode: OptionalCode = {
   outbox: () => Promise.resolve(outbox),
   orphans: () => Promise.resolve({ OrphanedOutboxes }),
   recovery: () => Promise.resolve(recoveryCode),
@@ -20,4 +20,6 @@ export const features: Features = featuresWith({
   server: () => Promise.resolve({ serverFeatures }),
   upgrade: () => Upgrade,
   addresses: () => Promise.resolve({ chooseAddress }),
-});
+};
+
+export const features: Features = featuresWith(optionalCode);

@@ -14,6 +14,7 @@ const refusals: Readonly<Record<ServerRefusal, string>> = {
   'origin-refused': 'it does not accept connections from this site',
   unauthorized: 'this page is not authorized to use it',
   unavailable: 'it is temporarily unavailable',
+  'invite-required': 'you need an invite link',
   draining: 'it is shutting down',
   'handshake-timeout': 'this page took too long to connect',
   'slow-reader': 'your connection is too slow',

@@ -69,6 +69,12 @@ export interface Platform {
   /** Fills an array with cryptographically secure random bytes. */
   readonly fillRandom: (bytes: Uint8Array) => void;
   readonly observer?: GroupObserver;
+  /**
+   * Whether this host leaves it to others to enable access control, which would make it an owner. Set for a backend in
+   * a group that a page has created.
+   * @internal
+   */
+  readonly isGuest?: boolean;
 }
 
 /** The platform that `OpenGroups` passes to each group. */

@@ -416,7 +416,7 @@ export class PeerReports {
   /**
    * The newest machine version that a majority of the voters supports (both majorities in a joint configuration); 0 if
    * no majority is connected. A disconnected voter supports no version. A log-only voter supports any version that
-   * another voter has. If its release predates access control, it supports only versions without `may`, because those
+   * another voter or its backend has. If its release predates access control, it supports only versions without `may`, because those
    * never enable access control (P15).
    */
   get majorityVersion(): number {
@@ -435,7 +435,10 @@ export class PeerReports {
       return predatesAccessControl ? this.#init.newestWithoutAccessControl : (this.machineVersionOf(id) ?? 0);
     };
     const { voters, outgoing } = configuration;
-    const versions = [...voters, ...outgoing].map(versionOf).filter((version) => version !== anyVersion);
+    // A server's backend has no vote, but runs the machine while no page is online.
+    const { id: self } = this.#init;
+    const backends = this.isAlwaysOn(self) ? this.linked.filter((id) => haveSameHost(id, self)) : [];
+    const versions = [...voters, ...outgoing, ...backends].map(versionOf).filter((version) => version !== anyVersion);
     return Math.min(Math.max(0, ...versions), quorumIndex(configuration, versionOf));
   }
 

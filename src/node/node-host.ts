@@ -172,7 +172,7 @@ export async function openNodeHost(
 const closing = new Map<string, Promise<void>>();
 
 /** The transport with which a host reaches signaling servers and peers. */
-export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration'> {
+export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration' | 'isHidden'> {
   /** Called once, while the host opens, with the ids under which it signals. */
   readonly identified?: (self: HostRun) => void;
   /** The error with which the host refuses groups that need WebRTC. If omitted, it opens them. */

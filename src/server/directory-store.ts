@@ -16,6 +16,8 @@ import type { CatalogEntry, Claim, NameStore } from './name-store.ts';
 const prefixOf = (name: string): string => `names!${name}!`;
 /** The prefix of the notes `catalog NAME GROUP`, which copy the index entries of all names but the empty one. */
 const catalogPrefix = 'catalog ';
+/** The prefix of the notes `active NAME`. See `Claim.markActive`. */
+const activePrefix = 'active ';
 
 const ownerIn = (entry: Uint8Array): string | null => (JSON.parse(new TextDecoder().decode(entry)) as IndexEntry).owner;
 
@@ -51,7 +53,9 @@ export class DirectoryStore implements NameStore {
   }
 
   async claim(name: string): Promise<Claim> {
-    if (name === '') return { database: this.#root, release: () => Promise.resolve() };
+    const markActive = (isActive: boolean): Promise<void> =>
+      this.#root.writeNotes([[activePrefix + name, isActive ? '1' : null]]);
+    if (name === '') return { database: this.#root, markActive, release: () => Promise.resolve() };
     const open = (): LevelSection =>
       new LevelSection(this.#root.connection, prefixOf(name), (...batch) => this.#write(name, ...batch));
     const database = await LevelDatabase.openWith(() => Promise.resolve(open()), `of the name ${name}`);
@@ -62,7 +66,11 @@ export class DirectoryStore implements NameStore {
       const deletions = (await section.keys().all()).map((key): Operation => ({ type: 'del', key }));
       await section.batch(deletions, { sync: false });
     };
-    return { database, release };
+    return { database, markActive, release };
+  }
+
+  async activeNames(): Promise<readonly string[]> {
+    return (await this.#root.notes(activePrefix)).map(([key]) => key.slice(activePrefix.length));
   }
 
   /** Writes a name's batch, and in the same batch updates the catalog. */

@@ -2,6 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { Group } from '../group/group.ts';
+import type { BackendOpenOptions } from './backend/open-options.ts';
 import type { RestoreResult } from '../node/serve/restore.ts';
 import type { DeleteResult } from './delete-call.ts';
 import type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
@@ -20,6 +22,15 @@ export interface FlotillaServer extends AsyncDisposable {
    * @param http a `node:http` or `node:https` server, such as the result of Express's `listen` or Hono's `serve`
    */
   attach(http: Server): void;
+  /**
+   * Opens the group of a name, and creates it if the name has none. Its state includes every command that was
+   * acknowledged before the call. Calls share one replica, so open the group for each request and close it afterwards.
+   * @throws RaftError NO_SUCH_GROUP, WRONG_MACHINE, UPGRADE_REQUIRED, TIMEOUT, ABORTED, CLOSED; INVALID_ARGUMENT, also
+   *   if the name has several groups and `id` is missing; STORAGE_LOST if the group awaits a restore
+   */
+  open<State, Command, Result>(
+    options: BackendOpenOptions<State, Command, Result>,
+  ): Promise<Group<State, Command, Result>>;
   /** Handles an HTTP request if it is for this server, and returns whether it was. An alternative to `attach`. */
   handleRequest(request: IncomingMessage, response: ServerResponse): boolean;
   /** Handles a WebSocket upgrade if it is for this server, and returns whether it was. An alternative to `attach`. */
@@ -54,6 +65,6 @@ export interface FlotillaServer extends AsyncDisposable {
   ): AsyncIterableIterator<Change<Command, Result>>;
   /** Unregisters a change feed whose consumer has stopped, and returns whether it was registered. */
   removeFeed(options: FeedOptions): Promise<boolean>;
-  /** Unloads all groups, closes the pages' connections and the store. An attached HTTP server keeps listening. */
+  /** Closes all groups, the pages' connections and the store. An attached HTTP server keeps listening. */
   close(): Promise<void>;
 }

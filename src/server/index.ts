@@ -15,6 +15,7 @@ export type { RestoreResult } from '../node/serve/restore.ts';
 export type { DeleteResult } from './delete-call.ts';
 export type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
 export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from './feed/feed-options.ts';
+export type { BackendOpenOptions } from './backend/open-options.ts';
 export type { ServerLog, ServerLogEvent } from './problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
 export type { Authorize } from './visitor-access.ts';
@@ -41,6 +42,7 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
   const settings = hasAdminSocket ? given : { ...given, suggest: suggestCall };
   const server = await NodeServer.open({
     ...{ settings, authorize, log },
+    onOpen: read.onOpen,
     url: new ServerUrl(url),
     signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },
     openStore: async () => {

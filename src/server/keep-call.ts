@@ -9,7 +9,14 @@ import { decodeInvite, type Invite } from '../identity/invite.ts';
 import type { ServerCore } from '../node/serve/server-core.ts';
 import { invalidRequest, type PageRequest, type PageResponse } from './page-requests.ts';
 
-const statuses = { 'too-many-groups': 403, full: 413, invalid: 400, recovering: 503, deleted: 410 } as const;
+const statuses = {
+  'too-many-groups': 403,
+  full: 413,
+  invalid: 400,
+  recovering: 503,
+  'one-group': 409,
+  deleted: 410,
+} as const;
 
 export async function keep(core: ServerCore, { visitor, body }: PageRequest): Promise<PageResponse> {
   let invite: Invite;

@@ -124,6 +124,18 @@ export class NameRegistry implements OwnerCaller {
     });
   }
 
+  /** Opens the names whose `onOpen` was running when their last owner stopped, so that it can finish its work. */
+  async resume(): Promise<void> {
+    const report = (name: string, error: unknown): void => {
+      const problem = `it was not resumed, and runs at the next visit: ${messageOf(error)}`;
+      if (!this.#isClosing) this.#init.log({ name, subject: 'onOpen', problem });
+    };
+    const names = await this.store.activeNames().catch((error: unknown) => report('', error));
+    for (const name of names ?? []) {
+      await this.use(name, (server) => server.activate()).catch((error: unknown) => report(name, error));
+    }
+  }
+
   #startOpening(name: string, opening: Pick<NamedServerInit, 'restoreFrom'>): NameState {
     const open = async (): Promise<void> => {
       try {
@@ -141,6 +153,7 @@ export class NameRegistry implements OwnerCaller {
 
   #releaseIdle(): void {
     for (const server of this.servers) {
+      server.tick();
       if (server.isIdle && !(server.name === '' && this.store.hasPermanentRoot)) this.#release(server);
     }
   }
@@ -162,8 +175,9 @@ export class NameRegistry implements OwnerCaller {
   async closeGroups(): Promise<void> {
     this.#isClosing = true;
     this.#stopTicking();
-    await this.#settled('opening');
-    await Promise.allSettled(this.servers.map((server) => server.closeGroups()));
+    const closeAll = (): Promise<unknown> => Promise.allSettled(this.servers.map((server) => server.closeGroups()));
+    // Start synchronously, so that `onOpen` gets its signal before its groups are closed.
+    await Promise.all([closeAll(), this.#settled('opening').then(closeAll)]);
   }
 
   /** Releases all names and closes the store. */

@@ -8,6 +8,11 @@ import type { LevelDatabase } from '../storage/leveldb.ts';
 export interface Claim {
   readonly database: LevelDatabase;
   /**
+   * Records whether `onOpen` may have unfinished work for the name. The record is durable before any later write to
+   * `database`, and outlives the claim.
+   */
+  markActive(isActive: boolean): Promise<void>;
+  /**
    * Closes the database and gives up the name.
    * @param how `discard` also deletes the database, which has nothing worth keeping
    */
@@ -29,6 +34,8 @@ export interface NameStore {
   serverKey(create: () => Promise<ServerKey>): Promise<ServerKey>;
   /** Takes ownership of a name, and creates its database if necessary. A process claims a name once at a time. */
   claim(name: string): Promise<Claim>;
+  /** Lists the names that are marked with `markActive`, and that no running process owns. */
+  activeNames(): Promise<readonly string[]>;
   /** Lists the groups of all names, without claiming any. */
   listGroups(): Promise<readonly CatalogEntry[]>;
   /** Counts the groups that an owner has registered in all names, or without `owner` all groups. */

@@ -7,6 +7,7 @@ import { ServerCore } from '../node/serve/server-core.ts';
 import type { ServerFiles } from '../node/serve/server-files.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
 import { backupFolderOf } from './backup-layout.ts';
+import { OpenHook } from './backend/open-hook.ts';
 import type { Claim } from './name-store.ts';
 import { pathOfName } from './names.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
@@ -21,6 +22,8 @@ export interface NamedServerInit {
   readonly url: () => string;
   readonly settings: Omit<ServerSettings, 'advise'>;
   readonly log: ServerLog;
+  /** Runs while a name is in use and has a group. See `ServerOptions.onOpen`. */
+  readonly onOpen?: ((name: string, signal: AbortSignal) => unknown) | undefined;
   /** The server's backup folder from which new databases take their keys. Default: that of `settings`. */
   readonly restoreFrom?: string;
 }
@@ -35,14 +38,29 @@ export class NamedServer {
   readonly #clock: Clock;
   /** The connections and calls that use this name, each with the function that ends it. */
   readonly #holds = new Set<{ readonly end: () => void }>();
+  /** The functions that end the connections which do not keep this name open. */
+  readonly #passive = new Set<{ readonly end: () => void }>();
+  readonly #delays = new Set<{ readonly isBusy: () => boolean }>();
+  readonly #hook: OpenHook | null;
   #usedAt = Number.NEGATIVE_INFINITY;
   #closingCore: Promise<void> | null = null;
 
-  private constructor(name: string, core: ServerCore, claim: Claim, clock: Clock) {
+  private constructor(name: string, core: ServerCore, claim: Claim, { clock, onOpen }: NamedServerInit) {
     this.name = name;
     this.core = core;
     this.#claim = claim;
     this.#clock = clock;
+    const { index, settings } = core.deps;
+    this.#hook =
+      onOpen === undefined
+        ? null
+        : new OpenHook({
+            clock,
+            run: (signal) => onOpen(name, signal),
+            hasGroup: () => index.size > 0,
+            markActive: (isActive) => claim.markActive(isActive),
+            advise: settings.advise,
+          });
   }
 
   /** Opens the server of a claimed name. Releases the claim if that fails. */
@@ -67,7 +85,7 @@ export class NamedServer {
         { ...settings, name, backups, advise },
         init.restoreFrom === undefined ? undefined : backupFolderOf(init.restoreFrom, name),
       );
-      return new NamedServer(name, core, claim, clock);
+      return new NamedServer(name, core, claim, init);
     } catch (error) {
       await claim.release('keep').catch(() => undefined);
       throw error;
@@ -84,25 +102,59 @@ export class NamedServer {
     this.#holds.add(hold);
     return () => {
       if (this.#holds.delete(hold) && isVisit) this.#usedAt = this.#clock.now();
+      this.#hook?.reconcile();
     };
+  }
+
+  /** Calls `end` when the name closes, without keeping it open. Returns a function that cancels the call. */
+  whenClosed(end: () => void): () => void {
+    const passive = { end };
+    this.#passive.add(passive);
+    return () => void this.#passive.delete(passive);
+  }
+
+  /**
+   * Keeps an unused name open, and its `onOpen` running, while `isBusy` returns true. It is called about once per
+   * second. Returns a function that removes the check.
+   */
+  delayRelease(isBusy: () => boolean): () => void {
+    const delay = { isBusy };
+    this.#delays.add(delay);
+    return () => void this.#delays.delete(delay);
+  }
+
+  /** Starts `onOpen`, which then runs until the name is unused. Call it when a page or a backend connects. */
+  activate(): void {
+    this.#hook?.setActive(true);
+  }
+
+  /** Ends `onOpen` if the name is unused. Its groups are then unloaded, and the name becomes idle. */
+  tick(): void {
+    if (this.#hook?.isActive === true && this.#isUnused) this.#hook.setActive(false);
+    else this.#hook?.reconcile();
   }
 
   /** Whether nothing has used the name for `closeAfterMs`, and all its groups are unloaded. */
   get isIdle(): boolean {
-    const { index, settings } = this.core.deps;
-    const afterMs = Math.min(settings.closeAfterMs, index.size === 0 ? closeEmptyAfterMs : Number.POSITIVE_INFINITY);
-    return this.#holds.size === 0 && this.#clock.now() - this.#usedAt >= afterMs && this.core.groups.length === 0;
+    return this.#hook?.isActive !== true && this.core.groups.length === 0 && this.#isUnused;
   }
 
-  /** Unloads the groups. Connections stay open, because a transfer of leadership needs them. */
+  get #isUnused(): boolean {
+    const { index, settings } = this.core.deps;
+    const afterMs = Math.min(settings.closeAfterMs, index.size === 0 ? closeEmptyAfterMs : Number.POSITIVE_INFINITY);
+    if (this.#holds.size > 0 || this.#clock.now() - this.#usedAt < afterMs) return false;
+    return this.#hook?.isFailing !== true && ![...this.#delays].some(({ isBusy }) => isBusy());
+  }
+
+  /** Ends `onOpen` and unloads the groups. Connections stay open, because a transfer of leadership needs them. */
   closeGroups(): Promise<void> {
-    return (this.#closingCore ??= this.core.close());
+    return (this.#closingCore ??= this.#hook?.close().then(() => this.core.close()) ?? this.core.close());
   }
 
   /** Unloads the groups, ends the remaining connections, and releases the name. Deletes a database without data. */
   async close(): Promise<void> {
     await this.closeGroups();
-    for (const { end } of [...this.#holds]) end();
+    for (const { end } of [...this.#holds, ...this.#passive]) end();
     const isEmpty = await this.core.deps.index.isEmpty().catch(() => false);
     await this.#claim.release(isEmpty ? 'discard' : 'keep');
   }

@@ -1,4 +1,5 @@
 /** Assembles a server in Node from its names, its HTTP routes and its monitoring pages. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -7,10 +8,14 @@ import { after, type Clock } from '../clock.ts';
 import { orInvalid, validator } from '../arguments.ts';
 import type { RestoreResult } from '../node/serve/restore.ts';
 import type { ServerFiles } from '../node/serve/server-files.ts';
+import type { Group } from '../group/group.ts';
 import { type Advise, messageOf, type ServerSettings } from '../node/serve/server-settings.ts';
 import type { DeleteResult } from './delete-call.ts';
 import { ChangeFeeds } from './feed/change-feeds.ts';
 import type { Change, ChangesOptions, FeedOptions } from './feed/feed-options.ts';
+import { Backend, type OpenScope } from './backend/backend.ts';
+import { connectLocally } from './backend/local-socket.ts';
+import type { BackendOpenOptions } from './backend/open-options.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
@@ -30,6 +35,7 @@ import {
 } from './operations.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
 import { ProcessorLoad } from './processor-load.ts';
+import type { ServerOptions } from './server-options.ts';
 import type { ServerUrl } from './server-url.ts';
 import { type Authorize, VisitorAccess } from './visitor-access.ts';
 
@@ -39,6 +45,7 @@ export interface NodeServerInit {
   readonly openStore: () => Promise<NameStore>;
   readonly settings: Omit<ServerSettings, 'advise'>;
   readonly authorize: Authorize | undefined;
+  readonly onOpen?: ServerOptions['onOpen'];
   readonly signaling: Partial<Omit<SignalingServerOptions, 'authorize' | 'report'>>;
   readonly log: ServerLog;
 }
@@ -46,6 +53,8 @@ export interface NodeServerInit {
 const loadSampleMs = 1000;
 /** A warning about connections or requests is logged as resolved after this long without another one. */
 const settledMs = 60_000;
+/** How long the backend's replica of a group stays open without handles, unless `closeAfterMs` is shorter. */
+const lingerMs = 10_000;
 
 const validateHttp = validator('an HTTP server, such as the result of `app.listen()`', (given) => {
   const http = given as Server;
@@ -54,6 +63,7 @@ const validateHttp = validator('an HTTP server, such as the result of `app.liste
 
 export class NodeServer implements FlotillaServer {
   readonly names: NameRegistry;
+  readonly backend: Backend;
   readonly operations: Operations;
   /** Logs a warning for `settledMs`, unless another about the same subject replaces it. */
   readonly warn: Advise;
@@ -74,6 +84,14 @@ export class NodeServer implements FlotillaServer {
   ) {
     const advise = problemLog(init.log, '');
     this.names = names;
+    this.backend = new Backend({
+      clock,
+      owner: names,
+      connect: (name, isPassive) => connectLocally(names, clock, name, isPassive),
+      address: (name) => this.address(name),
+      scopes: new AsyncLocalStorage<OpenScope | undefined>(),
+      lingerMs: Math.min(lingerMs, init.settings.closeAfterMs),
+    });
     this.#url = init.url;
     this.#feeds = new ChangeFeeds({ names, clock });
     this.warn = (subject, problem) => {
@@ -106,13 +124,27 @@ export class NodeServer implements FlotillaServer {
 
   /** @throws RaftError INVALID_ARGUMENT, and any error of opening the store */
   static async open(init: NodeServerInit): Promise<NodeServer> {
-    const { url, settings, authorize, log } = init;
+    const { url, settings, authorize, onOpen, log } = init;
     const { clock, files } = nodePlatform();
     const { allowedOrigins } = orInvalid(() => completeOptions(init.signaling));
     const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins }));
     const store = await init.openStore();
-    const names = await NameRegistry.open({ clock, files, store, settings, log, url: () => url.href });
-    return new NodeServer(init, names, access, clock, files);
+    const names = await NameRegistry.open({
+      ...{ clock, files, store, settings, log },
+      url: () => url.provisionalHref,
+      onOpen:
+        onOpen && ((name, signal): unknown => server.backend.runInScope({ name, signal }, () => onOpen(name, signal))),
+    });
+    const server = new NodeServer(init, names, access, clock, files);
+    // Resume in a later task, when the caller has the server that `onOpen` refers to.
+    if (onOpen !== undefined) clock.later(() => void names.resume());
+    return server;
+  }
+
+  open<State, Command, Result>(
+    options: BackendOpenOptions<State, Command, Result>,
+  ): Promise<Group<State, Command, Result>> {
+    return this.backend.open(options);
   }
 
   address(name = ''): string {
@@ -206,7 +238,9 @@ export class NodeServer implements FlotillaServer {
     for (const stop of [...this.#timers.values(), ...this.#cleanups]) stop();
     this.#feeds.close();
     // Leadership must be transferred before the connections close.
-    await this.names.closeGroups();
+    const closingGroups = this.names.closeGroups();
+    this.backend.close();
+    await closingGroups;
     await this.#router.close();
     await this.names.close();
   }

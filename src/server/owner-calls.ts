@@ -3,6 +3,7 @@
  * results are plain data, so that a process that does not own the name can forward a call.
  */
 import type { GroupId } from '../ids.ts';
+import type { InviteKeys } from '../node/serve/group-index.ts';
 import type { FolderOutcome, RestoreResult } from '../node/serve/restore.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import type {
@@ -13,6 +14,7 @@ import type {
   FeedWait,
 } from '../node/serve/feeds/feed-reads.ts';
 import { onlyGroupOf } from './feed/feed-group.ts';
+import { createGroup, findGroup, type GroupLookup, type NewGroup, storeInviteKeys } from './backend/backend-calls.ts';
 import { keep } from './keep-call.ts';
 import type { NamedServer } from './named-server.ts';
 import type { PageRequest, PageResponse } from './page-requests.ts';
@@ -28,6 +30,12 @@ interface OwnerCalls {
   readonly readFeedSnapshot: [FeedChunkRequest, Uint8Array | null];
   readonly awaitFeed: [FeedWait, unknown];
   readonly removeFeed: [FeedName, boolean];
+  /** Looks up a group for a backend: the one with this id, or with null the name's only group. */
+  readonly findGroup: [id: GroupId | null, GroupLookup];
+  /** Stores a backend's new group, unless the name has a group or another host key. */
+  readonly createGroup: [NewGroup, isCreated: boolean];
+  /** Persists the keys of a backend's new invites. */
+  readonly storeInviteKeys: [{ readonly group: GroupId; readonly keys: InviteKeys }, void];
   /** Force-recovers a group, and returns the report. */
   readonly recover: [group: string, report: string];
   /** Restores a backup file. */
@@ -58,6 +66,9 @@ const handlers: {
   readFeedSnapshot: ({ core }, request) => core.feeds.readSnapshot(request),
   awaitFeed: ({ core }, request) => core.feeds.wait(request),
   removeFeed: ({ core }, request) => core.feeds.remove(request),
+  findGroup: ({ core }, id) => findGroup(core.deps, id),
+  createGroup: ({ core }, group) => createGroup(core.deps, group),
+  storeInviteKeys: ({ core }, { group, keys }) => storeInviteKeys(core.deps, group, keys),
   recover: ({ core }, group) => core.recover(group),
   restore: ({ core }, path) => core.restore(path),
   restoreFolder: ({ core }, path) => core.restoreFolder(path),

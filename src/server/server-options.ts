@@ -46,6 +46,12 @@ export interface ServerOptions {
   readonly store?: DirectoryOption;
   /** Decides whether a page may connect to a name. By default every page may. */
   readonly authorize?: Authorize;
+  /**
+   * Runs in the process that owns a name, while the name has a group and is in use, and after a restart if it was in
+   * use before. `signal` is aborted when that ends. The groups that it opens close with `signal`, and do not keep the
+   * name in use. If it throws, the error is logged, and it is called again with backoff.
+   */
+  readonly onOpen?: (name: string, signal: AbortSignal) => unknown;
   /** The origins whose pages may connect, such as `https://example.org`. By default all may. */
   readonly allowedOrigins?: readonly string[];
   /** Returns a client's IP address, for the limits per address. Default: the socket's remote address. */
@@ -81,6 +87,7 @@ const validators: Validators<ServerOptions> = {
   url: validateUrl,
   store: callOptions<DirectoryOption>({ directory: path }, 'directory'),
   authorize: validateFunction,
+  onOpen: validateFunction,
   allowedOrigins: validator(
     'an array of origins',
     (given) => Array.isArray(given) && given.every((origin) => typeof origin === 'string'),

@@ -40,6 +40,15 @@ export class ServerUrl {
     throw invalid('the address is not known yet: attach an HTTP server that listens on a port, or pass a full `url`');
   }
 
+  /** `href`, or a stand-in while that is not known. A backend can load a group before any page can connect. */
+  get provisionalHref(): string {
+    try {
+      return this.href;
+    } catch {
+      return placeholder + this.prefix;
+    }
+  }
+
   /** Returns a path relative to the URL, or null if it is outside. */
   relative(path: string): string | null {
     return path === this.prefix || path.startsWith(`${this.prefix}/`) ? path.slice(this.prefix.length) : null;

@@ -4,6 +4,7 @@
  */
 import { callOptions, validator, text, integerInRange } from '../../arguments.ts';
 import { after, type Clock } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import { isRole, type Operation, peopleLimits } from './operations.ts';
 import type { Role } from '../../machine/author.ts';
@@ -184,6 +185,13 @@ class GroupUsers implements People {
   }
 
   async setRole(person: PersonId, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
+    const table = this.#init.table();
+    const before = table?.person(person);
+    // Only its invite shows that a user with another role is the server, which may recover the group (P14).
+    const isGrant = before?.role === 'server' && !['owner', 'reader', 'server'].includes(role);
+    if (isGrant && !table?.isServer({ ...before, role })) {
+      throw new RaftError('NOT_ALLOWED', 'with that role, this server could not recover the group: make it an owner');
+    }
     return this.#revokeAndReplace(
       { kind: 'role', person: validateId(person, 'person'), role: validateRole(role, 'role') },
       options,

@@ -38,7 +38,7 @@ import { StandbyInvite } from './standby-invite.ts';
 export interface PeopleAccessInit {
   readonly record: GroupRecord;
   readonly credentials: Credentials;
-  readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom'>;
+  readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom' | 'isGuest'>;
   readonly connector: Pick<Connector, 'host' | 'rendezvousChanged'>;
   /** Signs with this browser's device key. */
   readonly browser: HostSigner;
@@ -153,13 +153,13 @@ export class PeopleAccess {
 
   /** Returns the policy for a new `Member`. */
   forMember(): MemberPolicy {
-    const { record, credentials, generation, firstInvites } = this.#init;
+    const { record, credentials, generation, firstInvites, platform } = this.#init;
     return accessPolicy({
       table: new PeopleTable(),
       keys: this.keys,
       group: signedGroup(record.group, record.generation),
       generationAt: (index) => recoveryBefore(generation(), index),
-      founding: credentials.kind === 'full' ? () => firstInvites : null,
+      founding: credentials.kind === 'full' && !platform.isGuest ? () => firstInvites : null,
       missedTime: this.#calendar,
       wasServer: (id) => this.#replica.current.lastSeen.wasServer(id),
     });

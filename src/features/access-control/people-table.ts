@@ -204,7 +204,13 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   mayRecover(device: HostId, hasUnknownEntries = false): boolean {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
     const wasDemoted = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
-    return this.rules.mayRecover({ role: person?.role ?? null, wasDemoted, hasUnknownEntries });
+    const role = person !== undefined && this.isServer(person) ? 'server' : (person?.role ?? null);
+    return this.rules.mayRecover({ role, wasDemoted, hasUnknownEntries });
+  }
+
+  /** Returns whether a user has the role `server`, or has joined with it and was then granted another for its backend. */
+  isServer({ role, cameBy }: Pick<Person, 'role' | 'cameBy'>): boolean {
+    return role === 'server' || (cameBy !== null && this.invite(cameBy)?.role === 'server');
   }
 
   /** Throws `NotAllowed`, naming the owners to ask, unless `role` has the permission `right`. */

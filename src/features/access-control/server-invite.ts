@@ -2,7 +2,7 @@
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import { encodeInvite } from '../../identity/invite.ts';
-import { hostOf, type InviteId } from '../../ids.ts';
+import { hostOf, type InviteId, type NodeId } from '../../ids.ts';
 import { anyVersion } from '../../machine/log-command.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { readGroupDate } from './invite-expiry.ts';
@@ -66,7 +66,7 @@ export class ServerInvite {
       this.#lacked = 'data';
       return record.keys === undefined ? null : this.#linkWithoutKey;
     }
-    const hasServer = replica.table?.people.some(({ role }) => role === 'server') === true;
+    const hasServer = this.#hasServer;
     const isHosted = (): boolean => this.#isServerConnected && replica.member.hasQuorum;
     // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
     if (hasServer && !this.#isServerConnected) await replica.changes.until(isHosted, connectTimeoutMs);
@@ -128,10 +128,21 @@ export class ServerInvite {
   get #isServerConnected(): boolean {
     const { replica } = this.#init;
     return [...replica.links].some(({ admission: { member, machineVersion } }) => {
-      const role = replica.roleOf(hostOf(member));
-      // A server is an owner if the browser that enabled access control had never been connected to it.
-      return role === 'server' || (role === 'owner' && machineVersion === anyVersion);
+      const { table } = replica;
+      const author = table?.authorOf(hostOf(member));
+      const person = author && table?.person(author.id);
+      // A server is an owner if its backend has created the group, or if the browser that enabled access control had
+      // never been connected to it.
+      return person && (table?.isServer(person) || (person.role === 'owner' && machineVersion === anyVersion));
     });
+  }
+
+  get #hasServer(): boolean {
+    const { replica } = this.#init;
+    const { table, member, current } = replica;
+    const isOwningServer = (id: NodeId): boolean =>
+      replica.roleOf(hostOf(id)) === 'owner' && current.lastSeen.wasServer(id);
+    return table?.people.some((person) => table.isServer(person)) || member.configuration.voters.some(isOwningServer);
   }
 
   /** The link of the invite that this tab last created, or null if that invite is used, revoked or expired. */

@@ -12,12 +12,13 @@ import { join } from 'node:path';
 import type { FieldReader } from '../../encoding/field-reader.ts';
 import { RaftError } from '../../errors.ts';
 import { type AccessSecret, isAccessSecret } from '../../identity/derived-keys.ts';
-import { type GroupSecret, isGroupSecret } from '../../identity/stored-keys.ts';
+import { type GroupSecret, isGroupSecret, isInvite, isInviteKey } from '../../identity/stored-keys.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import { BackupFile } from '../../storage/read-backup.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
 import { type Checkpoint, checkpointFields, readCheckpoint } from './checkpoint.ts';
+import type { InviteKeys } from './group-index.ts';
 import { partialSuffix, readBytes, type ServerFiles, writeDurably } from './server-files.ts';
 
 export interface Manifest {
@@ -39,6 +40,8 @@ export interface Manifest {
   readonly isDeleted: boolean;
   /** The names of the registered change feeds; absent if there are none. */
   readonly feeds?: readonly string[];
+  /** The keys of the invites that a backend has created; absent if there are none. */
+  readonly inviteKeys?: InviteKeys;
 }
 
 const manifestFormat = 'flotilla manifest 1';
@@ -153,6 +156,8 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   const { access, owner, rooms, secrets, checkpoint, stores, usedAt, isDeleted } = manifest;
   const latest = checkpoint && checkpointFields(checkpoint);
   const fields = [manifestFormat, access, owner, roomFields(rooms), secrets, latest, stores, usedAt, isDeleted];
+  const invites = manifest.inviteKeys?.map(({ id, key }) => [id, key]) ?? [];
+  if (invites.length > 0) return encodeRecord([...fields, manifest.feeds ?? null, invites]);
   return encodeRecord(manifest.feeds === undefined ? fields : [...fields, manifest.feeds]);
 }
 
@@ -169,6 +174,12 @@ function readManifest(fields: FieldReader): Manifest {
     stores: fields.list((list) => list.text(isText)),
     usedAt: fields.integerOrNull(),
     isDeleted: fields.boolean(),
-    ...(fields.remaining > 0 && { feeds: fields.list((list) => list.text(isText)) }),
+    ...(fields.remaining > 0 && !fields.takeNull() && { feeds: fields.list((list) => list.text(isText)) }),
+    ...(fields.remaining > 0 && { inviteKeys: fields.list((list) => list.record(readInviteKey)) }),
   };
 }
+
+const readInviteKey = (fields: FieldReader): InviteKeys[number] => ({
+  id: fields.text(isInvite),
+  key: fields.text(isInviteKey),
+});

@@ -202,6 +202,7 @@ export class Backups {
         usedAt: before?.usedAt ?? null,
         isDeleted: before?.isDeleted === true && this.#retired.has(group),
         ...(entry.feeds && { feeds: entry.feeds.map(([feed]) => feed) }),
+        inviteKeys: await index.inviteKeys(group),
       });
       if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
         if (before === null && this.#init.isLazy === true) await this.#prepareFolder();
@@ -231,6 +232,11 @@ export class Backups {
     update().catch((error: unknown) => {
       if (!this.#isClosed) this.#init.advise('backups', this.#failure(error));
     });
+  }
+
+  /** Updates a group's manifest now. Never rejects: a failure is logged, and the next pass retries. */
+  async updateManifest(group: GroupId): Promise<void> {
+    await this.#updateManifest(group).catch((error: unknown) => this.#init.advise('backups', this.#failure(error)));
   }
 
   /**

@@ -6,6 +6,7 @@ import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
 import { isOpenRoom } from '../../identity/group-room.ts';
+import type { GroupKeys } from '../../identity/stored-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';
@@ -27,7 +28,7 @@ export type RestoreState =
   | 'superseded';
 
 export interface IndexEntry {
-  /** A hash of the token that registered the group; null for none. */
+  /** A hash of the token that registered the group; null for none; `backendOwner` if a backend has created it. */
   readonly owner: string | null;
   /**
    * When the group was last unloaded or imported, in Unix milliseconds. Null while it is loaded, and 0 if it is only
@@ -45,6 +46,15 @@ export interface IndexEntry {
   readonly feeds?: FeedRegistrations | undefined;
 }
 
+/** The owner of a group that the application's backend has created. No hash equals it. */
+export const backendOwner = 'backend';
+
+/** The keys of the invites that a backend has created, oldest first. */
+export type InviteKeys = GroupKeys['made'];
+
+/** How many invite keys are retained besides the first two, which a group is created with. */
+const maxInviteKeys = 250;
+
 /** Returns whether the server's copy may lack data that the backups have. Such a group is not backed up or deleted. */
 export const isIncomplete = ({ restore }: IndexEntry): boolean => restore === 'awaited' || restore === 'imported';
 
@@ -54,6 +64,7 @@ export type EntryChange = Partial<Omit<IndexEntry, 'topics'>>;
 /** The prefix of the notes that hold the entries. The group id follows it. */
 export const entryPrefix = 'kept ';
 const topicKey = (topic: string): string => `topic ${topic}`;
+const invitesKey = (group: GroupId): string => `invites ${group}`;
 const checkpointPrefix = 'checkpoint ';
 const checkpointKey = (group: GroupId): string => checkpointPrefix + group;
 
@@ -122,6 +133,11 @@ export class GroupIndex {
     return this.#counts.get(owner) ?? 0;
   }
 
+  /** Whether a backend has created a group here. The name then accepts no other group. */
+  get hasBackendGroup(): boolean {
+    return this.#counts.has(backendOwner);
+  }
+
   #count({ owner, restore }: IndexEntry, change: 1 | -1): void {
     const count = this.countOf(owner) + change;
     if (count === 0) this.#counts.delete(owner);
@@ -150,6 +166,29 @@ export class GroupIndex {
   /** Adds a group, or replaces the topics and the given fields of its entry. */
   add(secrets: GroupSecrets, change: EntryChange): Promise<IndexEntry> {
     return this.#changes.run(() => this.#put(secrets, change, true));
+  }
+
+  /** Like `add`, if `isAllowed` returns true after all earlier changes. Returns whether it did. */
+  addIf(isAllowed: () => boolean, secrets: GroupSecrets, change: EntryChange): Promise<boolean> {
+    return this.#changes.run(async () => {
+      if (!isAllowed()) return false;
+      await this.#put(secrets, change, true);
+      return true;
+    });
+  }
+
+  async inviteKeys(group: GroupId): Promise<InviteKeys> {
+    return JSON.parse((await this.#database.note(invitesKey(group))) ?? '[]') as InviteKeys;
+  }
+
+  /** Stores the invite keys that are new. They are deleted with the group's entry. */
+  addInviteKeys(group: GroupId, keys: InviteKeys): Promise<void> {
+    return this.#changes.run(async () => {
+      if (keys.length === 0 || (await this.entry(group)) === null) return;
+      const all = [...new Map([...(await this.inviteKeys(group)), ...keys].map((one) => [one.id, one])).values()];
+      const retained = [...all.slice(0, 2), ...all.slice(2).slice(-maxInviteKeys)];
+      await this.#database.writeNotes([[invitesKey(group), JSON.stringify(retained)]]);
+    });
   }
 
   /** Changes the entry of a group, and refreshes its topics from the record. Returns null for an unknown group. */
@@ -199,6 +238,7 @@ export class GroupIndex {
     if (JSON.stringify(before) === JSON.stringify(next)) return next;
     const [had, has] = [before?.topics ?? [], next?.topics ?? []];
     const notes: (readonly [string, string | null])[] = [[entryPrefix + group, next && JSON.stringify(next)]];
+    if (next === null) notes.push([invitesKey(group), null]);
     const released: string[] = [];
     for (const topic of new Set([...had, ...has])) {
       if (had.includes(topic) === has.includes(topic)) continue;

@@ -9,7 +9,7 @@ import type { ServerDeps } from './server-deps.ts';
 
 /** Why the server cannot host a group at the moment. The page shows the message and retries later. */
 export interface KeepRefusal {
-  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering' | 'deleted';
+  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering' | 'deleted' | 'one-group';
   readonly message: string;
 }
 
@@ -26,6 +26,7 @@ const awaited = 'the server has lost its data, and its operator has not restored
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
+const oneGroup = "the application's backend has created the only group of this name: join it with an invite";
 const rolledBack = 'its copy was cloned or rolled back, and its operator has to recover the group';
 
 export class GroupRegistration {
@@ -97,13 +98,16 @@ export class GroupRegistration {
         ? null
         : { code: 'invalid', message: 'this server already hosts this group id with a different secret' };
     }
+    const refusal = { code: 'one-group', message: oneGroup } as const;
+    if (index.hasBackendGroup) return refusal;
     if ((await this.#quota.countOf(owner)) >= settings.maxGroups) {
       const scope = owner === null ? '' : ' per token';
       return { code: 'too-many-groups', message: `this server hosts up to ${settings.maxGroups} groups${scope}` };
     }
     // Write the index entry before the group. A crash in between leaves an orphaned entry, which the next start
     // removes.
-    await index.add({ group, access }, { owner, usedAt: null });
-    return null;
+    return (await index.addIf(() => !index.hasBackendGroup, { group, access }, { owner, usedAt: null }))
+      ? null
+      : refusal;
   }
 }

@@ -115,6 +115,7 @@ export async function awaitRestore(folder: BackupFolder, database: LevelDatabase
     const { access, rooms = [] } = secrets;
     await index.add({ group, access, rooms }, { owner: manifest?.owner ?? null, usedAt: 0, restore: 'awaited' });
     await restoreFeeds(index, group, manifest);
+    await index.addInviteKeys(group, manifest?.inviteKeys ?? []);
   }
 }
 
@@ -308,6 +309,7 @@ async function importGroup(
   const state = (await index.entry(group))?.restore === 'imported' ? 'imported' : 'awaited';
   await index.add({ group, access, rooms }, { restore: state, ...(manifest && { owner }) });
   await restoreFeeds(index, group, manifest);
+  await index.addInviteKeys(group, manifest?.inviteKeys ?? []);
   await host.restore(async (stores, random) => {
     const before = await stores.group(group).catch(nullIfCorrupt);
     const stored = before && (await readStore(database, before).catch(nullIfCorrupt));

@@ -7,6 +7,7 @@ import type { Host } from '../../host/host.ts';
 import type { Invite } from '../../identity/invite.ts';
 import type { GroupId } from '../../ids.ts';
 import type { ServerKey } from '../../features/server/server-public-key.ts';
+import { hostOf } from '../../ids.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';
@@ -106,6 +107,7 @@ export class ServerCore {
     const topics = new ServerTopics({
       groupIn: (topic) => index.groupIn(topic),
       load: async (group) => (await groups.load(group)) !== null,
+      isClosedToNewGroups: () => index.hasBackendGroup,
       deletedRoomsOf: (topic) => index.tombstones.roomsOf(topic),
     });
     index.onTopicReleased = (topic) => topics.release(topic);
@@ -114,6 +116,11 @@ export class ServerCore {
       openWebSocket: () => topics.connect(),
       connect: socketConnect({ open: refuseToDial, acceptor, webRtc: null }),
       configuration: {},
+      // A backend has the server's host key, and connects to nobody else.
+      isHidden: (link, group) => {
+        const member = link.admissionTo(group)?.member;
+        return member !== undefined && hostOf(member) === database.host;
+      },
       identified: (self) => topics.announce(self, (send) => acceptor.share(send)),
     });
     const folder = settings.backups && {

@@ -11,7 +11,7 @@ import {
   protocolVersion,
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
-import { type LocalMember, LocalTopics, type Peer, type Topics } from '../../../signaling-server/topics.ts';
+import { type LocalMember, LocalTopics, noSuchPeer, type Peer, type Topics } from '../../../signaling-server/topics.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import type { HostRun } from '../../identity/signaling-seal.ts';
@@ -23,6 +23,8 @@ export interface TopicResolver {
   groupIn(topic: string): Promise<GroupId | null>;
   /** Loads a group. Resolves to false if it cannot be loaded now. */
   load(group: GroupId): Promise<boolean>;
+  /** Returns whether no page may create a group in a room, because a backend has created the only one. */
+  isClosedToNewGroups?(): boolean;
   /** Returns the topics of the rooms of a deleted group, given its own topic. Empty for any other topic. */
   deletedRoomsOf?(topic: string): readonly string[];
 }
@@ -45,17 +47,26 @@ const unavailable = (topic: string): ProtocolError =>
 const deleted = (topic: string): ProtocolError =>
   new ProtocolError('unavailable', 'the group that this page has for the room was deleted', topic);
 
+const inviteRequired = (topic: string): ProtocolError =>
+  new ProtocolError(
+    'invite-required',
+    "the application's backend has created this name's group: join by invite",
+    topic,
+  );
+
 export class ServerTopics extends LocalTopics {
   readonly #resolver: TopicResolver;
   readonly #visits = new Map<string, Map<PeerName, Visit>>();
   /** The topics that the server's own member is in. */
-  readonly #own = new Set<string>();
+  readonly #own = new Map<string, Peer>();
   /** The occupied topics that are known to belong to a group. */
   readonly #hosted = new Set<string>();
   /** The topics of deleted groups that each page is in. */
   readonly #deletedTopics = new WeakMap<Peer, Set<string>>();
   /** The name of the server's own member in all topics. */
   readonly #ownName: PeerName = toBase64Url(randomBytes(16));
+  /** The connections of backends. They are visitors, but not members of a topic, so pages do not see them. */
+  readonly #backends = new WeakSet<Peer>();
   member: LocalMember | undefined;
 
   constructor(resolver: TopicResolver) {
@@ -68,16 +79,47 @@ export class ServerTopics extends LocalTopics {
     this.member = { identity: { peer: this.#ownName, host, run }, accept };
   }
 
+  /** The registry for a backend's connection, in which the server's own member is the only other peer. */
+  get forBackends(): Topics {
+    return {
+      size: this.size,
+      isAvailable: true,
+      member: this.member,
+      join: (peer, topic, _wish, maxPeers) => {
+        this.#backends.add(peer);
+        this.join(peer, topic, undefined, maxPeers);
+      },
+      leave: (peer, topic) => this.leave(peer, topic),
+      found: () => undefined,
+      relay: (from, topic, to, data) => {
+        if (to !== from.name && to !== this.#ownName) throw noSuchPeer();
+        this.relay(from, topic, to, data);
+      },
+      close: () => Promise.resolve(),
+    };
+  }
+
+  /** Returns the connections of the backends in a topic. */
+  backendsIn(topic: string): readonly Peer[] {
+    return this.#visitsOf(topic).flatMap(({ peer }) => (this.#backends.has(peer) ? peer : []));
+  }
+
+  #admitBackend(peer: Peer, topic: string): void {
+    const peers = this.#own.has(topic) ? [this.#ownName] : [];
+    peer.deliver(topic, { type: 'joined', topic, peers, founding: { state: 'founded' } });
+  }
+
   override join(peer: Peer, topic: string, wish: FoundingWish | undefined, maxPeers: number): void {
     if (peer instanceof OwnPeer) {
       super.join(peer, topic, wish, maxPeers);
-      this.#own.add(topic);
+      this.#own.set(topic, peer);
       this.#admitWaiting(topic);
       return;
     }
     if (wish === 'done' && this.#hasDeletedGroupOf(peer, topic)) throw deleted(topic);
     const admit = (): void => super.join(peer, topic, wish, maxPeers);
-    if (wish !== 'ask') admit();
+    if (this.#backends.has(peer)) this.#admitBackend(peer, topic);
+    else if (wish !== 'ask') admit();
     const visit: Visit = { peer, wish, admit: wish === 'ask' ? admit : null, held: [] };
     this.#visits.set(topic, (this.#visits.get(topic) ?? new Map<PeerName, Visit>()).set(peer.name, visit));
     this.#evictFromDeletedRooms(peer, topic);
@@ -110,6 +152,11 @@ export class ServerTopics extends LocalTopics {
    * the page receives `peer-left`, so that it does not wait for a response.
    */
   override relay(from: Peer, topic: string, to: PeerName, data: string): void {
+    const receiver = this.#visits.get(topic)?.get(to)?.peer;
+    if (receiver !== undefined && this.#backends.has(receiver) && [to, this.#ownName].includes(from.name)) {
+      receiver.deliver(topic, { type: 'relay', topic, from: from.name, data });
+      return;
+    }
     const visit = to === this.#ownName ? this.#visits.get(topic)?.get(from.name) : undefined;
     if (visit === undefined || (this.#own.has(topic) && visit.admit === null)) super.relay(from, topic, to, data);
     else if (visit.held !== null && visit.held.length < maxHeldMessages) visit.held.push(data);
@@ -131,7 +178,9 @@ export class ServerTopics extends LocalTopics {
   async #resolve(topic: string, visit: Visit): Promise<void> {
     const group = await this.#resolver.groupIn(topic);
     if (group === null) {
-      this.#admit(topic, visit);
+      const isRefused = visit.wish === 'ask' && this.#resolver.isClosedToNewGroups?.() === true;
+      if (isRefused) this.#refuse(topic, visit, inviteRequired(topic));
+      else this.#admit(topic, visit);
       return;
     }
     const loading = this.#resolver.load(group);
@@ -179,7 +228,10 @@ export class ServerTopics extends LocalTopics {
       // Refuse the pages that await an offer: none will come now, and they must not conclude that the room is empty.
       for (const visit of this.#visitsOf(topic)) if (visit.wish === 'ask') this.#refuse(topic, visit);
     }
-    super.leave(peer, topic);
+    const left = { type: 'peer-left', topic, peer: peer.name } as const;
+    if (peer instanceof OwnPeer) for (const backend of this.backendsIn(topic)) backend.deliver(topic, left);
+    if (this.#backends.has(peer)) this.#own.get(topic)?.deliver(topic, left);
+    else super.leave(peer, topic);
     this.#deletedTopics.get(peer)?.delete(topic);
     const visits = this.#visits.get(topic);
     if (visits?.delete(peer.name) === true && visits.size === 0) this.#visits.delete(topic);
@@ -214,10 +266,10 @@ class OwnPeer implements Peer {
   readonly name: PeerName;
   readonly address = 'this process';
   onmessage: ((event: { readonly data: string }) => void) | null = null;
-  readonly #topics: Topics;
+  readonly #topics: ServerTopics;
   readonly #joined = new Set<string>();
 
-  constructor(topics: Topics, name: PeerName) {
+  constructor(topics: ServerTopics, name: PeerName) {
     this.name = name;
     this.#topics = topics;
     this.#notify({ type: 'welcome', protocol: protocolVersion, peer: this.name });
@@ -227,8 +279,13 @@ class OwnPeer implements Peer {
     queueMicrotask(() => this.onmessage?.({ data: JSON.stringify(message) }));
   }
 
-  deliver(_topic: string, message: ServerMessage): void {
-    this.#notify(message);
+  deliver(topic: string, message: ServerMessage): void {
+    if (message.type !== 'joined') this.#notify(message);
+    else
+      this.#notify({
+        ...message,
+        peers: [...message.peers, ...this.#topics.backendsIn(topic).map(({ name }) => name)],
+      });
   }
 
   refuse({ code, message, topic }: ProtocolError): void {

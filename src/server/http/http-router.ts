@@ -94,6 +94,7 @@ export class HttpRouter {
   #hold(server: NamedServer, socket: Duplex): void {
     if (socket.destroyed) return;
     const release = server.hold(() => socket.destroy());
+    server.activate();
     this.#sockets.add(socket);
     socket.once('close', () => {
       this.#sockets.delete(socket);

@@ -39,6 +39,8 @@ export interface MeshDeps extends ConnectionDeps {
    * Called when a host is discovered that is neither a tab of this browser nor a server, so WebRTC will soon be needed.
    */
   readonly remotePeerFound?: () => void;
+  /** Returns whether a peer is kept apart from the others in a group: neither side is announced to the other. */
+  readonly isHidden?: (link: Pick<SecureLink, 'admissionTo'>, group: GroupId) => boolean;
 }
 
 const tickMs = 500;
@@ -72,6 +74,7 @@ export class Mesh implements Connector {
     this.#signalRelay = new SignalRelay({
       self: identity.id,
       peers: this.#peers,
+      isHidden: deps.isHidden,
       discoveryOf: (group) => this.#groups.get(group)?.publicDiscovery,
       greet: (path) => this.#greet(path),
       removePaths: (isLost) => this.#removePaths(isLost),

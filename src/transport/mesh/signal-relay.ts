@@ -16,6 +16,8 @@ export interface SignalRelayDeps {
   readonly peers: ReadonlyMap<HostId, Pick<MeshPeer, 'link' | 'path'>>;
   readonly discoveryOf: (group: GroupId) => PeerDiscovery | undefined;
   readonly greet: (path: SignalPath) => void;
+  /** See `MeshDeps.isHidden`. */
+  readonly isHidden?: ((link: SecureLink, group: GroupId) => boolean) | undefined;
   readonly removePaths: (isLost: (path: SignalPath) => boolean) => void;
 }
 
@@ -97,8 +99,10 @@ export class SignalRelay {
       return;
     }
     this.#announced.add(group);
-    const { peers } = this.#deps;
-    const links = [...peers.values()].flatMap(({ link }) => (link?.shares(group) === true ? [link] : []));
+    const { peers, isHidden } = this.#deps;
+    const links = [...peers.values()].flatMap(({ link }) =>
+      link?.shares(group) && !isHidden?.(link, group) ? [link] : [],
+    );
     for (const link of links) {
       const hosts = links.filter((other) => other !== link).map(({ peer }) => peer);
       link.sendLinkMessage({ kind: 'Peers', group, hosts });

@@ -1,0 +1,228 @@
+/**
+ * Implements `FlotillaServer.open`. It reaches the owner of a name only through calls with plain data and through a
+ * socket, so the owner may be this process, another one, or a simulated one.
+ */
+import { after, type Clock, pause } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import { aborted, throwIfAborted, unlessAborted } from '../../group/calls.ts';
+import type { Group } from '../../group/group.ts';
+import type { AnyGroup } from '../../host/feature.ts';
+import { typed } from '../../host/host.ts';
+import type { MemberOptions } from '../../member/member-options.ts';
+import type { OwnerCaller } from '../owner-calls.ts';
+import type { FoundGroup } from './backend-calls.ts';
+import { BackendReplica } from './backend-replica.ts';
+import { groupHandle } from './group-handle.ts';
+import { newGroup } from './new-group.ts';
+import { type AnyOpenOptions, type BackendOpenOptions, validateBackendOpenOptions } from './open-options.ts';
+import { SharedReplica } from './shared-replica.ts';
+
+/** One run of `onOpen`. The groups that are opened in it close with its signal. */
+export interface OpenScope {
+  readonly name: string;
+  readonly signal: AbortSignal;
+}
+
+/** Tracks the scope of the running code across asynchronous calls. An `AsyncLocalStorage` implements it. */
+export interface ScopeStorage {
+  getStore(): OpenScope | undefined;
+  run<Result>(scope: OpenScope | undefined, action: () => Result): Result;
+}
+
+export interface BackendInit {
+  readonly clock: Clock;
+  readonly owner: OwnerCaller;
+  /**
+   * Opens a signaling connection to the owner of a name, without authorization and hidden from pages.
+   * @param isPassive whether the connection neither claims the name nor keeps it open
+   */
+  readonly connect: (name: string, isPassive: boolean) => WebSocket;
+  /** Returns a name's address for pages. Throws while that is not known. */
+  readonly address: (name: string) => string;
+  readonly scopes: ScopeStorage;
+  /** How long a replica stays open after its last handle is closed. */
+  readonly lingerMs: number;
+}
+
+/** A call of `open`. */
+interface OpenCall extends AnyOpenOptions {
+  readonly scope: OpenScope | undefined;
+  /** The member settings of a replica that is not shared. */
+  readonly settings: Partial<MemberOptions> | undefined;
+}
+
+const defaultTimeoutMs = 10_000;
+/** The longest delay of a timer, about 25 days. */
+const maxTimerMs = 2 ** 31 - 1;
+/** The delay before a group that is not stored yet is looked up again. */
+const pollMs = 100;
+
+const closedError = (): RaftError => new RaftError('CLOSED', 'this server is closed');
+const endedError = (): RaftError => new RaftError('CLOSED', 'the signal of this call of `onOpen` is aborted');
+
+export class Backend {
+  readonly #init: BackendInit;
+  /** The open replicas, each with its scope. */
+  readonly #replicas = new Map<SharedReplica, OpenScope | undefined>();
+  /** The replicas that take further users, by scope and key. Those outside any scope are under the backend itself. */
+  readonly #shared = new WeakMap<OpenScope | Backend, Map<string, SharedReplica>>();
+  #isClosed = false;
+
+  constructor(init: BackendInit) {
+    this.#init = init;
+  }
+
+  /** The run of `onOpen` that the calling code belongs to, if any. */
+  get scope(): OpenScope | undefined {
+    return this.#init.scopes.getStore();
+  }
+
+  /**
+   * See `FlotillaServer.open`.
+   * @param settings opens a dedicated replica with these member settings, which closes with the returned group
+   */
+  open<State, Command, Result>(
+    options: BackendOpenOptions<State, Command, Result>,
+    settings?: Partial<MemberOptions>,
+  ): Promise<Group<State, Command, Result>> {
+    return typed(this.#open(options as unknown as AnyOpenOptions, settings));
+  }
+
+  /** Runs `onOpen` in a scope of its own, and closes the groups of that scope when `signal` is aborted. */
+  runInScope<Result>(scope: OpenScope, action: () => Result): Result {
+    scope.signal.addEventListener('abort', () => {
+      for (const [replica, of] of [...this.#replicas]) if (of === scope) replica.close(endedError());
+    });
+    return this.#init.scopes.run(scope, action);
+  }
+
+  async #open(given: AnyOpenOptions, settings: OpenCall['settings']): Promise<AnyGroup> {
+    const options = validateBackendOpenOptions(given);
+    const { name, signal, timeoutMs = defaultTimeoutMs } = options;
+    const { scope } = this;
+    throwIfAborted(signal);
+    // `onOpen` runs because its name has a group. It must not create another one after that group was deleted.
+    const create = options.create !== false && options.id === undefined && scope?.name !== name;
+    const call = { ...options, create, scope, settings };
+    const outcome = create ? 'unknown' : 'not-done';
+    const cancel = new AbortController();
+    let shared: SharedReplica | null = null;
+    const onAbort = (): void => cancel.abort(signal && aborted(signal, outcome));
+    const stopTimer = after(this.#init.clock, Math.min(timeoutMs, maxTimerMs), () => {
+      const message = `the group of the name "${name}" did not open in ${timeoutMs} ms: ${whyWaiting(shared)}`;
+      cancel.abort(new RaftError('TIMEOUT', message, { outcome }));
+    });
+    signal?.addEventListener('abort', onAbort);
+    try {
+      for (;;) {
+        const known = this.#findShared(call);
+        shared = known ?? this.#start(call);
+        try {
+          return await this.#handleOf(shared, scope, cancel.signal);
+        } catch (error) {
+          if (cancel.signal.aborted) throw cancel.signal.reason;
+          // The group may have been replaced since another call has opened that replica, or that call creates none.
+          const isOutdated = error instanceof RaftError && ['RECOVERED', 'NO_SUCH_GROUP'].includes(error.code);
+          if (!isOutdated || (known === undefined && shared.replica === null)) throw error;
+        }
+      }
+    } finally {
+      stopTimer();
+      signal?.removeEventListener('abort', onAbort);
+    }
+  }
+
+  /** Waits until a replica has everything that was committed before this call, and returns a handle to it. */
+  async #handleOf(shared: SharedReplica, scope: OpenScope | undefined, signal: AbortSignal): Promise<AnyGroup> {
+    const { clock, scopes } = this.#init;
+    const release = shared.retain();
+    try {
+      const replica = await unlessAborted(signal, unlessClosed(shared));
+      await replica.group.barrier({ timeoutMs: Infinity, signal });
+      return groupHandle({ replica, clock, inContext: (listener) => scopes.run(scope, listener), closed: release });
+    } catch (error) {
+      // A replica that has halted or stopped stays that way. One that is only slow keeps its progress.
+      if (!signal.aborted) shared.retire();
+      release();
+      throw error;
+    }
+  }
+
+  #findShared(call: OpenCall): SharedReplica | undefined {
+    if (this.#isClosed) throw closedError();
+    if (call.scope?.signal.aborted === true) throw endedError();
+    return call.settings === undefined ? this.#shared.get(call.scope ?? this)?.get(keyOf(call)) : undefined;
+  }
+
+  #start(call: OpenCall): SharedReplica {
+    const { clock, lingerMs } = this.#init;
+    const { scope, settings } = call;
+    const byKey = this.#shared.get(scope ?? this) ?? new Map<string, SharedReplica>();
+    const isShared = settings === undefined;
+    const shared = new SharedReplica({
+      clock,
+      lingerMs: isShared ? lingerMs : 0,
+      open: (signal) => this.#openReplica(call, signal),
+      retired: () => void (isShared && byKey.delete(keyOf(call))),
+    });
+    if (isShared) this.#shared.set(scope ?? this, byKey.set(keyOf(call), shared));
+    this.#replicas.set(shared, scope);
+    shared.closed.addEventListener('abort', () => this.#replicas.delete(shared));
+    return shared;
+  }
+
+  async #openReplica(call: OpenCall, signal: AbortSignal): Promise<BackendReplica> {
+    const { clock, owner, connect, address } = this.#init;
+    const { name, machine, settings, scope } = call;
+    const found = await this.#findOrCreate(call, signal);
+    throwIfAborted(signal);
+    const links = { connect: () => connect(name, scope?.name === name), address: () => address(name) };
+    return BackendReplica.open({ ...links, clock, owner, name, machine, settings }, found);
+  }
+
+  async #findOrCreate({ name, id, machine, create }: OpenCall, signal: AbortSignal): Promise<FoundGroup> {
+    const { clock, owner } = this.#init;
+    for (;;) {
+      throwIfAborted(signal);
+      const found = await owner.call(name, 'findGroup', id ?? null);
+      if (found.kind === 'found') return found;
+      if (found.kind === 'pending') await pause(clock, pollMs);
+      else if (found.kind === 'empty' && create === true) {
+        // The owner refuses the group if another caller was first, or if the name was discarded and has a new key.
+        await owner.call(name, 'createGroup', await newGroup(machine, found.hostKey, clock, signal));
+      } else if (found.kind === 'several') {
+        const message = `the name "${name}" has ${found.count} groups: pass the \`id\` of the one to open`;
+        throw new RaftError('INVALID_ARGUMENT', message);
+      } else if (found.kind === 'awaits-restore') {
+        const message = `the group of the name "${name}" is in the backup folder but not in the store: restore it`;
+        throw new RaftError('STORAGE_LOST', message);
+      } else {
+        throw new RaftError('NO_SUCH_GROUP', `the name "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
+      }
+    }
+  }
+
+  /** Closes all groups. Their pending calls, and later calls of `open`, fail with CLOSED. */
+  close(): void {
+    this.#isClosed = true;
+    for (const replica of [...this.#replicas.keys()]) replica.close(closedError());
+  }
+}
+
+/** Identifies the calls that share a replica. A bundler may duplicate a machine, so its identity does not count. */
+const keyOf = ({ name, id, machine }: OpenCall): string => JSON.stringify([name, id, machine.name, machine.version]);
+
+/** Resolves with the replica, or rejects with the reason why it was closed before it had opened. */
+async function unlessClosed({ replica, opened, closed }: SharedReplica): Promise<BackendReplica> {
+  if (replica !== null) return replica;
+  return unlessAborted(closed, opened).catch((error: unknown) => {
+    throw error instanceof RaftError && error.code === 'ABORTED' ? closed.reason : error;
+  });
+}
+
+function whyWaiting(shared: SharedReplica | null): string {
+  const status = shared?.replica?.group.status();
+  if (status === undefined) return 'the store is not responding, or the page that registered the group has not sent it';
+  if (status.link.connected.length === 0) return 'the server has not loaded it; its log has the reason';
+  return status.quorum.reached ? 'it is still being replicated' : 'it has no quorum';
+}

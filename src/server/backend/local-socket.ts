@@ -1,0 +1,91 @@
+/**
+ * Connects a backend to a name that this process owns: a pair of in-memory sockets, with a signaling `Connection` at
+ * the server's end. It bypasses HTTP, `authorize` and the limits on connections.
+ */
+import { Buffer } from 'node:buffer';
+import { EventEmitter } from 'node:events';
+import type { WebSocket as ServerSocket } from 'ws';
+import { Connection } from '../../../signaling-server/connection.ts';
+import { completeOptions } from '../../../signaling-server/options.ts';
+import type { Clock } from '../../clock.ts';
+import type { NameRegistry } from '../name-registry.ts';
+import type { NamedServer } from '../named-server.ts';
+
+const [open, closed] = [1, 3];
+
+/** See `BackendInit.connect`. */
+export function connectLocally(names: NameRegistry, clock: Clock, name: string, isPassive: boolean): WebSocket {
+  const pair = new SocketPair(clock);
+  const accept = (server: NamedServer): void => {
+    if (pair.readyState !== open) return;
+    const cut = (): void => pair.terminate();
+    pair.once('close', isPassive ? server.whenClosed(cut) : server.hold(cut));
+    if (!isPassive) server.activate();
+    const options = completeOptions({ clock, maxMessagesPerSecond: 1e9 });
+    void new Connection(pair as unknown as ServerSocket, 'the backend', server.core.topics.forBackends, options);
+  };
+  const server = names.find(name);
+  if (!isPassive) names.use(name, accept).catch(() => pair.terminate());
+  else if (server === null) pair.terminate();
+  else accept(server);
+  return pair.client as unknown as WebSocket;
+}
+
+/** Implements the part of `ws` that `Connection` uses. `client` is the other end, as `SignalingClient` uses it. */
+class SocketPair extends EventEmitter {
+  readonly OPEN = open;
+  readonly bufferedAmount = 0;
+  readyState = open;
+  readonly client: ClientEnd = {
+    onmessage: null,
+    onclose: null,
+    send: (data) => {
+      const isBinary = typeof data !== 'string';
+      this.#deliver(() => this.emit('message', isBinary ? data : Buffer.from(data), isBinary));
+    },
+    close: (): void => this.close(),
+  };
+  readonly #clock: Clock;
+  #queue: (() => void)[] = [];
+
+  constructor(clock: Clock) {
+    super();
+    this.#clock = clock;
+  }
+
+  /** Delivers an event in a later task, so that an exchange between both ends cannot starve other I/O. */
+  #deliver(event: () => void): void {
+    if (this.readyState !== open || this.#queue.push(event) > 1) return;
+    this.#clock.later(() => {
+      const events = this.#queue;
+      this.#queue = [];
+      for (const each of events) each();
+    });
+  }
+
+  send(data: string | Uint8Array, sent?: () => void): void {
+    this.#deliver(() => {
+      sent?.();
+      this.client.onmessage?.({ data });
+    });
+  }
+
+  close(_status?: number, reason = ''): void {
+    this.#deliver(() => {
+      this.emit('close');
+      this.client.onclose?.({ reason });
+    });
+    this.readyState = closed;
+  }
+
+  terminate(): void {
+    this.close();
+  }
+}
+
+interface ClientEnd {
+  send(data: string | Uint8Array): void;
+  close(): void;
+  readonly onmessage: ((event: { readonly data: unknown }) => void) | null;
+  readonly onclose: ((event: { readonly reason: string }) => void) | null;
+}

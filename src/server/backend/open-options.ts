@@ -1,0 +1,30 @@
+/** The options of `FlotillaServer.open`, and their validation. */
+import { callOptions, flag, type Validator, type Validators } from '../../arguments.ts';
+import { type CallOptions, callValidators } from '../../group/calls.ts';
+import { type GroupId, validateGroupId } from '../../ids.ts';
+import { type MachineDefinition, validateMachine } from '../../machine/machine.ts';
+import { validateName } from '../names.ts';
+
+/** Options of `FlotillaServer.open`. `timeoutMs` (default: 10,000) and `signal` apply to the call, not to the group. */
+export interface BackendOpenOptions<State, Command, Result> extends CallOptions {
+  /** The name of the document or tenant: up to 128 letters, digits, `-` and `_`. */
+  readonly name: string;
+  /** The group's state machine, as the pages have it. */
+  readonly machine: MachineDefinition<State, Command, Result>;
+  /** The group to open, if pages have registered several under the name. With `id`, no group is created. */
+  readonly id?: GroupId | undefined;
+  /** Whether to create the group if the name has none. With false, the call fails with NO_SUCH_GROUP. Default: true. */
+  readonly create?: boolean | undefined;
+}
+
+export type AnyOpenOptions = BackendOpenOptions<unknown, never, unknown>;
+
+const validators: Validators<AnyOpenOptions> = {
+  ...callValidators,
+  name: validateName,
+  machine: validateMachine,
+  id: validateGroupId,
+  create: flag,
+};
+
+export const validateBackendOpenOptions: Validator = callOptions<AnyOpenOptions>(validators, 'name', 'machine');
