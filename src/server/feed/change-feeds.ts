@@ -17,6 +17,8 @@ import {
 export interface ChangeFeedsInit {
   readonly names: NameRegistry;
   readonly clock: Clock;
+  /** Returns the signal of the `onOpen` that the calling code belongs to, if any. */
+  readonly scopeSignal?: () => AbortSignal | undefined;
 }
 
 /** The delay before a call is repeated because its name was being released. */
@@ -38,6 +40,9 @@ export class ChangeFeeds {
   ): AsyncIterableIterator<Change<Command, Result>> {
     const ended = new AbortController();
     const changes = this.#iterate(validateChangesOptions(given), ended);
+    const scope = this.#init.scopeSignal?.();
+    if (scope?.aborted === true) ended.abort();
+    scope?.addEventListener('abort', () => ended.abort(), { signal: ended.signal });
     return {
       next: () => changes.next(),
       /** Ends the iteration, including a pending `next` that is waiting for a command. */
