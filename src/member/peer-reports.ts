@@ -416,8 +416,8 @@ export class PeerReports {
   /**
    * The newest machine version that a majority of the voters supports (both majorities in a joint configuration); 0 if
    * no majority is connected. A disconnected voter supports no version. A log-only voter supports any version that
-   * another voter or its backend has. If its release predates access control, it supports only versions without `may`, because those
-   * never enable access control (P15).
+   * another voter or its backend has. If its release predates access control, it supports only versions without `may`,
+   * because those never enable access control (P15).
    */
   get majorityVersion(): number {
     const { configuration } = this.#init.raft;

@@ -17,6 +17,7 @@ test('creates a group that pages join by invite, without authorization and witho
   const group = await flotilla.open(board);
   expect(group).toBeInstanceOf(Group);
   expect(await group.propose('backend')).toBe(1);
+  expect(group.status()).toMatchObject({ phase: 'running', quorum: { reached: true } });
   expect(authorize).not.toHaveBeenCalled();
 
   const page = await (await visitor()).join(list, group.invite);

@@ -1,5 +1,5 @@
 /** The calls of an application's backend at the owner of a name: find the name's group, create it, store invite keys. */
-import type { PersistentState } from '../../core/types.ts';
+import type { NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { KeyBytes } from '../../identity/host-keys.ts';
 import { type GroupId, hostOf } from '../../ids.ts';
@@ -14,6 +14,8 @@ export interface FoundGroup {
   readonly kind: 'found';
   readonly hostKey: KeyBytes;
   readonly record: GroupRecord;
+  /** The voters of the generation's first configuration, which is not in the log. Empty once it has changed. */
+  readonly firstVoters: readonly NodeId[];
   /** Whether a backend has created the group, rather than a page. */
   readonly isOwned: boolean;
 }
@@ -26,7 +28,7 @@ export type GroupLookup =
   | { readonly kind: 'missing' }
   | { readonly kind: 'several'; readonly count: number }
   | { readonly kind: 'awaits-restore' }
-  /** The group is being created, or the page that registered it has not sent its data yet. */
+  /** The group is being created, cannot be loaded now, or has not received the data of its page yet. */
   | { readonly kind: 'pending' };
 
 /** The first and only member of a group that a backend has created. Its log has no snapshot. */
@@ -39,7 +41,8 @@ export interface NewGroup {
  * Looks up a group of a name.
  * @param id null for the group that a backend has created, or else the only one
  */
-export async function findGroup({ index, database, groups }: ServerDeps, id: GroupId | null): Promise<GroupLookup> {
+export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<GroupLookup> {
+  const { index, database, groups, host } = deps;
   const hostKey = await database.hostKey();
   if (index.size === 0) return { kind: 'empty', hostKey };
   if (id === null && index.size > 1 && !index.hasBackendGroup) return { kind: 'several', count: index.size };
@@ -50,14 +53,18 @@ export async function findGroup({ index, database, groups }: ServerDeps, id: Gro
   const stored = await database.group(group);
   const isOwned = entry.owner === backendOwner;
   // A creation has failed, and so has the removal of its entry.
-  if (stored === null && isOwned && !groups.isInUse(group)) await removeUnstored({ index, database, groups }, group);
+  if (stored === null && isOwned && !groups.isInUse(group)) await removeUnstored(deps, group);
   if (stored === null || stored.machine === statelessName) return { kind: 'pending' };
+  await groups.load(group);
+  const configuration = host.replicaOf(group)?.member.configuration;
+  if (configuration === undefined) return { kind: 'pending' };
+  const firstVoters = configuration.version === 0 ? configuration.voters : [];
   const { member, access, machine, generation = [], rooms = [], keys } = stored;
   const record: GroupRecord = {
     ...{ group, member, access, machine, generation, rooms, signaling: null },
     ...(keys && { keys: { cameBy: null, made: await index.inviteKeys(group), secrets: keys.secrets } }),
   };
-  return { kind: 'found', hostKey, record, isOwned };
+  return { kind: 'found', hostKey, record, firstVoters, isOwned };
 }
 
 /**
@@ -89,7 +96,7 @@ export async function createGroup(deps: ServerDeps, { record, state }: NewGroup)
   return isCreated;
 }
 
-function removeUnstored(deps: Pick<ServerDeps, 'index' | 'database' | 'groups'>, group: GroupId): Promise<void> {
+function removeUnstored(deps: ServerDeps, group: GroupId): Promise<void> {
   const { index, database, groups } = deps;
   return groups.whileUnloaded(group, async () => {
     const isUnstored = (await database.group(group)) === null && (await index.entry(group))?.restore === undefined;

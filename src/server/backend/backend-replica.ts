@@ -3,6 +3,7 @@
  * and never acquires the store's lock, so it never votes and is not in the configuration.
  */
 import type { Clock } from '../../clock.ts';
+import { emptyState } from '../../core/initial-state.ts';
 import { RaftError } from '../../errors.ts';
 import type { AnyGroup, AnyMachine } from '../../host/feature.ts';
 import type { Host } from '../../host/host.ts';
@@ -14,6 +15,7 @@ import type { MemberOptions } from '../../member/member-options.ts';
 import type { InviteKeys } from '../../node/serve/group-index.ts';
 import type { GroupChange } from '../../storage/database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
+import { storeNewMember } from '../../storage/new-member.ts';
 import type { OwnerCaller } from '../owner-calls.ts';
 import type { FoundGroup } from './backend-calls.ts';
 import { openBackendHost } from './backend-host.ts';
@@ -62,14 +64,14 @@ export class BackendReplica {
    */
   static async open(
     init: BackendReplicaInit,
-    { hostKey, record: stored, isOwned }: FoundGroup,
+    { hostKey, record: stored, firstVoters, isOwned }: FoundGroup,
   ): Promise<BackendReplica> {
     const { clock, owner, name, machine, settings, connect } = init;
     const record = { ...stored, signaling: signalingOf(unknownAddress) };
     const database = new ReplicaDatabase(await identityOf(hostKey), (keys) =>
       owner.call(name, 'storeInviteKeys', { group: record.group, keys }),
     );
-    await database.addGroup(record);
+    await storeNewMember(database, record, emptyState(firstVoters));
     const shared = { database, durability: 'strict', locks: lockedForever } as const;
     const host = await openBackendHost({ database, shared, clock, connect, isGuest: !isOwned });
     try {

@@ -222,7 +222,7 @@ async function unlessClosed({ replica, opened, closed }: SharedReplica): Promise
 
 function whyWaiting(shared: SharedReplica | null): string {
   const status = shared?.replica?.group.status();
-  if (status === undefined) return 'the store is not responding, or the page that registered the group has not sent it';
+  if (status === undefined) return 'the server cannot load it, or the page that registered it has not sent its data';
   if (status.link.connected.length === 0) return 'the server has not loaded it; its log has the reason';
   return status.quorum.reached ? 'it is still being replicated' : 'it has no quorum';
 }
