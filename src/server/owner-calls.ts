@@ -35,7 +35,7 @@ interface OwnerCalls {
   /** Stores a backend's new group, unless the name has a group or another host key. */
   readonly createGroup: [NewGroup, isCreated: boolean];
   /** Persists the keys of a backend's new invites. */
-  readonly storeInviteKeys: [{ readonly group: GroupId; readonly keys: InviteKeys }, void];
+  readonly storeInviteKeys: [{ readonly group: GroupId; readonly keys: InviteKeys }, unknown];
   /** Force-recovers a group, and returns the report. */
   readonly recover: [group: string, report: string];
   /** Restores a backup file. */

@@ -5,7 +5,7 @@ import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
 import { newAccess } from '../../src/identity/derived-keys.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import type { NodeServer } from '../../src/server/node-server.ts';
+import { NodeServer } from '../../src/server/node-server.ts';
 import { newGroupId } from '../../src/storage/new-member.ts';
 import { list } from '../host/tabs.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
@@ -14,7 +14,8 @@ import { guarded, guardedAt2 } from './backend-machines.ts';
 import { createInPage, mount, type Mounted, polling } from './mounted.ts';
 
 const board = { name: 'board', machine: list };
-const namesOf = ({ flotilla }: Mounted): NodeServer['names'] => (flotilla as NodeServer).names;
+const namesOf = ({ flotilla }: Mounted): NodeServer['names'] =>
+  flotilla instanceof NodeServer ? flotilla.names : expect.fail();
 
 test("only reads a page's group until an owner grants a role, and can still recover it", async () => {
   const { flotilla } = await mount();
@@ -96,7 +97,7 @@ test('the groups of onOpen do not keep their name open, but other handles and a 
   expect(await namesOf(server).store.activeNames()).toEqual([]);
 });
 
-test('a lost group is not created anew, and a restore brings back its owner and invites', async () => {
+test('a lost group is not created again, and a restore brings back its owner and invites', async () => {
   const backup = { directory: temporaryFolder() };
   const options = { name: 'board', machine: guarded };
   const first = await mount({ backup });

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { Group } from '../../src/group/group.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { createServer } from '../../src/server/index.ts';
-import type { NodeServer } from '../../src/server/node-server.ts';
+import { NodeServer } from '../../src/server/node-server.ts';
 import { list, listCalled } from '../host/tabs.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { until, visitor } from '../node/server-process.ts';
@@ -61,7 +61,7 @@ test('handles share a replica, and closing one ends only its own calls and liste
 
 test('concurrent creators get one group, and the name refuses any other', async () => {
   const { flotilla } = await mount({ maxGroups: 1 });
-  const { backend } = flotilla as NodeServer;
+  const { backend } = flotilla instanceof NodeServer ? flotilla : expect.fail();
   const missing = expect(flotilla.open({ ...board, create: false })).rejects.toMatchObject({ code: 'NO_SUCH_GROUP' });
   const groups = await Promise.all([flotilla.open(board), backend.open(board, {}), backend.open(board, {})]);
   await missing;

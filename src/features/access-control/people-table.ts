@@ -208,7 +208,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     return this.rules.mayRecover({ role, wasDemoted, hasUnknownEntries });
   }
 
-  /** Returns whether a user has the role `server`, or has joined with it and was then granted another for its backend. */
+  /** Returns whether a user has the role `server`, or has joined with it and was then granted another role. */
   isServer({ role, cameBy }: Pick<Person, 'role' | 'cameBy'>): boolean {
     return role === 'server' || (cameBy !== null && this.invite(cameBy)?.role === 'server');
   }

@@ -133,7 +133,7 @@ export class ServerInvite {
       const person = author && table?.person(author.id);
       // A server is an owner if its backend has created the group, or if the browser that enabled access control had
       // never been connected to it.
-      return person && (table?.isServer(person) || (person.role === 'owner' && machineVersion === anyVersion));
+      return person && (table?.isServer(person) === true || (person.role === 'owner' && machineVersion === anyVersion));
     });
   }
 
@@ -142,7 +142,10 @@ export class ServerInvite {
     const { table, member, current } = replica;
     const isOwningServer = (id: NodeId): boolean =>
       replica.roleOf(hostOf(id)) === 'owner' && current.lastSeen.wasServer(id);
-    return table?.people.some((person) => table.isServer(person)) || member.configuration.voters.some(isOwningServer);
+    return (
+      table?.people.some((person) => table.isServer(person)) === true ||
+      member.configuration.voters.some(isOwningServer)
+    );
   }
 
   /** The link of the invite that this tab last created, or null if that invite is used, revoked or expired. */

@@ -1,4 +1,4 @@
-/** The calls of an application's backend at the owner of a name: find the name's group, create it, store invite keys. */
+/** The calls of a backend at the owner of a name: find the name's group, create it, store invite keys. */
 import type { NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { KeyBytes } from '../../identity/host-keys.ts';

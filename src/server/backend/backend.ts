@@ -163,7 +163,9 @@ export class Backend {
       clock,
       lingerMs: isShared ? lingerMs : 0,
       open: (signal) => this.#openReplica(call, signal),
-      retired: () => void (isShared && byKey.delete(keyOf(call))),
+      retired: () => {
+        if (isShared) byKey.delete(keyOf(call));
+      },
     });
     if (isShared) this.#shared.set(scope ?? this, byKey.set(keyOf(call), shared));
     this.#replicas.set(shared, scope);

@@ -139,7 +139,10 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
   };
   return overriding(group, {
     close,
-    [Symbol.asyncDispose]: () => Promise.resolve(close()),
+    [Symbol.asyncDispose]: () => {
+      close();
+      return Promise.resolve();
+    },
     status: () =>
       own.closed === null
         ? group.status()

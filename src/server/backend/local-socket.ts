@@ -22,7 +22,8 @@ export function connectLocally(names: NameRegistry, clock: Clock, name: string, 
     pair.once('close', isPassive ? server.whenClosed(cut) : server.hold(cut));
     if (!isPassive) server.activate();
     const options = completeOptions({ clock, maxMessagesPerSecond: 1e9 });
-    void new Connection(pair as unknown as ServerSocket, 'the backend', server.core.topics.forBackends, options);
+    // oxlint-disable-next-line no-new -- the connection subscribes to the socket
+    new Connection(pair as unknown as ServerSocket, 'the backend', server.core.topics.forBackends, options);
   };
   const server = names.find(name);
   if (!isPassive) names.use(name, accept).catch(() => pair.terminate());
