@@ -22,7 +22,6 @@ export function connectLocally(names: NameRegistry, clock: Clock, name: string, 
     pair.once('close', isPassive ? server.whenClosed(cut) : server.hold(cut));
     if (!isPassive) server.activate();
     const options = completeOptions({ clock, maxMessagesPerSecond: 1e9 });
-    // oxlint-disable-next-line no-new -- the connection subscribes to the socket
     new Connection(pair as unknown as ServerSocket, 'the backend', server.core.topics.forBackends, options);
   };
   const server = names.find(name);
