@@ -58,7 +58,7 @@ export interface FlotillaServer extends AsyncDisposable {
    * order. The first call registers the feed, and the server then retains the log for it, up to `maxFeedBytes`. Asking
    * for the next item acknowledges the previous one. The iteration ends when the server closes.
    * @throws RaftError COMPACTED or RECOVERED, unless `resync` is given; INVALID_ARGUMENT, NO_SUCH_GROUP, WRONG_MACHINE,
-   *   UPGRADE_REQUIRED, QUOTA_EXCEEDED, ABORTED
+   *   UPGRADE_REQUIRED, QUOTA_EXCEEDED, ABORTED, CLOSED; STORAGE_LOST if the group awaits a restore
    */
   changes<State, Command, Result>(
     options: ChangesOptions<State, Command, Result>,

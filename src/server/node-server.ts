@@ -93,7 +93,7 @@ export class NodeServer implements FlotillaServer {
       lingerMs: Math.min(lingerMs, init.settings.closeAfterMs),
     });
     this.#url = init.url;
-    this.#feeds = new ChangeFeeds({ names, clock, scopeSignal: () => this.backend.scope?.signal });
+    this.#feeds = new ChangeFeeds({ names, clock, backend: this.backend });
     this.warn = (subject, problem) => {
       if (this.#closing !== null) return;
       advise(subject, problem);

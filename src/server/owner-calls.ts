@@ -6,14 +6,8 @@ import type { GroupId } from '../ids.ts';
 import type { InviteKeys } from '../node/serve/group-index.ts';
 import type { FolderOutcome, RestoreResult } from '../node/serve/restore.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
-import type {
-  FeedChunkRequest,
-  FeedName,
-  FeedRequest,
-  FeedResponse,
-  FeedWait,
-} from '../node/serve/feeds/feed-reads.ts';
-import { onlyGroupOf } from './feed/feed-group.ts';
+import type { FeedChunkRequest, FeedRequest, FeedResponse, FeedWait } from '../node/serve/feeds/feed-reads.ts';
+import { type FeedRemoval, removeFeed } from './feed/remove-feed-call.ts';
 import { createGroup, findGroup, type GroupLookup, type NewGroup, storeInviteKeys } from './backend/backend-calls.ts';
 import { keep } from './keep-call.ts';
 import type { NamedServer } from './named-server.ts';
@@ -23,13 +17,11 @@ import type { PageRequest, PageResponse } from './page-requests.ts';
 interface OwnerCalls {
   /** Registers a page's group. */
   readonly keep: [PageRequest, PageResponse];
-  /** Returns the name's only group, if it has one. */
-  readonly onlyGroup: [null, GroupId | null];
   /** The calls of a change feed. See `FeedReads`. */
   readonly readFeed: [FeedRequest, FeedResponse];
   readonly readFeedSnapshot: [FeedChunkRequest, Uint8Array | null];
   readonly awaitFeed: [FeedWait, unknown];
-  readonly removeFeed: [FeedName, boolean];
+  readonly removeFeed: [FeedRemoval, boolean];
   /** Looks up a group for a backend: the one with this id, or with null the name's only group. */
   readonly findGroup: [id: GroupId | null, GroupLookup];
   /** Stores a backend's new group, unless the name has a group or another host key. */
@@ -61,11 +53,10 @@ const handlers: {
   readonly [Kind in CallKind]: (server: NamedServer, argument: CallArgument<Kind>) => Promise<CallResult<Kind>>;
 } = {
   keep: ({ core }, argument) => keep(core, argument),
-  onlyGroup: ({ core }) => onlyGroupOf(core),
   readFeed: ({ core }, request) => core.feeds.read(request),
   readFeedSnapshot: ({ core }, request) => core.feeds.readSnapshot(request),
   awaitFeed: ({ core }, request) => core.feeds.wait(request),
-  removeFeed: ({ core }, request) => core.feeds.remove(request),
+  removeFeed: ({ core }, request) => removeFeed(core, request),
   findGroup: ({ core }, id) => findGroup(core.deps, id),
   createGroup: ({ core }, group) => createGroup(core.deps, group),
   storeInviteKeys: ({ core }, { group, keys }) => storeInviteKeys(core.deps, group, keys),

@@ -61,7 +61,7 @@ test('keeps a cursor valid when the log is compacted behind rejected commands', 
   const stop = table.follow(server, { machine: picky });
   await page.propose('first');
   for (let i = 0; i < 60; i++) await expect(page.propose('bad'.padEnd(100_000))).rejects.toThrow('refused');
-  await expect.poll(() => snapshotOf(server, page), polling).toBeGreaterThan(20);
+  await expect.poll(() => memberOf(server, page.id)?.log.raft.startIndex, polling).toBeGreaterThan(10);
   await stop();
   const next = await server.restart();
   await page.propose('second');
@@ -169,4 +169,39 @@ test('halts at an upgrade that its machine lacks, and continues there with the n
   await expect(table.consume(server, 2)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
   await table.consume(server, 2, { machine: next });
   expect(table.results).toEqual([1, 2]);
+});
+
+test('finishes its backlog in onOpen after a restart without a visitor, and then lets the name close', async () => {
+  const table = new Table();
+  const gate = new AbortController();
+  const opened = new Promise((resolve) => gate.signal.addEventListener('abort', resolve));
+  let server = await mount({ onOpen: () => undefined });
+  const page = await openPage(server);
+  for (const command of ['one', 'two', 'three']) await page.propose(command);
+  page.close();
+  const restarted: Promise<Mounted> = server.restart({
+    closeAfterMs: 200,
+    async onOpen(_, signal) {
+      const { flotilla } = await restarted;
+      for await (const change of flotilla.changes({
+        name,
+        machine: counter,
+        feed: 'sql',
+        after: table.cursor,
+        signal,
+      })) {
+        table.step(change);
+        table.results.push(change.result);
+        await opened;
+      }
+    },
+  });
+  server = await restarted;
+  await table.until(1);
+  // The idle group is unloaded while the consumer is still busy with its first command.
+  await expect.poll(() => memberOf(server, page.id), polling).toBeUndefined();
+  gate.abort();
+  await table.until(3);
+  await expect.poll(() => namesOf(server).find(name), polling).toBeNull();
+  expect(server.log).toEqual([]);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { counter, name, openPage, Table } from './feed-fixture.ts';
-import { mount } from './mounted.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import { count, counter, name, openPage, Table } from './feed-fixture.ts';
+import { mount, polling } from './mounted.ts';
 
 test('yields each applied command once with its cursor, and ends when the server closes', async () => {
   const server = await mount();
@@ -32,4 +33,21 @@ test('validates its options', async () => {
     expect(() => flotilla.changes({ ...valid, ...wrong } as typeof valid)).toThrow(Object.keys(wrong)[0]);
   }
   await expect(mount({ maxFeedBytes: 60, maxGroupBytes: 100 })).rejects.toThrow('maxFeedBytes');
+});
+
+test('creates its group like open, and ends with it', async () => {
+  const server = await mount();
+  const { flotilla } = server;
+  const table = new Table();
+  await expect(table.consume(server, 1, { create: false })).rejects.toMatchObject({ code: 'NO_SUCH_GROUP' });
+  const consumed = table.consume(server, Infinity).catch((error: unknown) => error);
+  await expect.poll(() => flotilla.groups(), polling).toHaveLength(1);
+  await (await flotilla.open({ name, machine: counter })).propose('one');
+  await table.until(1);
+  const other = defineMachine({ name: 'other', initial: 0, apply: count });
+  await expect(table.consume(server, 1, { machine: other })).rejects.toMatchObject({ code: 'WRONG_MACHINE' });
+  await flotilla.delete({ name });
+  expect(await consumed).toMatchObject({ code: 'NO_SUCH_GROUP' });
+  await expect(table.consume(server, 2)).rejects.toMatchObject({ code: 'NO_SUCH_GROUP' });
+  expect(await flotilla.removeFeed({ name, feed: 'sql' })).toBe(false);
 });

@@ -176,13 +176,14 @@ export class Backend {
   async #openReplica(call: OpenCall, signal: AbortSignal): Promise<BackendReplica> {
     const { clock, owner, connect, address } = this.#init;
     const { name, machine, settings, scope } = call;
-    const found = await this.#findOrCreate(call, signal);
+    const found = await this.findOrCreate(call, signal);
     throwIfAborted(signal);
     const links = { connect: () => connect(name, scope?.name === name), address: () => address(name) };
     return BackendReplica.open({ ...links, clock, owner, name, machine, settings }, found);
   }
 
-  async #findOrCreate({ name, id, machine, create }: OpenCall, signal: AbortSignal): Promise<FoundGroup> {
+  /** Looks up the group of a name, and creates it if `create` is true and the name has none. */
+  async findOrCreate({ name, id, machine, create }: AnyOpenOptions, signal: AbortSignal): Promise<FoundGroup> {
     const { clock, owner } = this.#init;
     for (;;) {
       throwIfAborted(signal);

@@ -2,6 +2,9 @@
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { throwIfAborted, unlessAborted } from '../../group/calls.ts';
+import type { AnyMachine } from '../../host/feature.ts';
+import type { GroupId } from '../../ids.ts';
+import type { Backend, OpenScope } from '../backend/backend.ts';
 import type { NameRegistry } from '../name-registry.ts';
 import type { NamedServer } from '../named-server.ts';
 import { type CallArgument, type CallKind, type CallResult, runCall } from '../owner-calls.ts';
@@ -17,8 +20,7 @@ import {
 export interface ChangeFeedsInit {
   readonly names: NameRegistry;
   readonly clock: Clock;
-  /** Returns the signal of the `onOpen` that the calling code belongs to, if any. */
-  readonly scopeSignal?: () => AbortSignal | undefined;
+  readonly backend: Pick<Backend, 'scope' | 'findOrCreate'>;
 }
 
 /** The delay before a call is repeated because its name was being released. */
@@ -39,10 +41,7 @@ export class ChangeFeeds {
     given: ChangesOptions<State, Command, Result>,
   ): AsyncIterableIterator<Change<Command, Result>> {
     const ended = new AbortController();
-    const changes = this.#iterate(validateChangesOptions(given), ended);
-    const scope = this.#init.scopeSignal?.();
-    if (scope?.aborted === true) ended.abort();
-    scope?.addEventListener('abort', () => ended.abort(), { signal: ended.signal });
+    const changes = this.#iterate(validateChangesOptions(given), this.#init.backend.scope, ended);
     return {
       next: () => changes.next(),
       /** Ends the iteration, including a pending `next` that is waiting for a command. */
@@ -56,38 +55,53 @@ export class ChangeFeeds {
     };
   }
 
+  /** @param scope the run of `onOpen` that has started the feed, whose signal ends it */
   async *#iterate<State, Command, Result>(
     options: ChangesOptions<State, Command, Result>,
+    scope: OpenScope | undefined,
     ended: AbortController,
   ): AsyncGenerator<Change<Command, Result>, void> {
-    const { name = '', signal } = options;
+    const { name, signal } = options;
     throwIfAborted(signal);
     if (this.#isClosed) throw new RaftError('CLOSED', 'this server is closed');
+    if (scope?.signal.aborted === true) return;
     const end = (): void => ended.abort();
-    signal?.addEventListener('abort', end);
+    for (const each of [signal, scope?.signal]) each?.addEventListener('abort', end);
     this.#running.add(ended);
     try {
-      const source = new OwnerSource(this.#init, name, ended.signal);
+      const isPassive = scope?.name === name;
+      const source = new OwnerSource(this.#init, name, isPassive, ended.signal);
       source.setBusy(true);
-      const group = options.id ?? (await source.call('onlyGroup', null));
-      if (group === null) throw new RaftError('NO_SUCH_GROUP', `the name "${name}" has no group`);
+      const group = await unlessAborted(ended.signal, this.#groupOf(options, isPassive, ended.signal));
       yield* new FeedConsumer(source, group, options).changes();
     } catch (error) {
       if (!ended.signal.aborted || !(error instanceof RaftError && error.code === 'ABORTED')) throw error;
       throwIfAborted(signal);
     } finally {
       end();
-      signal?.removeEventListener('abort', end);
+      for (const each of [signal, scope?.signal]) each?.removeEventListener('abort', end);
       this.#running.delete(ended);
     }
   }
 
+  /** Finds the group like `open`. A feed that has a cursor never creates one, because it could not continue there. */
+  async #groupOf<State, Command, Result>(
+    { name, id, machine, after, create = true }: ChangesOptions<State, Command, Result>,
+    isPassive: boolean,
+    signal: AbortSignal,
+  ): Promise<GroupId> {
+    const mayCreate = create && after === null && id === undefined && !isPassive;
+    const call = { name, id, machine: machine as unknown as AnyMachine, create: mayCreate };
+    const { record } = await this.#init.backend.findOrCreate(call, signal);
+    if (record.machine === machine.name) return record.group;
+    const message = `the group of the name "${name}" has the machine ${record.machine}, not ${machine.name}`;
+    throw new RaftError('WRONG_MACHINE', message);
+  }
+
   /** See `FlotillaServer.removeFeed`. */
   async remove(given: FeedOptions): Promise<boolean> {
-    const { name = '', id, feed } = validateFeedOptions(given);
-    const { names } = this.#init;
-    const group = id ?? (await names.call(name, 'onlyGroup', null));
-    return group !== null && names.call(name, 'removeFeed', { group, feed });
+    const { name, id = null, feed } = validateFeedOptions(given);
+    return this.#init.names.call(name, 'removeFeed', { group: id, feed });
   }
 
   /** Ends all iterations. */
@@ -98,18 +112,20 @@ export class ChangeFeeds {
 }
 
 /**
- * Sends the calls of one consumer. If this process owns the name, the consumer keeps it open exactly while it has work:
- * a feed that was started by `onOpen` must finish its backlog, and must then let the name be released.
+ * Sends the calls of one consumer. A passive consumer, which the name's own `onOpen` has started, keeps the name open
+ * only until it has finished its backlog. The calls of any other consumer count as a use of the name.
  */
 class OwnerSource implements FeedSource {
   readonly #init: ChangeFeedsInit;
   readonly #name: string;
+  readonly #isPassive: boolean;
   readonly #ended: AbortSignal;
   #hold: { readonly server: NamedServer; readonly release: () => void } | null = null;
 
-  constructor(init: ChangeFeedsInit, name: string, ended: AbortSignal) {
+  constructor(init: ChangeFeedsInit, name: string, isPassive: boolean, ended: AbortSignal) {
     this.#init = init;
     this.#name = name;
+    this.#isPassive = isPassive;
     this.#ended = ended;
     ended.addEventListener('abort', () => this.setBusy(false));
   }
@@ -118,8 +134,7 @@ class OwnerSource implements FeedSource {
     const { names, clock } = this.#init;
     for (;;) {
       this.check();
-      // `names.call` would count as a use of the name.
-      const local = names.find(this.#name);
+      const local = this.#isPassive ? names.find(this.#name) : null;
       const result = local === null ? names.call(this.#name, kind, argument) : runCall(local, kind, argument);
       try {
         return await unlessAborted(this.#ended, result);
@@ -131,7 +146,7 @@ class OwnerSource implements FeedSource {
   }
 
   setBusy(isBusy: boolean): void {
-    const server = isBusy && !this.#ended.aborted ? this.#init.names.find(this.#name) : null;
+    const server = isBusy && this.#isPassive && !this.#ended.aborted ? this.#init.names.find(this.#name) : null;
     if (server === (this.#hold?.server ?? null)) return;
     this.#hold?.release();
     this.#hold = server && { server, release: server.hold() };

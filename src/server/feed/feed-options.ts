@@ -1,5 +1,13 @@
 /** The options and items of `FlotillaServer.changes`. */
-import { callOptions, orNull, validateFunction, validateSignal, type Validator, validator } from '../../arguments.ts';
+import {
+  callOptions,
+  flag,
+  orNull,
+  validateFunction,
+  validateSignal,
+  type Validator,
+  validator,
+} from '../../arguments.ts';
 import type { Index } from '../../core/types.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import type { CommittedCommand } from '../../machine/committed-command.ts';
@@ -30,8 +38,8 @@ export interface Resync<State> extends CursorStep {
 
 /** Identifies a change feed. */
 export interface FeedOptions {
-  /** The name that has the group. Default: the empty name. */
-  readonly name?: string;
+  /** The name that has the group. */
+  readonly name: string;
   /** The group's id, if the name has several groups. */
   readonly id?: GroupId;
   /** The feed's name: up to 64 letters, digits, `-` and `_`. Each consumer of a group needs its own. */
@@ -43,6 +51,8 @@ export interface ChangesOptions<State, Command, Result> extends FeedOptions {
   readonly machine: MachineDefinition<State, Command, Result>;
   /** The last cursor that the application has stored; null to start with the group's first command. */
   readonly after: string | null;
+  /** Whether to create the group if the name has none and `after` is null. Default: true, except in `onOpen`. */
+  readonly create?: boolean;
   /** Replaces the application's data with the group's state. Without it, the feed throws COMPACTED or RECOVERED. */
   readonly resync?: (resync: Resync<State>) => unknown;
   /** Aborts the iteration, which then throws ABORTED. */
@@ -58,15 +68,19 @@ const feedValidators = {
   ),
 };
 
-export const validateFeedOptions: Validator = callOptions<FeedOptions>(feedValidators, 'feed');
+export const validateFeedOptions: Validator = callOptions<FeedOptions>(feedValidators, 'name', 'feed');
 
 export const validateChangesOptions: Validator = callOptions<ChangesOptions<unknown, unknown, unknown>>(
   {
     ...feedValidators,
     machine: validateMachine,
     after: orNull(validator('a cursor of this feed, or null', isCursor)),
+    create: flag,
     resync: validateFunction,
     signal: validateSignal,
   },
-  ...(['feed', 'machine', 'after'] as const),
+  'name',
+  'feed',
+  'machine',
+  'after',
 );

@@ -15,7 +15,7 @@ import type { FeedLog } from './feed-log.ts';
 import { type FeedPosition, type FeedProgress, isSamePosition, origin } from './feed-position.ts';
 import { feedLimitOf } from './feed-retention.ts';
 
-export interface FeedName {
+interface FeedName {
   readonly group: GroupId;
   readonly feed: string;
 }
