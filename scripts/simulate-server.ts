@@ -8,13 +8,15 @@ import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
 
 const help = `Usage: npm run simulate:server -- [--seeds N] [--from SEED] [--workers N] [--mutant NAME] [--counts]
+                                  [--skip-corpus]
        npm run simulate:server -- --seed SEED [--mutant NAME]
 
 Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
 Fails when an invariant is violated, or when the runs did not exercise what they should.
 
   --seeds N       how many seeds (default 100); the seeds of the corpus run first
-  --from SEED     the first seed (default: random, and printed)
+  --from SEED     the first seed (default: random, and printed); from 4000000000 on, runs have names and a backend
+  --skip-corpus   runs only those seeds
   --workers N     threads (default: one for each core)
   --counts        prints how often each step and outcome occurred
   --seed SEED     one run; prints its story and its hash, which is the same for the same seed and code
@@ -25,6 +27,7 @@ const given = commandLine(help, {
   from: wholeNumber(null, 0, maxSeed),
   workers: wholeNumber(null, 1, 256),
   counts: flagOption,
+  'skip-corpus': flagOption,
   seed: wholeNumber(null, 0, maxSeed),
   mutant: wordOption(serverMutants.map(({ name }) => name)),
 });
@@ -42,7 +45,7 @@ function corpus(): readonly number[] {
 }
 
 async function runBatch(first: number): Promise<boolean> {
-  const known = mutant === null ? corpus() : [];
+  const known = mutant === null && !given['skip-corpus'] ? corpus() : [];
   const seeds = [...known, ...seedsFrom(first, given.seeds)];
   console.log(`seeds ${first} to ${first + given.seeds - 1}, after ${known.length} from the corpus`);
   let finished = 0;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { runSeeds, seedsFrom } from '../../scripts/simulate-server/pool.ts';
 import { coverageGaps, seedsForCoverage, seedsForRareOutcomes } from '../../toolkit/server-simulation/coverage.ts';
+import { firstBackendSeed } from '../../toolkit/server-simulation/plan.ts';
 import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 
 describe('the server simulation', () => {
@@ -16,6 +17,12 @@ describe('the server simulation', () => {
       expect(new Set(hashes).size).toBe(8);
     },
   );
+
+  test('violates no invariant with a backend, and repeats such a seed exactly', { timeout: 180_000 }, async () => {
+    const results = await runSeeds([...seedsFrom(firstBackendSeed, 2), firstBackendSeed], { workers: 1 });
+    expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
+    expect(results[2]?.hash).toBe(results[0]?.hash);
+  });
 
   test('reports a coverage gap for runs and batches that lack required events', () => {
     const idle: RunResult = { seed: 7, violation: null, story: [], counts: { read: 1 }, hash: '', events: 1 };

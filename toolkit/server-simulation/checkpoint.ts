@@ -1,6 +1,7 @@
 /** Invariant 4, liveness: the faults stop, and then each group must work. */
 import { RaftError } from '../../src/errors.ts';
 import { idsIn } from './application.ts';
+import { readInBackend, writeInBackend } from './backend-requests.ts';
 import type { Browser } from './browser.ts';
 import type { Write } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
@@ -128,6 +129,36 @@ async function awaitRoleChanges(stage: Stage, site: Site): Promise<void> {
   if (await stage.scheduler.until(() => stage.pagesOf(site).every(isDrained), limitMs)) site.unsettledChanges.clear();
 }
 
+/** The table must receive a new write, and then have exactly the writes that precede it in the group. */
+async function awaitTable(stage: Stage, site: Site, { id }: Write): Promise<void> {
+  const { table } = site;
+  if (table === null) return;
+  const ids = await insist(stage, site, `the change feed does not deliver write ${id}`, () => {
+    const states = stage.pagesOf(site).map(({ group }) => (group === null ? [] : idsIn(group.state)));
+    return Promise.resolve(states.find((each) => each.includes(id) && table.rows.includes(id)) ?? null);
+  });
+  table.checkAgainst(ids.slice(0, ids.indexOf(id) + 1));
+  stage.report.count('table complete');
+}
+
+/** The feed delivers its backlog although nobody visits the name, also after a restart. */
+async function awaitBacklog(stage: Stage, site: Site): Promise<void> {
+  const { table, ledger } = site;
+  if (table === null || ledger.needsMarker) return;
+  await insist(stage, site, 'the change feed does not deliver its backlog without a visitor', () =>
+    Promise.resolve(ledger.stored.every((id) => table.rows.includes(id)) || null),
+  );
+}
+
+/** The backend can read every group, and write to those that it owns. */
+async function useBackend(stage: Stage, site: Site): Promise<void> {
+  const { plan, deployed, upgrade } = site;
+  // Its machine is ahead of the group until an owner has upgraded that.
+  if (deployed === 2 && upgrade?.mayBeLost !== false) return;
+  await insist(stage, site, 'the backend cannot read', () => readInBackend(stage, site));
+  if (plan.isCreatedByBackend) await insist(stage, site, 'the backend cannot write', () => writeInBackend(stage, site));
+}
+
 /** All browsers return. The server must lead the group again, and each member must see a new write. */
 async function reunite(stage: Stage, site: Site): Promise<void> {
   const { scheduler, dice } = stage;
@@ -155,6 +186,8 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
   if (ledger.needsMarker) ledger.mark(write);
   const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);
   await Promise.all(members.map(([browser]) => catchUp(stage, site, browser, write)));
+  await awaitTable(stage, site, write);
+  if (stage.plan.hasBackend) await useBackend(stage, site);
   if (site.deployed >= (site.plan.accessControlFrom ?? Infinity)) {
     if (site.plan.hasOutbox && site.unsettledChanges.size > 0) await awaitRoleChanges(stage, site);
     const until = Math.floor(scheduler.date) + (dice.chance(0.7) ? hourMs / 2 : 2 * dayMs);
@@ -180,6 +213,7 @@ export async function checkpoint(stage: Stage, isFinal: boolean): Promise<void> 
     if (link !== null) for (const page of stage.pagesOf(site)) stage.close(page);
     await healed;
     if (link === null || !site.isIndependent) return;
+    await awaitBacklog(stage, site);
     await scheduler.sleep(dice.duration(10, 6000));
     await visitAlone(stage, site, link);
   };

@@ -1,11 +1,15 @@
 /** Checks that a batch of runs has exercised what it claims to. */
+import { firstBackendSeed } from './plan.ts';
 import type { RunResult } from './report.ts';
-import { steps } from './steps/all.ts';
+import { steps, stepsWithBackend } from './steps/all.ts';
 
 /** A batch of this size takes every kind of step, and has each outcome of `inEveryBatch`. */
 export const seedsForCoverage = 150;
 /** A batch of this size also has each outcome of `rareOutcomes`. */
 export const seedsForRareOutcomes = 2000;
+
+/** So many seeds with a backend take each of their own steps, and have each outcome of `inEveryBackendBatch`. */
+export const seedsForBackendCoverage = 60;
 
 /** Outcomes that every run without a violation has. */
 const inEveryRun = ['write acknowledged', 'read', 'reunion'];
@@ -38,6 +42,23 @@ const inEveryBatch = [
   'page reported DIVERGED',
 ];
 
+const inEveryBackendBatch = [
+  ...stepsWithBackend.filter((step) => !steps.includes(step)).map(({ name }) => name),
+  'name claimed',
+  'name released',
+  'group expired in an idle name',
+  'group created by the backend',
+  'group opened in onOpen',
+  'backend read',
+  'backend write acknowledged',
+  'backend write refused',
+  'change mirrored',
+  'table complete',
+  'resync after RECOVERED',
+  'group deleted',
+  'deletion undone',
+];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered', 'dropped write'];
 
@@ -53,7 +74,9 @@ export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, 
 export function coverageGaps(results: readonly RunResult[]): readonly string[] {
   const totals = totalCounts(results);
   const passed = results.filter(({ violation }) => violation === null);
+  const withBackend = passed.filter(({ seed }) => seed >= firstBackendSeed);
   const expected = [
+    ...(withBackend.length >= seedsForBackendCoverage ? inEveryBackendBatch : []),
     ...(passed.length >= seedsForCoverage ? inEveryBatch : []),
     ...(passed.length >= seedsForRareOutcomes ? rareOutcomes : []),
   ];

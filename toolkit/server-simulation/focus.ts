@@ -3,7 +3,7 @@
  * settings under which a part of the system matters, and sequences of steps that put stress on it.
  */
 import type { GroupPlan, Plan, ServerPlan } from './plan.ts';
-import { dayMs, smallGroupBytes } from './plan.ts';
+import { dayMs, firstBackendSeed, smallGroupBytes } from './plan.ts';
 
 export interface Focus {
   readonly server?: Partial<ServerPlan>;
@@ -23,7 +23,11 @@ export type FocusName =
   | 'lost disk'
   | 'clocks'
   | 'builds'
-  | 'outbox';
+  | 'outbox'
+  | BackendFocusName;
+
+const backendFocusNames = ['idle names', 'deletion', 'feed', 'backend'] as const;
+type BackendFocusName = (typeof backendFocusNames)[number];
 
 export const focuses: Readonly<Record<FocusName, Focus>> = {
   loading: {
@@ -143,20 +147,65 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
       ],
     ],
   },
+  'idle names': {
+    server: { closeAfterMs: 1000, backupEveryMs: 4000, forgetAfterMs: 30 * dayMs },
+    group: { serverName: 'team' },
+    sequences: [
+      ['founder returns', 'settle', 'write and close', 'release the names', 'wait', 'lose the disk', 'newcomer'],
+      ['founder returns', 'settle', 'write and close', 'release the names', 'power loss', 'newcomer', 'settle'],
+      ['founder returns', 'settle', 'write and close', 'days pass'],
+    ],
+  },
+  deletion: {
+    sequences: [
+      ['founder returns', 'settle', 'write', 'delete a group', 'reload', 'write', 'wait'],
+      ['founder returns', 'settle', 'keep writing', 'delete a group', 'power loss', 'come back', 'wait'],
+    ],
+  },
+  backend: {
+    group: { isRoom: false },
+    sequences: [
+      ['write in the backend', 'power loss', 'wait', 'read in the backend', 'come back', 'write'],
+      ['founder returns', 'settle', 'read in the backend', 'write', 'write', 'read in the backend'],
+      ['release the names', 'write in the backend', 'write in the backend', 'SIGTERM', 'wait', 'read in the backend'],
+      ['write in the backend', 'restore a group', 'write in the backend', 'founder returns', 'read in the backend'],
+    ],
+  },
+  feed: {
+    server: { compaction: { entries: 6, trailingEntries: 2 }, keepsVote: true },
+    group: { hasFeed: true },
+    sequences: [
+      ['founder returns', 'settle', 'stall the table', 'keep writing', 'keep writing', 'wait', 'crash', 'settle'],
+      ['founder returns', 'settle', 'stall the table', 'write', 'write', 'wait', 'close all tabs', 'crash'],
+      ['founder returns', 'settle', 'stall the table', 'keep writing', 'keep writing', 'wait', 'release the names'],
+      ['founder returns', 'settle', 'keep writing', 'wait', 'restore a group', 'settle', 'write'],
+    ],
+  },
 };
 
 /** Seeds take these in turn, so every batch of this size has each focus. Null: all steps are random. */
 export const focusCycle: readonly (FocusName | null)[] = [
-  ...(Object.keys(focuses) as FocusName[]),
+  ...(Object.keys(focuses) as FocusName[]).filter((name) => !backendFocusNames.some((each) => each === name)),
   ...Array.from({ length: 5 }, () => null),
 ];
 
-export const focusOf = (seed: number): FocusName | null => focusCycle[seed % focusCycle.length] ?? null;
+/** The same for the seeds from `firstBackendSeed` on. */
+export const backendFocusCycle: readonly (FocusName | null)[] = [
+  ...focusCycle,
+  ...backendFocusNames,
+  ...backendFocusNames,
+];
 
-/** The first seeds from 1 on that have a focus. */
+export function focusOf(seed: number): FocusName | null {
+  const cycle = seed < firstBackendSeed ? focusCycle : backendFocusCycle;
+  return cycle[seed % cycle.length] ?? null;
+}
+
+/** The first seeds that have a focus, from 1 on, or from `firstBackendSeed` on if the focus needs a backend. */
 export function seedsWith(focus: FocusName | null, count: number): number[] {
   const seeds: number[] = [];
-  for (let seed = 1; seeds.length < count; seed++) if (focusOf(seed) === focus) seeds.push(seed);
+  const first = focusCycle.includes(focus) ? 1 : firstBackendSeed;
+  for (let seed = first; seeds.length < count; seed++) if (focusOf(seed) === focus) seeds.push(seed);
   return seeds;
 }
 

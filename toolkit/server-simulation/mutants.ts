@@ -238,4 +238,51 @@ export const serverMutants: readonly ServerMutant[] = [
       },
     ],
   },
+  {
+    name: 'used-name-discarded',
+    bug: 'the release of an idle name deletes its database',
+    breaks: ['durability', 'liveness', 'one-name'],
+    focus: 'idle names',
+    edits: [{ file: 'src/server/named-server.ts', right: "isEmpty ? 'discard' : 'keep'", wrong: "'discard'" }],
+  },
+  {
+    name: 'idle-names-not-swept',
+    bug: 'the groups of a name that nobody opens are neither backed up nor expired',
+    breaks: ['durability', 'liveness'],
+    focus: 'idle names',
+    edits: [{ file: 'src/server/name-sweep.ts', right: "await owners.call(name, 'maintain', null);", wrong: '' }],
+  },
+  {
+    name: 'deleted-group-registered',
+    bug: 'a page registers a deleted group again',
+    breaks: ['durability'],
+    focus: 'deletion',
+    edits: [
+      {
+        file: 'src/node/serve/group-deletion.ts',
+        right: 'await index.tombstones.add(group, entry.topics);',
+        wrong: '',
+      },
+    ],
+  },
+  {
+    name: 'feed-log-compacted',
+    bug: 'the server compacts the log that a change feed has not read yet',
+    breaks: ['durability'],
+    focus: 'feed',
+    edits: [{ file: 'src/node/serve/group-loader.ts', right: 'feeds.needsLogBefore(index)', wrong: 'false' }],
+  },
+  {
+    name: 'feed-repeats-command',
+    bug: 'a change feed that resumes delivers the command at its cursor again',
+    breaks: ['durability'],
+    focus: 'feed',
+    edits: [
+      {
+        file: 'src/server/feed/feed-consumer.ts',
+        right: 'entry.index > this.#through.index',
+        wrong: 'entry.index >= this.#through.index',
+      },
+    ],
+  },
 ];

@@ -340,6 +340,7 @@ export class Page {
       if (lost !== undefined)
         report.fail('durability', `write ${lost} has vanished from the outbox of ${browser.name}`);
       site.ledger.checkRead(this.name, startedAt, ids, mustBeCurrent);
+      if (site.ledger.rollbacks === 0) site.table?.checkAgainst(ids);
       const { role = 'reader' } = group.me ?? {};
       // A removed voter has no role, and serves reads until it is demoted (P17). They must contain no later write.
       const since = group.me === null ? Math.min(startedAt, site.ledger.proposedAt(ids.at(-1) ?? 0)) : startedAt;

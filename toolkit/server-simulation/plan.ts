@@ -17,6 +17,10 @@ export interface GroupPlan {
   readonly migratesCommands: boolean;
   /** Entries between two snapshots. */
   readonly snapshotEntries: number;
+  /** Whether the backend copies its change feed into a table. */
+  readonly hasFeed: boolean;
+  /** Whether the backend creates and owns it. Otherwise a page does. */
+  readonly isCreatedByBackend: boolean;
 }
 
 export interface ServerPlan {
@@ -27,6 +31,8 @@ export interface ServerPlan {
   readonly backupsKept: number;
   /** Whether the server keeps its vote across SIGTERM. */
   readonly keepsVote: boolean;
+  readonly maxFeedBytes?: number;
+  readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
 }
 
 export interface Plan {
@@ -63,6 +69,8 @@ export function drawPlan(dice: Dice): Plan {
       hasOutbox: dice.chance(0.5),
       migratesCommands: dice.chance(0.5),
       snapshotEntries: dice.pick([10_000, 10_000, 40, 12]),
+      hasFeed: false,
+      isCreatedByBackend: false,
     })),
     server: {
       closeAfterMs: dice.pick([1000, 1000, 3000, 3000, 30_000]),
@@ -86,6 +94,23 @@ export function withBackend(plan: Plan, dice: Dice): Plan {
   const groups = plan.groups.map((group) => ({
     ...group,
     serverName: dice.pick(['', 'team', 'team', 'Team-2', 'Team-2']),
+    hasFeed: dice.chance(0.7),
+    isCreatedByBackend: dice.chance(0.6),
   }));
-  return { ...plan, groups, hasBackend: true };
+  const server = {
+    ...plan.server,
+    compaction: { entries: dice.pick([10_000, 15, 6]), trailingEntries: 2 },
+    ...(dice.chance(0.15) && { maxFeedBytes: 600 }),
+  };
+  return { ...plan, groups, server, hasBackend: true };
+}
+
+/** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its name. */
+export function withPossibleCreators(plan: Plan): Plan {
+  const isAlone = (group: GroupPlan): boolean =>
+    plan.groups.every((other) => other === group || other.serverName !== group.serverName);
+  const groups = plan.groups.map((group) =>
+    !group.isRoom && isAlone(group) ? group : { ...group, isCreatedByBackend: false },
+  );
+  return { ...plan, groups };
 }

@@ -77,4 +77,5 @@ function hold(server: NamedServer, socket: SimSocket): void {
     'close',
     server.hold(() => socket.terminate()),
   );
+  server.activate();
 }

@@ -1,7 +1,9 @@
 /** One run: founds the groups, then alternates between random steps and checkpoints. */
 import { createHash } from 'node:crypto';
+import { createInBackend, readInBackend } from './backend-requests.ts';
 import { checkpoint } from './checkpoint.ts';
 import { watchDiagnoses } from './diagnosis.ts';
+import { installOnOpen } from './on-open.ts';
 import type { RunResult } from './report.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Site } from './site.ts';
@@ -39,15 +41,42 @@ async function found(stage: Stage, site: Site): Promise<void> {
   await scheduler.sleep(600);
 }
 
+/** The backend creates the group, in some runs while the server loses power, and invites the first browser. */
+async function foundInBackend(stage: Stage, site: Site): Promise<void> {
+  const { scheduler, report, dice, browsers, server } = stage;
+  if (dice.chance(0.3)) {
+    const opening = readInBackend(stage, site);
+    await scheduler.sleep(dice.duration(3, 200));
+    report.tell('the server loses power');
+    server.trouble(0);
+    server.run?.process.exit();
+    server.losePower();
+    await Promise.all([opening, server.untilServing()]);
+  }
+  const links = await createInBackend(stage, site);
+  if (links === null) {
+    report.fail('liveness', `the backend cannot create ${site.name}`);
+    return;
+  }
+  const page = stage.open(site, dice.pick(browsers) ?? (await stage.newBrowser()), links.founder);
+  if (!(await scheduler.until(() => page.isKept, 30_000))) {
+    report.fail('liveness', `${page.name} cannot join ${site.name}: ${page.describe()}`);
+  }
+  await page.write();
+  await scheduler.sleep(3000);
+  site.entrance = { link: links.entrance, made: { at: 0, storedAt: -1, isCopied: true, mayBeLost: false } };
+}
+
 async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
   const { report, plan, server, sites, focus } = stage;
   report.tell(`focus: ${focus ?? 'none'}`);
   report.tell(`server: ${JSON.stringify(plan.server)}`);
   for (const group of plan.groups) report.tell(`group: ${JSON.stringify(group)}`);
+  if (plan.hasBackend) installOnOpen(stage);
   await server.heal(false);
   watchDiagnoses(stage);
   for (const site of sites) {
-    await found(stage, site);
+    await (site.plan.isCreatedByBackend ? foundInBackend : found)(stage, site);
     if (scenario !== null) return scenario(stage, site);
   }
   const workload = new Workload(stage);

@@ -66,7 +66,7 @@ function rollBackVolume(disturbances: Disturbances): Scenario {
     await afterStart?.(stage, page);
     const isAdvised = (): boolean => [...server.advice.values()].some((advice) => advice.includes('--recover'));
     await waitFor(stage, 'the log advises --recover', isAdvised);
-    const recovery = server.serving?.command((names) => names.call(site.plan.serverName, 'recover', id));
+    const recovery = server.serving?.command((operations) => operations.recover({ id }));
     const [result] = await Promise.all([recovery, duringRecovery?.(stage, page)]);
     report.tell(`--recover: ${String(result)}`);
     const current = (): Page | undefined => stage.pagesOf(site).find(({ isKept }) => isKept);

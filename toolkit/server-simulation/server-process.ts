@@ -1,14 +1,18 @@
 /** One run of a server: the real `NameRegistry` on a `DirectoryStore`, with a simulated router in place of HTTP. */
-import { openHostWith } from '../../src/node/node-host.ts';
 import type { AnyGroup } from '../../src/node/always-on.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
-import { type Readiness, ServerCore, type ServerPlatform } from '../../src/node/serve/server-core.ts';
+import type { Readiness, ServerCore } from '../../src/node/serve/server-core.ts';
 import type { ServerSettings } from '../../src/node/serve/server-settings.ts';
+import { Backend, type OpenScope, type ScopeStorage } from '../../src/server/backend/backend.ts';
+import { connectLocally } from '../../src/server/backend/local-socket.ts';
 import { DirectoryStore } from '../../src/server/directory-store.ts';
-import { NameRegistry } from '../../src/server/name-registry.ts';
+import { ChangeFeeds } from '../../src/server/feed/change-feeds.ts';
+import { NameRegistry, type NameRegistryInit } from '../../src/server/name-registry.ts';
 import type { NameStore } from '../../src/server/name-store.ts';
+import { NameSweep } from '../../src/server/name-sweep.ts';
 import { pathOfName } from '../../src/server/names.ts';
-import { describeEvent, type ServerLogEvent } from '../../src/server/problem-log.ts';
+import { Operations } from '../../src/server/operations.ts';
+import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/problem-log.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { watchClaims } from './claims.ts';
 import type { ServerPlan } from './plan.ts';
@@ -23,6 +27,27 @@ const url = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */
 const gracePeriodMs = 10_000;
 
+const lingerMs = 10_000;
+
+/** The result of a call during which the process has ended. */
+export const exited: Error = new Error('the server has exited');
+
+/** What the application's `onOpen` calls. */
+export interface ServerApi {
+  readonly process: SimProcess;
+  readonly backend: Backend;
+  readonly feeds: Pick<ChangeFeeds, 'changes'>;
+}
+
+interface ServerParts {
+  readonly backend: Backend;
+  readonly feeds: ChangeFeeds;
+  readonly sweep: NameSweep;
+  readonly operations: Operations;
+}
+
+export type OnOpen = (api: ServerApi, name: string, signal: AbortSignal) => unknown;
+
 /** What a server process gets from its computer and from the run. */
 export interface ServerProcessInit {
   readonly process: SimProcess;
@@ -30,6 +55,7 @@ export interface ServerProcessInit {
   readonly files: MemoryFiles;
   readonly plan: ServerPlan;
   readonly report: Report;
+  readonly onOpen: OnOpen | undefined;
 }
 
 const openDatabase = ({ process, disk }: ServerProcessInit): Promise<LevelDatabase> =>
@@ -45,22 +71,24 @@ const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'a
   backups: { directory: files.folder, everyMs: plan.backupEveryMs, kept: plan.backupsKept },
 });
 
+/** What the registry, the sweep and the operations are opened with. */
+const platformOf = async (init: ServerProcessInit): Promise<Omit<NameRegistryInit, 'log'>> => ({
+  store: await openStore(init),
+  clock: init.process,
+  files: init.files.open(init.process),
+  settings: settingsOf(init),
+  url: () => url,
+});
+
 /** Restores the backup folder as `runAdminCommand` does when no server runs. Call it in an event of the process. */
 export async function restoreOffline(init: ServerProcessInit): Promise<RestoreResult> {
-  const { process, files } = init;
-  const database = await openDatabase(init);
-  const settings = { ...settingsOf(init), backups: null, forgetAfterMs: null, advise: () => undefined };
-  const platform: ServerPlatform = {
-    ...{ clock: process, database, files: files.open(process) },
-    openHost: (links) => openHostWith(database, links),
-    url: () => url,
+  const { folder } = init.files;
+  const platform = {
+    ...(await platformOf(init)),
+    settings: { ...settingsOf(init), backups: null, forgetAfterMs: null },
   };
-  try {
-    const core = await ServerCore.open(platform, settings, files.folder);
-    return await core.restore(files.folder).finally(() => core.close());
-  } finally {
-    await database.close();
-  }
+  const owners = await NameRegistry.open({ ...platform, log: () => undefined, restoreFrom: folder });
+  return new Operations({ ...platform, owners }).restore({ path: folder }).finally(() => owners.close());
 }
 
 export class ServerProcess {
@@ -73,6 +101,7 @@ export class ServerProcess {
   servingSince: number = Number.POSITIVE_INFINITY;
   isClosing = false;
   readonly #init: ServerProcessInit;
+  #parts: ServerParts | null = null;
 
   constructor(init: ServerProcessInit) {
     const { process, report } = init;
@@ -86,18 +115,31 @@ export class ServerProcess {
     });
   }
 
+  /** Assembles the server as `NodeServer.open` does. */
   async #start(): Promise<void> {
-    const { process, files, report } = this.#init;
-    this.names = await NameRegistry.open({
-      store: await openStore(this.#init),
-      clock: process,
-      files: files.open(process),
-      settings: settingsOf(this.#init),
-      url: () => url,
-      log: (event) => this.#log(event),
+    const { process, report, plan, onOpen } = this.#init;
+    const platform = await platformOf(this.#init);
+    const log: ServerLog = (event) => this.#log(event);
+    const scopes = new SynchronousScopes();
+    const runOnOpen = (name: string, signal: AbortSignal): unknown => {
+      const scope = { name, signal };
+      const changes: ChangeFeeds['changes'] = (options) => scopes.run(scope, () => feeds.changes(options));
+      return backend.runInScope(scope, () => onOpen?.({ process, backend, feeds: { changes } }, name, signal));
+    };
+    const names = await NameRegistry.open({ ...platform, log, onOpen: onOpen && runOnOpen });
+    const backend: Backend = new Backend({
+      ...{ clock: process, owner: names, scopes, lingerMs: Math.min(lingerMs, plan.closeAfterMs) },
+      connect: (name, isPassive) => connectLocally(names, process, name, isPassive),
+      address: (name) => this.address(name),
     });
-    this.router = new SimRouter(process, this.names, report);
+    const feeds: ChangeFeeds = new ChangeFeeds({ names, backend, clock: process });
+    const sweep = new NameSweep({ ...platform, owners: names, advise: problemLog(log, '') });
+    const operations = new Operations({ ...platform, owners: names }, () => sweep.recount());
+    this.names = names;
+    this.#parts = { backend, feeds, sweep, operations };
+    this.router = new SimRouter(process, names, report);
     this.servingSince = process.trueNow;
+    if (onOpen !== undefined) process.later(() => void names.resume());
   }
 
   #log(event: ServerLogEvent): void {
@@ -151,7 +193,11 @@ export class ServerProcess {
     this.isClosing = true;
     process.after(names === null ? 0 : gracePeriodMs, () => process.exit());
     const close = async (): Promise<void> => {
-      await names?.closeGroups();
+      this.#parts?.sweep.stop();
+      this.#parts?.feeds.close();
+      const closingGroups = names?.closeGroups();
+      this.#parts?.backend.close();
+      await closingGroups;
       router?.close();
       await names?.close();
       process.later(() => process.exit());
@@ -159,13 +205,41 @@ export class ServerProcess {
     if (names !== null) process.later(() => void close());
   }
 
-  /** Runs a command of the operator. Resolves with its error if it fails, or if the process exits first. */
-  command<Result>(action: (names: NameRegistry) => Promise<Result>): Promise<Result | Error> {
+  /** Runs a command of the operator. Resolves with its error if it fails, or with `exited`. */
+  command<Result>(action: (operations: Operations) => Promise<Result>): Promise<Result | Error> {
+    return this.#call(({ operations }) => action(operations));
+  }
+
+  /** The same for a request handler of the application. */
+  request<Result>(action: (backend: Backend) => Promise<Result>): Promise<Result | Error> {
+    return this.#call(({ backend }) => action(backend));
+  }
+
+  #call<Result>(action: (parts: ServerParts) => Promise<Result>): Promise<Result | Error> {
     return new Promise((resolve) => {
-      const { names, process } = this;
-      if (names === null) throw new Error('the server has not started');
-      process.atExit(() => resolve(new Error('the server has exited')));
-      process.later(() => void action(names).then(resolve, resolve));
+      const [parts, { process }] = [this.#parts, this];
+      if (parts === null) throw new Error('the server has not started');
+      process.atExit(() => resolve(exited));
+      process.later(() => void action(parts).then(resolve, resolve));
     });
+  }
+}
+
+/** Scopes that end at the first `await`, because an `AsyncLocalStorage` would slow down every promise of a run. */
+class SynchronousScopes implements ScopeStorage {
+  #scope: OpenScope | undefined;
+
+  getStore(): OpenScope | undefined {
+    return this.#scope;
+  }
+
+  run<Result>(scope: OpenScope | undefined, action: () => Result): Result {
+    const outer = this.#scope;
+    this.#scope = scope;
+    try {
+      return action();
+    } finally {
+      this.#scope = outer;
+    }
   }
 }

@@ -5,7 +5,7 @@ import type { PageResponse } from '../../src/server/page-requests.ts';
 import type { ServerPlan } from './plan.ts';
 import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
-import { restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
+import { type OnOpen, restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
 import { LevelDisk } from './world/level-disk.ts';
 import { MemoryFiles } from './world/memory-files.ts';
 import type { Network } from './world/network.ts';
@@ -32,6 +32,8 @@ export class SimServer {
   address = '';
   /** Whether the operator is in the middle of a procedure. */
   isBusy = false;
+  /** The application's code in the server. Set it before the first start. */
+  onOpen: OnOpen | undefined;
   /** How many faults it has had. */
   faults = 0;
   /** Whether an offline restore has the data directory open. */
@@ -128,8 +130,8 @@ export class SimServer {
   }
 
   #initOf(process: SimProcess): ServerProcessInit {
-    const { disk, files } = this;
-    return { process, disk, files, plan: this.#plan, report: this.#report };
+    const { disk, files, onOpen } = this;
+    return { process, disk, files, onOpen, plan: this.#plan, report: this.#report };
   }
 
   /** The address of a name, as applications were given it. */

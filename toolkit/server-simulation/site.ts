@@ -3,6 +3,7 @@ import type { GroupId } from '../../src/ids.ts';
 import type { Version } from './application.ts';
 import type { Browser } from './browser.ts';
 import { type Acknowledgement, Ledger, type Write } from './model/ledger.ts';
+import { MirrorTable } from './model/mirror-table.ts';
 import { type Link, Rights } from './model/rights.ts';
 import type { GroupPlan } from './plan.ts';
 import type { Report } from './report.ts';
@@ -49,11 +50,20 @@ export class Site {
   bytes = 0;
   /** Whether a tab has run another `apply`, after which any tab may report DIVERGED. */
   hasChangedReducer = false;
+  /** Where the backend copies the change feed to; null if it reads none. */
+  readonly table: MirrorTable | null;
+  /** Until when the application's database commits no write to the table. */
+  tableStalledUntil = 0;
+  /** Whether a browser has led the group since the feed's first change, so that the server may have missed entries. */
+  wasLedByBrowser = false;
+  /** The backend's requests in flight that open the group without its id. */
+  opensByName = 0;
 
   constructor(plan: GroupPlan, report: Report) {
     this.plan = plan;
     this.name = plan.name;
     this.ledger = new Ledger(plan.name, report);
+    this.table = plan.hasFeed ? new MirrorTable(plan.name, report) : null;
   }
 
   /**
@@ -79,6 +89,12 @@ export class Site {
   /** `--forget-after` may have deleted the group, apart from its rights. */
   expire(): void {
     this.rollBack(-1, ({ storedAt }) => storedAt !== null);
+    this.#dependOnBrowsers();
+  }
+
+  /** The operator deletes the group. Its last backup has what the server has stored. */
+  delete(now: number): void {
+    this.rollBack(now, ({ storedAt }) => storedAt !== null);
     this.#dependOnBrowsers();
   }
 

@@ -5,7 +5,15 @@ import { Browser } from './browser.ts';
 import { focuses, type FocusName, focusOf, withFocus } from './focus.ts';
 import type { Link } from './model/rights.ts';
 import { Page, type PageContext } from './page.ts';
-import { drawClockError, drawPlan, firstBackendSeed, hourMs, type Plan, withBackend } from './plan.ts';
+import {
+  drawClockError,
+  drawPlan,
+  firstBackendSeed,
+  hourMs,
+  type Plan,
+  withBackend,
+  withPossibleCreators,
+} from './plan.ts';
 import { Report } from './report.ts';
 import { SimServer } from './server.ts';
 import { Site } from './site.ts';
@@ -33,7 +41,7 @@ export class Stage implements PageContext {
     this.focus = focusOf(seed);
     const drawn = drawPlan(this.dice);
     const plan = seed < firstBackendSeed ? drawn : withBackend(drawn, new Dice(seed, 3));
-    this.plan = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
+    this.plan = withPossibleCreators(this.focus === null ? plan : withFocus(plan, focuses[this.focus]));
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
     this.server = new SimServer(network, this.plan.server, this.report);

@@ -89,8 +89,13 @@ export class GroupLoader {
   }
 
   async #join(invite: Invite, feeds: FeedRetention): Promise<AnyGroup> {
-    const snapshots = { ...defaultSnapshotOptions, isHeldBack: (index: number) => feeds.needsLogBefore(index) };
-    const settings = { ...withoutHistory.settings, snapshots };
+    const { entries = defaultSnapshotOptions.entries, ...raft } = this.#context.deps.settings.compaction ?? {};
+    const snapshots = {
+      ...defaultSnapshotOptions,
+      entries,
+      isHeldBack: (index: number) => feeds.needsLogBefore(index),
+    };
+    const settings = { ...withoutHistory.settings, snapshots, raft };
     if (this.#loading < maxLoading) this.#loading++;
     else await new Promise<void>((resolve) => this.#loadQueue.push(resolve));
     try {

@@ -27,6 +27,8 @@ export interface ServerSettings {
   readonly maxGroupBytes: number;
   /** The size of the log entries by which a change feed may lag. See `feedLimitOf` for the default. */
   readonly maxFeedBytes?: number | undefined;
+  /** The entries between two snapshots, and those that compaction retains. The simulation lowers them. */
+  readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
   /** How long a group stays loaded without clients. */
   readonly closeAfterMs: number;
   /** How long an unvisited group is retained; null to retain all groups. */

@@ -103,6 +103,13 @@ export class Ledger {
     }
   }
 
+  /** The writes that the server has stored, and that no rollback may have dropped. */
+  get stored(): readonly number[] {
+    const isStored = ({ outcome }: Write): boolean =>
+      isAcknowledged(outcome) && outcome.storedAt !== null && !outcome.mayBeLost;
+    return [...this.#writes.values()].filter(isStored).map(({ id }) => id);
+  }
+
   /** The group may reject or drop the commands that are in an outbox now. */
   excuseOutboxes(): void {
     this.outboxEpoch++;

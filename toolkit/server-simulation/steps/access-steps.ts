@@ -90,7 +90,9 @@ export function changeRole(
   const { dice, scheduler, report } = stage;
   const candidates = [...site.visitors].flatMap(([browser, visitor]) => {
     const person = group?.people.list.find(({ devices }) => devices.includes(browser.identity.host));
-    return person === undefined || (role === 'none' && browser === page.browser) ? [] : { browser, visitor, person };
+    // If the backend is an owner, the group would let the last browser among the owners step down.
+    const isExcluded = browser === page.browser && (role === 'none' || site.plan.isCreatedByBackend);
+    return person === undefined || isExcluded ? [] : { browser, visitor, person };
   });
   const voters = stage
     .pagesOf(site)

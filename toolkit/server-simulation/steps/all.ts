@@ -1,6 +1,8 @@
 /** Every kind of step. */
 import { accessSteps } from './access-steps.ts';
+import { backendSteps } from './backend-steps.ts';
 import { buildSteps } from './build-steps.ts';
+import { deletionSteps } from './deletion-steps.ts';
 import { operatorSteps } from './operator-steps.ts';
 import { pageSteps } from './page-steps.ts';
 import { serverSteps } from './server-steps.ts';
@@ -8,8 +10,11 @@ import type { Step } from './step.ts';
 
 export const steps: readonly Step[] = [...pageSteps, ...accessSteps, ...buildSteps, ...serverSteps, ...operatorSteps];
 
+/** The steps of the runs that have a backend. */
+export const stepsWithBackend: readonly Step[] = [...steps, ...backendSteps, ...deletionSteps];
+
 export function stepNamed(name: string): Step {
-  const step = steps.find((each) => each.name === name);
+  const step = stepsWithBackend.find((each) => each.name === name);
   if (step === undefined) throw new Error(`there is no step "${name}"`);
   return step;
 }

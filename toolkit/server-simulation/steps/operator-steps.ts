@@ -4,10 +4,11 @@ import { idsIn } from '../application.ts';
 import type { Page } from '../page.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
+import type { MemoryFiles } from '../world/memory-files.ts';
 import type { Step } from './step.ts';
 
 /** One procedure at a time. */
-function procedure(start: (stage: Stage, site: Site) => Promise<void> | null): Step['take'] {
+export function procedure(start: (stage: Stage, site: Site) => Promise<void> | null): Step['take'] {
   return (stage, site) => {
     const { server } = stage;
     const running = server.isBusy || server.serving === null ? null : start(stage, site);
@@ -18,8 +19,12 @@ function procedure(start: (stage: Stage, site: Site) => Promise<void> | null): S
   };
 }
 
-const outcomeOf = (result: string | Error | undefined): string =>
+export const outcomeOf = (result: string | Error | undefined): string =>
   result instanceof Error ? `fails: ${result.message}` : `prints: ${result?.replaceAll('\n', '. ')}`;
+
+/** The backup files of a group, oldest first. */
+export const backupsOf = ({ server }: Stage, site: Site): ReturnType<MemoryFiles['find']> =>
+  server.files.find(new RegExp(`^${site.id}\\..*\\.flotilla$`)).toSorted((a, b) => a.createdAt - b.createdAt);
 
 /**
  * `--restore FILE` rolls one group back to one of its backups. Its rights stay as they are.
@@ -27,8 +32,8 @@ const outcomeOf = (result: string | Error | undefined): string =>
  */
 export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' = 'any'): Promise<void> | null {
   const { server, scheduler, dice, report } = stage;
-  const files = server.files.find(new RegExp(`^${site.id}\\..*\\.flotilla$`));
-  const file = choice === 'any' ? dice.pick(files) : files.toSorted((a, b) => a.createdAt - b.createdAt).at(-1);
+  const files = backupsOf(stage, site);
+  const file = choice === 'any' ? dice.pick(files) : files.at(-1);
   if (file === undefined) return null;
   report.tell(
     `the operator restores ${site.name} from a file that is ${Math.round(scheduler.now - file.createdAt)} ms old`,
@@ -36,7 +41,7 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
   site.rollBack(file.createdAt, ({ storedAt }) => storedAt !== null);
   const restore = async (): Promise<void> => {
     const result = await server.serving?.command(
-      async (names) => (await names.call(site.plan.serverName, 'restore', file.path)).report,
+      async (operations) => (await operations.restore({ path: file.path })).report,
     );
     report.tell(`--restore ${outcomeOf(result)}`);
     if (typeof result === 'string') report.count('group restored');
@@ -52,7 +57,7 @@ function recover({ server, scheduler, report }: Stage, site: Site): Promise<void
   report.tell(`the operator recovers ${site.name}`);
   site.rollBack(scheduler.now, ({ storedAt }) => storedAt !== null);
   const run = async (): Promise<void> => {
-    const result = await server.serving?.command((names) => names.call(site.plan.serverName, 'recover', id));
+    const result = await server.serving?.command((operations) => operations.recover({ id }));
     report.tell(`--recover ${outcomeOf(result)}`);
     if (typeof result === 'string') report.count('group recovered');
   };
@@ -81,7 +86,7 @@ function expectRescue({ server, scheduler, report }: Stage, page: Page): void {
  * The server gets an empty disk. `--restore FOLDER` runs before the server starts, or after pages may have reached it,
  * and is repeated until it succeeds.
  */
-async function loseDisk(stage: Stage): Promise<void> {
+export async function loseDisk(stage: Stage): Promise<void> {
   const { server, scheduler, dice, report, sites } = stage;
   report.tell("the server's disk is lost");
   for (const page of stage.pages) expectRescue(stage, page);
@@ -110,7 +115,7 @@ async function loseDisk(stage: Stage): Promise<void> {
   for (let attempts = 1; ; attempts++) {
     await server.untilServing();
     const wasHealthy = server.healthySince <= scheduler.now;
-    const result = await server.serving?.command((names) => names.call('', 'restore', server.files.folder));
+    const result = await server.serving?.command((operations) => operations.restore({ path: server.files.folder }));
     report.tell(`--restore ${outcomeOf(result instanceof Error ? result : result?.report)}`);
     if (result !== undefined && !(result instanceof Error) && isRestored(result)) break;
     if (wasHealthy && attempts >= 5) report.fail('liveness', 'the server cannot be restored from its backup folder');

@@ -49,7 +49,7 @@ function diskFault(what: string, apply: (disk: LevelDisk, site: Site) => void): 
 }
 
 /** All tabs close. Resolves with whether the server has unloaded their groups. */
-async function unload(stage: Stage): Promise<boolean> {
+export async function unload(stage: Stage): Promise<boolean> {
   const { server, scheduler, report, plan } = stage;
   for (const page of stage.pages) stage.close(page);
   const limitMs = plan.server.closeAfterMs + 20_000;
@@ -69,6 +69,7 @@ async function passDays(stage: Stage): Promise<boolean> {
     scheduler.queue.skipTo(scheduler.now + (days * dayMs) / 3);
     await scheduler.sleep(500);
   }
+  const overdue = plan.hasBackend ? sites.filter((site) => isOverdue(stage, site)) : [];
   for (const site of sites) {
     site.ledger.excuseOutboxes();
     if (scheduler.now - site.visitedAt < (plan.server.forgetAfterMs ?? Infinity)) continue;
@@ -78,7 +79,24 @@ async function passDays(stage: Stage): Promise<boolean> {
   const due = sites.filter(({ kept, rights }) => kept !== null && rights.areClocksTrusted).length;
   const hosted = (await server.serving?.names?.countGroups()) ?? due;
   if (hosted < due) report.fail('durability', `the server has ${hosted} groups, but ${due} have not expired`);
+  for (const site of overdue) await expectExpiry(stage, site, days);
   return true;
+}
+
+/** Whether nothing explains why the server would retain a group beyond `--forget-after`. */
+function isOverdue({ server, plan }: Stage, { isIndependent, ledger, rights }: Site): boolean {
+  const isPlain = isIndependent && !ledger.needsMarker && rights.areClocksTrusted;
+  return isPlain && plan.server.forgetAfterMs !== null && server.serving !== null;
+}
+
+/** A group expires although nobody opens its name, and although the backend reads its change feed. */
+async function expectExpiry({ server, scheduler, report, plan }: Stage, site: Site, days: number): Promise<void> {
+  if (days * dayMs <= (plan.server.forgetAfterMs ?? Infinity)) return;
+  await scheduler.sleep(3000);
+  const listed = await server.serving?.command((operations) => operations.groups());
+  if (listed === undefined || listed instanceof Error) return;
+  if (listed.some(({ id }) => id === site.id)) report.fail('liveness', `${site.name} has not expired in ${days} days`);
+  else if (site.plan.serverName !== '') report.count('group expired in an idle name');
 }
 
 export const serverSteps: readonly Step[] = [

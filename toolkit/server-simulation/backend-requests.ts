@@ -1,0 +1,102 @@
+/** The application's request handlers. Each opens a group in the server, and reports to the model as a page does. */
+import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
+import { commandOf, idsIn, machineOf } from './application.ts';
+import type { Link } from './model/rights.ts';
+import type { SimGroup } from './page.ts';
+import { exited } from './server-process.ts';
+import type { Site } from './site.ts';
+import type { Stage } from './stage.ts';
+
+const author = 'the backend';
+
+/** The errors that a fault, a deployment or an operator explains. */
+const expected: readonly RaftErrorCode[] = [
+  ...(['TIMEOUT', 'CLOSED', 'RECOVERED', 'UPGRADE_REQUIRED', 'NOT_ALLOWED'] as const),
+  ...(['NO_SUCH_GROUP', 'STORAGE_LOST', 'STORAGE_FAILED'] as const),
+];
+
+/** Opens the group, checks its state, and runs a handler. Resolves with null if that fails, or the server exits. */
+async function handle<Result>(
+  { server, scheduler, report }: Stage,
+  site: Site,
+  handler: (group: SimGroup) => Promise<Result>,
+): Promise<Result | null> {
+  const { plan, ledger, deployed } = site;
+  const machine = machineOf(plan, { version: deployed, fault: null }, report);
+  // Without an id, `open` creates a group if the name has none.
+  const byName = plan.isCreatedByBackend && (site.id === null || site.kept !== null);
+  if (!byName && site.id === null) return null;
+  if (byName) site.opensByName++;
+  const result = await server.serving?.request(async (backend) => {
+    const startedAt = scheduler.now;
+    const group = await backend.open({
+      name: plan.serverName,
+      machine,
+      id: byName ? undefined : (site.id ?? undefined),
+    });
+    try {
+      site.id ??= group.id;
+      if (group.id !== site.id) report.fail('one-name', `${author} opened a second group named ${site.name}`);
+      report.tell(`${author} has opened ${site.name} with ${idsIn(group.state).join(' ')}`);
+      ledger.checkRead(author, startedAt, idsIn(group.state), false);
+      return await handler(group);
+    } finally {
+      group.close();
+    }
+  });
+  if (byName) site.opensByName--;
+  if (!(result instanceof Error)) return result ?? null;
+  report.tell(`${author} fails a request to ${site.name}: ${String(result)}`);
+  const isExpected = result instanceof RaftError ? expected.includes(result.code) : result === exited;
+  if (!isExpected) report.fail('crash', `${author} fails with ${result.stack}`);
+  return null;
+}
+
+/** Resolves with the ids of a linearizable read. */
+export function readInBackend(stage: Stage, site: Site): Promise<readonly number[] | null> {
+  return handle(stage, site, async (group) => {
+    const startedAt = stage.scheduler.now;
+    const { value: ids } = await group.read(idsIn);
+    site.ledger.checkRead(author, startedAt, ids, false);
+    stage.report.count('backend read');
+    return ids;
+  });
+}
+
+/** Resolves with true once the write is acknowledged. */
+export function writeInBackend(stage: Stage, site: Site): Promise<boolean | null> {
+  const { scheduler, report } = stage;
+  const { ledger, plan, deployed } = site;
+  return handle(stage, site, async (group) => {
+    const write = ledger.propose(author, scheduler.now);
+    const isGuest = !plan.isCreatedByBackend && plan.accessControlFrom === 1;
+    report.tell(`${author} proposes write ${write.id} to ${site.name}`);
+    try {
+      await group.propose(commandOf(deployed, write.id, ''));
+    } catch (error) {
+      if (error instanceof RaftError) write.outcome = error.outcome;
+      if (error instanceof RaftError && error.code === 'NOT_ALLOWED') report.count('backend write refused');
+      throw error;
+    }
+    const mayBeLost = !ledger.isCurrent(idsIn(group.state));
+    ledger.acknowledge(write, { at: scheduler.now, storedAt: null, isCopied: false, mayBeLost });
+    report.tell(`${author}: write ${write.id} is acknowledged`);
+    report.count('backend write acknowledged');
+    if (isGuest) report.fail('rights', `${author} made write ${write.id} to ${site.name} without a role`);
+    return true;
+  });
+}
+
+/** Creates the group, or opens the one that an earlier attempt has left. Resolves with the links that it hands out. */
+export function createInBackend(stage: Stage, site: Site): Promise<{ founder: Link; entrance: Link } | null> {
+  const hasPeople = site.plan.accessControlFrom === 1;
+  const link = (text: string, role: Link['role']): Link =>
+    site.rights.addLink({ text, role, isSingleUse: false, until: Infinity, knownAt: stage.scheduler.now });
+  return handle(stage, site, async (group) => {
+    const owner = hasPeople ? await group.invites.create({ role: 'owner' }) : null;
+    const entrance = link(group.invite, hasPeople ? 'editor' : 'owner');
+    link(group.readOnlyInvite, 'reader');
+    stage.report.count('group created by the backend');
+    return { entrance, founder: owner === null ? entrance : link(owner, 'owner') };
+  });
+}

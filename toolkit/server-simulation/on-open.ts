@@ -1,0 +1,41 @@
+/** The application's `onOpen`: it mirrors the groups that have a table, and keeps a replica of each of the others. */
+import { RaftError } from '../../src/errors.ts';
+import { idsIn, machineOf } from './application.ts';
+import { FeedWorker } from './feed-worker.ts';
+import type { ServerApi } from './server-process.ts';
+import type { Site } from './site.ts';
+import type { Stage } from './stage.ts';
+
+/** The replica closes with the signal, and must not keep its name or its group open until then. */
+async function replicate({ report, scheduler }: Stage, site: Site, { backend }: ServerApi): Promise<void> {
+  const { id, plan, deployed, ledger } = site;
+  if (id === null) return;
+  const startedAt = scheduler.now;
+  const machine = machineOf(plan, { version: deployed, fault: null }, report);
+  try {
+    const group = await backend.open({ name: plan.serverName, id, machine });
+    ledger.checkRead('onOpen', startedAt, idsIn(group.state), false);
+    report.count('group opened in onOpen');
+  } catch (error) {
+    if (!(error instanceof RaftError)) report.fail('crash', `onOpen fails with ${String(error)}`);
+  }
+}
+
+export function installOnOpen(stage: Stage): void {
+  const { server, scheduler, sites, pages } = stage;
+  server.onOpen = (api, name, signal) =>
+    Promise.all(
+      sites
+        .filter(({ plan }) => plan.serverName === name)
+        .map((site) =>
+          site.table === null
+            ? replicate(stage, site, api)
+            : new FeedWorker(stage, site, site.table, api.process).run(api.feeds, signal),
+        ),
+    );
+  scheduler.director.every(250, () => {
+    for (const { site, group } of pages) {
+      site.wasLedByBrowser ||= (site.table?.cursor ?? null) !== null && group?.status().member.role === 'leader';
+    }
+  });
+}
