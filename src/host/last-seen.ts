@@ -136,7 +136,11 @@ export class LastSeen {
       const sighting = { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) };
       this.#seen.set(member, admission.machineVersion === anyVersion ? { ...sighting, isServer: true } : sighting);
     }
-    for (const id of this.#seen.keys()) if (!isMember(id as NodeId)) this.#seen.delete(id);
+    // A member that is joining meets the server before it has a configuration, and may crash before its next save.
+    for (const [id, { isServer }] of this.#seen) {
+      const isLinkedServer = isServer && links.some(({ admission }) => admission.member === id);
+      if (!isLinkedServer && !isMember(id as NodeId)) this.#seen.delete(id);
+    }
     save(Object.fromEntries(this.#seen));
   }
 
