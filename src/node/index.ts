@@ -117,8 +117,10 @@ export async function openRoom<State, Command, Result, Value = unknown>(
   const read = checkStore(readRoom(options));
   const signaling = signalingIn(read);
   validateAddress(signaling ?? undefined, 'signaling');
-  if (signaling !== null) await checkReachable(signaling);
-  return enterRoom(read, (action) => useHost(read, action));
+  return enterRoom(read, async (action) => {
+    if (signaling !== null) await checkReachable(signaling);
+    return useHost(read, action);
+  });
 }
 
 const joinTimeoutWarning =

@@ -23,6 +23,6 @@ test('docs/signaling.md lists every error code', () => {
   const protocol = readFileSync('signaling-server/protocol.ts', 'utf8');
   const [, union = ''] = /export type MessageErrorCode =([^;]*);/.exec(protocol) ?? [];
   const codes = [...union.matchAll(/\| '([\w-]+)'/g)].map(([, code]) => code);
-  expect(codes).toHaveLength(8);
+  expect(codes).toHaveLength(9);
   for (const code of [...codes, ...Object.keys(closeStatus)]) expect(rows.map(([, first]) => first)).toContain(code);
 });
