@@ -65,14 +65,14 @@ export function connectPage(
   { connections, hasWebRtc, webrtc, iceServers, testing, ...deps }: PageLinksInit,
 ): Connector {
   const load = webrtc === 'bare' ? () => Promise.resolve(nativeConnection) : loadSimplePeer;
-  const open = (url: string): WebSocket => new WebSocket(url);
+  const open = (url: string, protocols?: string[]): WebSocket => new WebSocket(url, protocols);
   return new Mesh(received, {
     ...deps,
     isAsking: watchPermissionPrompt(),
-    openWebSocket: (url) => {
+    openWebSocket: (url, protocols) => {
       // Load the code for a server's link while its WebSocket opens. The connection attempt reports a failure.
       if (serverKeyOf(url) !== null) import('../transport/socket/sealed-connection.ts').catch(() => undefined);
-      return open(url);
+      return open(url, protocols);
     },
     connect: connections.watched(
       socketConnect({ open, webRtc: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),

@@ -13,6 +13,7 @@ const refusals: Readonly<Record<ServerRefusal, string>> = {
   'address-full': 'too many people are connected from your network',
   'origin-refused': 'it does not accept connections from this site',
   unauthorized: 'this page is not authorized to use it',
+  'token-failed': 'this page could not get an access token',
   unavailable: 'it is temporarily unavailable',
   'invite-required': 'you need an invite link',
   draining: 'it is shutting down',

@@ -10,7 +10,7 @@ import type { MachineDefinition } from '../machine/machine.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { GroupMessage } from '../transport/messages.ts';
-import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice } from '../transport/transport.ts';
+import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice, TokenOptions } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
@@ -24,7 +24,7 @@ export interface OpeningGroup {
   readonly machine: AnyMachine;
   /** The record at the time of opening. The stored one may have changed since. */
   readonly record: GroupRecord;
-  readonly options: OpeningOptions<unknown>;
+  readonly options: OpeningOptions<unknown> & TokenOptions;
   /** The invite that the application has opened, if any. It can grant less than `record`. */
   readonly invite?: Invite | undefined;
   readonly credentials: Credentials;

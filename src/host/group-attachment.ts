@@ -44,10 +44,11 @@ export class GroupAttachment implements GroupListener {
 
   /** Attaches the group, unless it is already attached, suspended or stopped. */
   attach(): void {
-    const { record, credentials, connector, machine, replicas, tab } = this.#owner;
+    const { record, credentials, connector, machine, replicas, tab, options } = this.#owner;
     if (this.isAttached || replicas.transitions.isSuspended || replicas.isStopped()) return;
     const entry: GroupEntry = {
       credentials,
+      options,
       signalingUrl: record.signaling,
       member: replicas.networked.member.id,
       tab,

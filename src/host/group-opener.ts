@@ -10,7 +10,7 @@ import type { GroupId } from '../ids.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import { newGroupId, storeNewMember } from '../storage/new-member.ts';
-import { insecureAddressProblem, noWebRtc } from '../transport/transport.ts';
+import { insecureAddressProblem, noWebRtc, type TokenOptions } from '../transport/transport.ts';
 import type { GivenAddress } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
 import type { OpenGroups } from './open-groups.ts';
@@ -21,7 +21,7 @@ import { deleteMember, newReplicaId } from './stored-member.ts';
 /** The application's part of a call that opens a group. */
 export interface OpenRequest {
   readonly machine: AnyMachine;
-  readonly options: OpeningOptions<unknown>;
+  readonly options: OpeningOptions<unknown> & TokenOptions;
   readonly given: GivenAddress;
   readonly invite?: Invite;
 }

@@ -12,6 +12,7 @@ import { type GroupId, type HostId, type RandomBytes, validateGroupId } from '..
 import { type MachineDefinition, validateMachine } from '../machine/machine.ts';
 import { SerialQueue } from '../queue.ts';
 import { type Database, type GroupRecord, storeOf, validateGroupRecord } from '../storage/database.ts';
+import type { TokenOptions } from '../transport/transport.ts';
 import type { Features } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
 import { GroupOpener, type OpenRequest } from './group-opener.ts';
@@ -20,6 +21,7 @@ import { OpenGroups } from './open-groups.ts';
 import {
   type OpeningOptions,
   type ServerOption,
+  type TokenOption,
   validateAddress,
   validateOpenOptions,
   validateServer,
@@ -56,14 +58,16 @@ const validateServerOption = object<ServerOption>({ server: validateServer });
 /** Validates the application's arguments, and erases their types. @internal */
 export function openRequest<State, Command, Result, Value>(
   machine: MachineDefinition<State, Command, Result>,
-  options: OpeningOptions<Value> & ServerOption,
+  options: OpeningOptions<Value> & ServerOption & TokenOptions,
 ): OpenRequest {
   const request = {
     machine: validateMachine(machine, 'machine') as unknown as AnyMachine,
     options: validateOpenOptions(options),
   };
   const { server } = validateServerOption(options);
-  return { ...request, given: { address: server === undefined ? null : signalingOf(server), isRoom: false } };
+  const address = server === undefined ? null : signalingOf(server);
+  if (address !== null) Object.assign(request.options, { signaling: address });
+  return { ...request, given: { address, isRoom: false } };
 }
 
 /** Restores the types that `openRequest` has erased. @internal */
@@ -144,11 +148,13 @@ export class Host extends Closable {
   async create<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
     signaling: string | null,
-    options: OpeningOptions<Value> = {},
+    options: OpeningOptions<Value> & TokenOption = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
     orNull(validateAddress)(signaling, 'signaling');
-    return typed(this.#opener.create(openRequest(machine, options), { signaling }));
+    const request = openRequest(machine, options);
+    if (signaling !== null) Object.assign(request.options, { signaling });
+    return typed(this.#opener.create(request, { signaling }));
   }
 
   /**
@@ -160,7 +166,7 @@ export class Host extends Closable {
   async join<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
     invite: string | Invite,
-    options: OpeningOptions<Value> & ServerOption = {},
+    options: OpeningOptions<Value> & ServerOption & TokenOption = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
     return typed(this.#opener.join(openRequest(machine, options), readInvite(invite)));
@@ -194,7 +200,7 @@ export class Host extends Closable {
   async open<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
     record: GroupRecord,
-    options: OpeningOptions<Value> & ServerOption = {},
+    options: OpeningOptions<Value> & ServerOption & TokenOption = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
     return typed(this.#opener.open(openRequest(machine, options), validateGroupRecord(record, 'record')));

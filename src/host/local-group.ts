@@ -11,7 +11,7 @@ import { type Credentials, deriveCredentials, isAccessSecret } from '../identity
 import type { GroupId } from '../ids.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import type { Connector, TransportDiagnosis } from '../transport/transport.ts';
+import type { Connector, TokenOptions, TransportDiagnosis } from '../transport/transport.ts';
 import type { FeatureContext, Features, LoadedFeatures } from './feature-context.ts';
 import type { AnyGroup, AnyMachine, GroupFeature, OpeningGroup } from './feature.ts';
 import { GroupAttachment } from './group-attachment.ts';
@@ -47,7 +47,7 @@ interface Loaded extends OpeningGroup {
 export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   readonly machine: AnyMachine;
   readonly record: GroupRecord;
-  readonly options: OpeningOptions<unknown>;
+  readonly options: OpeningOptions<unknown> & TokenOptions;
   readonly credentials: Credentials;
   readonly platform: GroupPlatform;
   readonly connector: Connector;
@@ -148,7 +148,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
    * Merges the options of a further call that opens this group.
    * @throws RaftError WRONG_MACHINE; INVALID_ARGUMENT if an option differs and cannot change while the group is open
    */
-  async mergeOptions(machine: AnyMachine, options: OpeningOptions<unknown>): Promise<void> {
+  async mergeOptions(machine: AnyMachine, options: OpeningOptions<unknown> & TokenOptions): Promise<void> {
     if (machine.name !== this.machine.name || machine.version !== this.machine.version) {
       const [open, given] = [this.machine, machine].map(({ name, version }) => `${name}, version ${version}`);
       throw new RaftError('WRONG_MACHINE', `the group is open here with the machine ${open}, not ${given}`);
@@ -159,6 +159,9 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     }
     await this.proposals.mergeOptions(options);
     this.#watchOutbox();
+    // The connector and the features share this object. The address and the function only change together.
+    const { token, signaling } = options;
+    if (token) Object.assign(this.options, { token, signaling });
     for (const feature of this.features) feature.onOptionsMerged?.(options);
   }
 

@@ -4,6 +4,7 @@ import {
   flag,
   object,
   oneOf,
+  validateFunction,
   validator,
   type Validator,
   type Validators,
@@ -22,6 +23,7 @@ import {
 } from '../member/member-options.ts';
 import { validatePresenceDefinition, type PresenceDefinition } from '../group/presence.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
+import type { TokenOptions } from '../transport/transport.ts';
 
 export interface OpeningOptions<Value> {
   /** Low-level member settings. Intended for tests, for example to force short logs. */
@@ -38,6 +40,15 @@ export interface OpeningOptions<Value> {
    * `members.promote` and `members.demote`. Use the same value on all members, since the leader's setting applies.
    */
   readonly autopilot?: AutopilotOption | undefined;
+}
+
+/** Authenticates this host to its server. */
+export interface TokenOption {
+  /**
+   * Returns the application's access token. It is called for each connection and request to the server, and the result
+   * is never stored or put into an invite. It requires `server` or `signaling`, and is sent only to that address.
+   */
+  readonly token?: (() => string | Promise<string>) | undefined;
 }
 
 /** Connects to a `flotilla serve` server instead of a plain signaling server. */
@@ -118,4 +129,10 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   settings: validateSettings,
   autopilot: validateAutopilot,
 };
-export const validateOpenOptions: Validator = object<OpeningOptions<unknown>>(openOptionValidators);
+export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOptions> = {
+  ...openOptionValidators,
+  signaling: validateAddress,
+  // The error must not show the value, which may be the token itself.
+  token: (given, name) => validateFunction(typeof given === 'string' ? '...' : given, name) as typeof given,
+};
+export const validateOpenOptions: Validator = object(connectingValidators);

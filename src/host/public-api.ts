@@ -14,18 +14,19 @@ import { BackupFile } from '../storage/read-backup.ts';
 import type { Host } from './host.ts';
 import {
   validateFile,
-  validateAddress,
   validateRestoreKind,
   validateServer,
   type OpeningOptions,
-  openOptionValidators,
+  connectingValidators,
   type ServerOption,
+  type TokenOption,
 } from './opening-options.ts';
 
 export type { ServerOption };
 
 /** Options of every call that opens a group. */
-export interface GroupOptions<State, Command, Result, Value> extends Omit<OpeningOptions<Value>, 'settings'> {
+export interface GroupOptions<State, Command, Result, Value>
+  extends Omit<OpeningOptions<Value>, 'settings'>, TokenOption {
   /** The replicated state machine. All members use the same one. */
   readonly machine: MachineDefinition<State, Command, Result>;
   /** Cancels the call. If the group still opens afterwards, it is closed automatically. */
@@ -53,15 +54,16 @@ export interface InviteOptions<State, Command, Result, Value>
   readonly invite: string;
 }
 
-interface Signaling extends ServerOption {
+interface Signaling extends ServerOption, TokenOption {
   readonly signaling?: string;
 }
 
 /**
  * Returns the signaling address from the `server` or `signaling` option, or null if neither is given.
- * @throws RaftError INVALID_ARGUMENT if both are given
+ * @throws RaftError INVALID_ARGUMENT if both are given, or if `token` is given with neither
  */
-export function signalingIn({ signaling, server }: Signaling): string | null {
+export function signalingIn({ signaling, server, token }: Signaling): string | null {
+  if (token && !(server ?? signaling)) throw invalid('`token` is sent only to `server` or `signaling`: pass either');
   if (server === undefined) return signaling ?? null;
   if (signaling === undefined) return signalingOf(server);
   throw invalid('pass either `server` or `signaling`, not both: a server also provides signaling');
@@ -74,10 +76,9 @@ export function signalingIn({ signaling, server }: Signaling): string | null {
 export const groupValidators: Validators<
   OpeningOptions<unknown> & GroupOptions<unknown, unknown, unknown, unknown> & Signaling & WaitOptions
 > = {
-  ...openOptionValidators,
+  ...connectingValidators,
   machine: validateMachine,
   signal: validateSignal,
-  signaling: validateAddress,
   server: validateServer,
   waiting: validateFunction,
   atOnce: flag,

@@ -144,7 +144,8 @@ export async function openNodeHost(
   const webRtc = await loadWebRtc();
   const { WebSocket: NodeWebSocket } = await import('ws');
   checkServers(configuration);
-  const open = (url: string): WebSocket => new NodeWebSocket(url) as unknown as WebSocket;
+  const open = (url: string, protocols?: string[]): WebSocket =>
+    new NodeWebSocket(url, protocols) as unknown as WebSocket;
   const links =
     webRtc instanceof RaftError
       ? { connect: socketConnect({ open }), missingWebRtc: webRtc }

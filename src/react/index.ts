@@ -248,6 +248,25 @@ async function callOpen<OpenedGroup>(
   return validateGroup(await (options === null ? open() : open({ ...options, ...progress })), 'the result of open()');
 }
 
+interface Authentication {
+  readonly token?: unknown;
+  readonly server?: unknown;
+  readonly signaling?: unknown;
+}
+
+/** Makes `token` call the function of the latest render that names the same server, so that it sees current state. */
+function withCurrentToken(first: Authentication, current: () => Authentication | null): object {
+  if (typeof first.token !== 'function') return first;
+  let latest = first.token as () => unknown;
+  const token = (): unknown => {
+    const now = current();
+    if (typeof now?.token === 'function' && now.server === first.server && now.signaling === first.signaling)
+      latest = now.token as () => unknown;
+    return latest();
+  };
+  return { ...first, token };
+}
+
 /**
  * Opens a group on mount and closes it on unmount. Safe under StrictMode: an immediate remount reuses the group.
  *
@@ -281,9 +300,9 @@ export function useOpenGroup<State, Command, Result, Value>(
   // Store the key with the outcome: after a key change, the component renders once before the effect resets it.
   const [known, setKnown] = useState<{ readonly key: string; readonly outcome: Outcome } | null>(null);
   const attempts = useRef(new Map<string, OpenAttempt<OpenedGroup>>());
-  const newest = useRef({ open, options });
+  const newest = useRef({ open, options, key });
   useEffect(() => {
-    newest.current = { open, options };
+    newest.current = { open, options, key };
   });
   useEffect(() => {
     const all = attempts.current;
@@ -296,8 +315,10 @@ export function useOpenGroup<State, Command, Result, Value>(
         setKnown((now) => (now?.key === key && now.outcome.status !== 'opening' ? now : { key, outcome }));
       };
       const { open: call, options: ofCall } = newest.current;
+      const current = (): object | null => (newest.current.key === key ? newest.current.options : null);
+      const passed = ofCall && withCurrentToken(ofCall, current);
       return {
-        opened: callOpen(call as (given?: object) => Promise<OpenedGroup>, ofCall, { waiting, signal }),
+        opened: callOpen(call as (given?: object) => Promise<OpenedGroup>, passed, { waiting, signal }),
         ending,
         users: 0,
       };

@@ -18,6 +18,7 @@ export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from './
 export type { BackendOpenOptions } from './backend/open-options.ts';
 export type { ServerLog, ServerLogEvent } from './problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
+export type { Account } from './account.ts';
 export type { Authorize } from './visitor-access.ts';
 
 // oxlint-disable-next-line no-console -- without a logger, an operator would not learn of a full disk

@@ -20,7 +20,7 @@ import type { FlotillaServer } from './flotilla-server.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
 import { type Monitored, monitoringPages } from './http/monitoring.ts';
-import { targetOf } from './http/web-request.ts';
+import { targetOf, withHeaders } from './http/web-request.ts';
 import { NameRegistry } from './name-registry.ts';
 import type { NameStore } from './name-store.ts';
 import { NameSweep } from './name-sweep.ts';
@@ -127,7 +127,8 @@ export class NodeServer implements FlotillaServer {
     const { url, settings, authorize, onOpen, log } = init;
     const { clock, files } = nodePlatform();
     const { allowedOrigins } = orInvalid(() => completeOptions(init.signaling));
-    const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins }));
+    const warn: Advise = (subject, problem) => server.warn(subject, problem);
+    const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins, warn, withHeaders }));
     const store = await init.openStore();
     const names = await NameRegistry.open({
       ...{ clock, files, store, settings, log },

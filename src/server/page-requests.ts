@@ -34,6 +34,7 @@ export const invalidRequest = (message: string): PageResponse => refusal(400, 'i
 export async function handlePageRequest(request: Request, init: PageRequestInit): Promise<Response> {
   // Allow every origin in CORS, so that a page from a refused origin can read the reason.
   const headers = new Headers({ 'access-control-allow-origin': request.headers.get('origin') ?? '*', vary: 'origin' });
+  if (init.access.allowsCookies(request)) headers.set('access-control-allow-credentials', 'true');
   if (request.method === 'OPTIONS') {
     headers.set('access-control-allow-headers', 'authorization, content-type');
     headers.set('access-control-allow-methods', 'POST');

@@ -44,7 +44,7 @@ export interface ServerOptions {
   readonly url?: string;
   /** Where the data is stored. Default: `{ directory: 'flotilla-data' }`. */
   readonly store?: DirectoryOption;
-  /** Decides whether a page may connect to a name. By default every page may. */
+  /** Decides whether a page may connect to a name, and as which user. By default every page may, anonymously. */
   readonly authorize?: Authorize;
   /**
    * Runs in the process that owns a name, while the name has a group and is in use, and after a restart if it was in
@@ -52,13 +52,16 @@ export interface ServerOptions {
    * name in use. If it throws, the error is logged, and it is called again with backoff.
    */
   readonly onOpen?: (name: string, signal: AbortSignal) => unknown;
-  /** The origins whose pages may connect, such as `https://example.org`. By default all may. */
+  /**
+   * The origins whose pages may connect, such as `https://example.org`, and whose cookies `authorize` gets. By default
+   * all may connect, and `authorize` gets only the cookies of the server's own origin.
+   */
   readonly allowedOrigins?: readonly string[];
   /** Returns a client's IP address, for the limits per address. Default: the socket's remote address. */
   readonly addressOf?: (request: IncomingMessage) => string;
   /** The limits on connections and signaling messages. They apply to each process. */
   readonly limits?: Partial<Limits>;
-  /** The maximum number of groups that pages register: per token with `authorize`, else in total. Default: 10,000. */
+  /** How many groups pages may register: per user or token with `authorize`, else in total. Default: 10,000. */
   readonly maxGroups?: number;
   /** The maximum size of a group in the store, in bytes. Default: 256 MB. */
   readonly maxGroupBytes?: number;

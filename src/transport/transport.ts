@@ -146,8 +146,20 @@ export type ConnectionProblem =
   | 'peers-unreachable'
   | 'permission-prompt';
 
-/** Why the signaling server refuses a page: its error code, or `incompatible` for another protocol version. */
-export type ServerRefusal = ErrorCode | 'incompatible';
+/**
+ * Why the signaling server refuses a page: its error code, `incompatible` for another protocol version, or
+ * `token-failed` if the `token` function has thrown, timed out or returned no string.
+ */
+export type ServerRefusal = ErrorCode | 'incompatible' | 'token-failed';
+
+/** Returns the application's current access token. */
+export type TokenSource = () => string | Promise<string>;
+
+/** The `token` option of a call, and the address of its `server` or `signaling` option, which alone may receive it. */
+export interface TokenOptions {
+  readonly token?: TokenSource | undefined;
+  readonly signaling?: string | undefined;
+}
 
 /** The first minor version of the wire format that supports access control. */
 export const minorWithAccessControl = 3;
@@ -237,6 +249,8 @@ export interface GroupEntry {
   readonly credentials: Credentials;
   /** The URL of the signaling server; null if the group is limited to the tabs of one browser. */
   readonly signalingUrl: string | null;
+  /** Has the `token` function. It is read for each connection, because a later call can replace the function. */
+  readonly options?: TokenOptions | undefined;
   /** The id of the local member or, in a secondary tab, of that tab's replica. */
   readonly member: NodeId;
   /** The id under which this tab publishes its presence. Defaults to `member`. */

@@ -63,6 +63,7 @@ export async function resolveRoom<State, Command, Result, Value = unknown>(
   };
   const room = new Room({
     ...request,
+    options: opening.options,
     connector: groups.connector,
     clock: groups.platform.clock,
     key,

@@ -10,7 +10,14 @@ import type { Clock } from '../../clock.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId, NodeId } from '../../ids.ts';
-import type { ConnectionProblem, Connector, PeerLink, RoomOffer, SignalingState } from '../../transport/transport.ts';
+import type {
+  ConnectionProblem,
+  Connector,
+  PeerLink,
+  RoomOffer,
+  SignalingState,
+  TokenOptions,
+} from '../../transport/transport.ts';
 
 export interface RoomDiscoveryInit {
   readonly key: RoomKey;
@@ -23,6 +30,8 @@ export interface RoomDiscoveryInit {
 export interface RoomVisitor {
   /** The address of the signaling server, or null if the room is limited to the tabs of this browser. */
   readonly signaling: string | null;
+  /** Has the `token` function of a search. A group that is advertised supplies its own to the connection. */
+  readonly options?: TokenOptions | undefined;
   /** Returns the current offer for the group that this visitor advertises. Null for a visitor that is searching. */
   readonly offer: (() => RoomOffer) | null;
   readonly changed: () => void;
@@ -73,6 +82,7 @@ export class RoomDiscovery {
   readonly #visitors = new Set<RoomVisitor>();
   #credentials: Credentials | null = null;
   #server: string | null = null;
+  #options: TokenOptions | undefined;
   /** The offer received over each link, or null if that peer has made none. */
   readonly #offers = new Map<PeerLink, RoomOffer | null>();
   /** Unsubscribes from the room. Null while this host is not subscribed. */
@@ -104,6 +114,7 @@ export class RoomDiscovery {
       // This is the first visitor with a signaling server, so resubscribe through that server.
       this.#exit();
       this.#server = visitor.signaling;
+      this.#options = visitor.options;
     }
     this.#enter();
     if (visitor.offer !== null) this.#announceOffer();
@@ -137,6 +148,7 @@ export class RoomDiscovery {
       {
         credentials,
         signalingUrl: this.#server,
+        options: this.#options,
         member,
         findExclusion: () => null,
         founding: () => ([...this.#visitors].some(({ offer }) => offer !== null) ? 'done' : 'ask'),

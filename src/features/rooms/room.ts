@@ -14,7 +14,7 @@ import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { insecureAddressProblem, type RoomOffer } from '../../transport/transport.ts';
-import { type RoomDiscovery, type RoomDiscoveryInit, roomOf } from './room-discovery.ts';
+import { type RoomDiscovery, type RoomDiscoveryInit, type RoomVisitor, roomOf } from './room-discovery.ts';
 import { describeGroup } from './describe-group.ts';
 
 /**
@@ -46,7 +46,7 @@ export interface RoomRequest {
   readonly signal?: AbortSignal;
 }
 
-export interface RoomInit extends RoomRequest, RoomDiscoveryInit {
+export interface RoomInit extends RoomRequest, RoomDiscoveryInit, Pick<RoomVisitor, 'options'> {
   /** Returns the records of this host's stored groups that belong to this room. */
   readonly stored: () => Promise<readonly GroupRecord[]>;
   readonly open: (record: GroupRecord) => Promise<AnyGroup>;
@@ -129,11 +129,12 @@ export class Room {
 
   resume(): void {
     if (this.isOver || this.#discovery !== null) return;
-    const { signaling } = this.#init;
+    const { signaling, options } = this.#init;
     const discovery = roomOf(this.#init);
     this.#discovery = discovery;
     this.#leave = discovery.visit({
       signaling,
+      options,
       offer: null,
       changed: () => this.#changed(),
     });

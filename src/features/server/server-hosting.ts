@@ -51,6 +51,11 @@ export class ServerHosting implements GroupFeature {
     this.#register().catch(() => undefined);
   }
 
+  /** Retries a refused registration at once, because the call may have brought a new token. */
+  onOptionsMerged(): void {
+    if (this.#server.problem !== null) this.onSignalingChanged();
+  }
+
   onMemberChanged(): void {
     if (this.#endLeaderWait !== null && this.#leader !== null) this.#endLeaderWait();
   }
@@ -115,7 +120,7 @@ export class ServerHosting implements GroupFeature {
    * @param isForced whether to register even if the server is connected and has accepted the group
    */
   async #register(isForced = false): Promise<void> {
-    const { record, platform, attachment, group } = this.#context;
+    const { record, platform, attachment, group, options } = this.#context;
     if (attachment.signaling.signaling !== 'connected') return;
     if (!isForced && this.#server.isKept && this.#isConnected) return;
     this.#stopRechecking();
@@ -130,7 +135,7 @@ export class ServerHosting implements GroupFeature {
     if (typeof invite !== 'string') changed(invite);
     else {
       const address = record.signaling ?? '';
-      this.#cancelRegistration = registerWithServer(address, this.#serverKey, invite, platform.clock, changed);
+      this.#cancelRegistration = registerWithServer(address, this.#serverKey, invite, platform.clock, changed, options);
     }
   }
 

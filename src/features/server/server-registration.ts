@@ -6,7 +6,10 @@
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import { sealForServer } from './server-public-key.ts';
+import { postToServer } from './server-request.ts';
+import { TokenFailure } from '../../transport/signaling/access-token.ts';
 import { Backoff } from '../../transport/timers.ts';
+import type { TokenOptions } from '../../transport/transport.ts';
 
 /**
  * The first request timeout. Without it, a browser would wait for minutes on a connection that has died silently. It
@@ -26,6 +29,7 @@ const maxReasonLength = 300;
  *   split off an extra chunk that every page loads.
  * @param invite an invite with full access
  * @param changed called with the result of each attempt
+ * @param options has the `token` function, which is read again for each attempt
  * @returns a function that cancels the registration
  */
 export function registerWithServer(
@@ -34,9 +38,8 @@ export function registerWithServer(
   invite: string,
   clock: Pick<Clock, 'every'>,
   changed: (status: ServerStatus) => void,
+  options: TokenOptions = {},
 ): () => void {
-  const url = new URL(signaling.replace(/^ws/, 'http'));
-  url.pathname = `${url.pathname.replace(/\/$/, '')}/keep`;
   const backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
   let timeoutMs = firstTimeoutMs;
   let isCancelled = false;
@@ -44,20 +47,17 @@ export function registerWithServer(
   let stopTimer = (): void => undefined;
 
   const post = async ({ signal }: AbortController): Promise<string | null> => {
-    const response = await fetch(url, {
-      method: 'POST',
-      headers: { 'content-type': 'application/octet-stream' },
-      body: await sealForServer(key, new TextEncoder().encode(invite)),
-      signal,
-    });
+    const body = await sealForServer(key, new TextEncoder().encode(invite));
+    const response = await postToServer({ signaling, route: 'keep', body, options, clock, signal });
     return response.ok ? null : reasonOf(response);
   };
   const attempt = async (): Promise<void> => {
     request = new AbortController();
     stopTimer = clock.every(timeoutMs, () => request.abort());
-    const problem = await post(request).catch((error: unknown) =>
-      error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached',
-    );
+    const problem = await post(request).catch((error: unknown) => {
+      if (error instanceof TokenFailure) return 'this page could not get an access token';
+      return error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached';
+    });
     if (isCancelled) return;
     stopTimer();
     changed({ isKept: problem === null, problem: problem && `the server is not saving this group: ${problem}` });

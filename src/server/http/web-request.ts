@@ -1,5 +1,5 @@
 /** Converts between Node's HTTP objects and the web-standard `Request` and `Response` that the server works with. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { IncomingMessage, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 
 /** Returns the request's target as the client sent it. Express removes the mount path from `url`. */
@@ -25,6 +25,17 @@ export function webRequestOf(incoming: IncomingMessage, serverUrl: string): Requ
   };
   const init = { method, headers, body: new ReadableStream({ pull }, { highWaterMark: 0 }), duplex: 'half' };
   return new Request(url, init);
+}
+
+/** Copies a request with other headers, without its body and without what middleware has derived from its cookies. */
+export function withHeaders(incoming: IncomingMessage, headers: Headers): IncomingMessage {
+  const { method, url, httpVersion } = incoming;
+  return Object.assign(new IncomingMessage(incoming.socket), {
+    ...{ method, url, httpVersion, originalUrl: targetOf(incoming) },
+    headers: Object.fromEntries(headers),
+    headersDistinct: Object.fromEntries([...headers].map(([name, value]) => [name, [value]])),
+    rawHeaders: [...headers].flat(),
+  });
 }
 
 /** Sends a response. After a refusal it closes the connection, because the request's body may be unread. */

@@ -12,6 +12,7 @@ import { graceMs, type NetworkEvent, secondProbeMs, transferGraceMs } from '../n
 import { PeerDiscovery, type PeerDiscoveryListener, type SignalPath } from '../signaling/peer-discovery.ts';
 import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-client.ts';
 import type { SignalingMessage } from '../signaling/signals.ts';
+import type { PendingSocket } from '../signaling/token-socket.ts';
 import { TabSignaling } from '../tabs/tab-signaling.ts';
 import type {
   Connector,
@@ -59,6 +60,8 @@ export class Mesh implements Connector {
   readonly #deps: MeshDeps;
   readonly #signalingClients = new Map<string, SignalingClient>();
   readonly #groups = new Map<GroupId, JoinedGroup>();
+  /** The entries of `#groups`, from before their signaling connection is dialed. */
+  readonly #entries = new Set<GroupEntry>();
   readonly #peers = new Map<HostId, MeshPeer>();
   readonly #tabs: TabSignaling | null;
   readonly #peerDeps: MeshPeerDeps;
@@ -107,6 +110,7 @@ export class Mesh implements Connector {
   join(entry: GroupEntry, listener: GroupListener): () => void {
     const { credentials } = entry;
     const { group } = credentials;
+    this.#entries.add(entry);
     const reachesOthers = this.reach.others || serverKeyOf(entry.signalingUrl) !== null;
     const client = entry.signalingUrl === null || !reachesOthers ? null : this.#client(entry.signalingUrl);
     const discoveryAt = (signalingTopic: SignalingTopic): PeerDiscovery =>
@@ -139,6 +143,7 @@ export class Mesh implements Connector {
     this.#reconcileTopics(joined);
     return () => {
       this.#groups.delete(group);
+      this.#entries.delete(entry);
       for (const { links } of this.#peers.values()) for (const link of links) link.leave(group);
       this.#removePaths((path) => path.discovery.group === group);
       publicDiscovery.stop();
@@ -202,14 +207,28 @@ export class Mesh implements Connector {
 
   #client(url: string): SignalingClient {
     const { openWebSocket, timers } = this.#deps;
-    const client = this.#signalingClients.get(url) ?? new SignalingClient(url, openWebSocket, timers);
+    let attempt = 0;
+    const open = (): WebSocket => {
+      const calls = this.#entriesAt(url).flatMap(({ options }) => (options?.token ? options : []));
+      if (calls.length === 0) return openWebSocket(url);
+      const pending: PendingSocket = { close: () => (pending.isClosed = true) };
+      import('../signaling/token-socket.ts')
+        .then((code) => code.dialWithToken(pending, url, calls, attempt++, this.#deps))
+        .catch(() => pending.onclose?.({ reason: '' }));
+      return pending as WebSocket;
+    };
+    const client = this.#signalingClients.get(url) ?? new SignalingClient(url, open, timers);
     this.#signalingClients.set(url, client);
     return client;
   }
 
+  #entriesAt(url: string): readonly GroupEntry[] {
+    return [...this.#entries].filter(({ signalingUrl }) => signalingUrl === url);
+  }
+
   /** Closes a signaling connection unless a group still uses it. Such a group may be in no topic for a moment. */
   #release(url: string | null): void {
-    if (url === null || [...this.#groups.values()].some(({ entry }) => entry.signalingUrl === url)) return;
+    if (url === null || this.#entriesAt(url).length > 0) return;
     const client = this.#signalingClients.get(url);
     this.#signalingClients.delete(url);
     client?.close();

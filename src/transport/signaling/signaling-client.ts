@@ -49,7 +49,7 @@ const defaultTimings: SignalingTimings = {
   earlyProbeMs: 3000,
 };
 
-export type WebSocketFactory = (url: string) => WebSocket;
+export type WebSocketFactory = (url: string, protocols?: string[]) => WebSocket;
 
 /** The maximum length of a server message, in characters. Longer messages are ignored. */
 const maxTextLength = 256 * 1024;

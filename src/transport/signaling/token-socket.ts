@@ -1,0 +1,65 @@
+/** Opens a signaling WebSocket that carries the application's access token. `Mesh` loads this file on demand. */
+import type { Timers } from '../timers.ts';
+import type { TokenOptions } from '../transport.ts';
+import { askToken, tokenFor, withQueryToken } from './access-token.ts';
+import type { WebSocketFactory } from './signaling-client.ts';
+
+/** Stands in for a WebSocket that cannot be opened before the token is known. */
+export interface PendingSocket {
+  /** Sets `isClosed`, until it is replaced by the method of the real socket. */
+  close(): void;
+  isClosed?: boolean;
+  send?: WebSocket['send'];
+  onmessage?: ((event: MessageEvent) => void) | null;
+  onclose?: ((event: { readonly reason: string }) => void) | null;
+}
+
+export interface TokenSocketDeps {
+  readonly openWebSocket: WebSocketFactory;
+  readonly timers: Timers;
+}
+
+/** The characters of a subprotocol (RFC 6455, 4.1). They include those of a JWT and of base64url. */
+const subprotocol = /^[\w!#$%&'*+.^`|~-]+$/;
+
+/**
+ * Gets a token, opens the socket, and connects `pending` to it.
+ * @param calls the options of the groups that share the connection. Their functions take turns, so that one group's
+ *   outdated token cannot keep the others offline.
+ * @param attempt the number of earlier dials of this connection
+ */
+export async function dialWithToken(
+  pending: PendingSocket,
+  url: string,
+  calls: readonly TokenOptions[],
+  attempt: number,
+  { openWebSocket, timers }: TokenSocketDeps,
+): Promise<void> {
+  if (pending.isClosed === true) return;
+  const sources = [...new Set(calls.flatMap((call) => tokenFor(call, url) ?? []))];
+  const source = sources[attempt % sources.length];
+  const cancelled = new AbortController();
+  pending.close = () => cancelled.abort();
+  const after: Timers['after'] = (ms, callback) => {
+    const stop = timers.after(ms, callback);
+    cancelled.signal.addEventListener('abort', stop);
+    return stop;
+  };
+  const token = source && (await askToken(source, after).catch(() => null));
+  if (cancelled.signal.aborted) return;
+  if (token === null) {
+    pending.onclose?.({ reason: 'token-failed' });
+    return;
+  }
+  let socket: WebSocket;
+  if (token === undefined) socket = openWebSocket(url);
+  // Proxies log URLs, but not headers. The server echoes the first subprotocol, so that is not the token.
+  else if (subprotocol.test(token)) socket = openWebSocket(url, ['flotilla', `bearer.${token}`]);
+  else socket = openWebSocket(withQueryToken(url, token));
+  socket.binaryType = 'arraybuffer';
+  socket.onmessage = (event) => pending.onmessage?.(event);
+  socket.onclose = (event) => pending.onclose?.(event);
+  socket.onerror = () => undefined;
+  pending.send = (data) => socket.send(data);
+  pending.close = () => socket.close();
+}
