@@ -137,7 +137,9 @@ export class GroupObject {
       ticket === undefined ? new Connection(signalingSocket(socket), 'a page', member.topics, signalingOptions) : null;
     if (ticket !== undefined) member.acceptor.accept(ticket, socket);
     this.#visits = [...this.#visits, { socket, connection }];
-    return new Response(null, { status: 101, webSocket: page });
+    // A page with a token offers subprotocols, and a browser fails the connection unless the server selects one.
+    const headers = request.headers.has('sec-websocket-protocol') ? { 'sec-websocket-protocol': 'flotilla' } : {};
+    return new Response(null, { status: 101, webSocket: page, headers });
   }
 
   #open(url: string): Promise<Member> {

@@ -141,7 +141,7 @@ export class ServerProcess {
 
 /** Opens an in-memory host that connects only over WebSockets. */
 export async function visitor(): Promise<Host> {
-  const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
+  const open = (url: string, protocols?: string[]): WebSocket => new NodeSocket(url, protocols) as unknown as WebSocket;
   const host = await openHostWith(new MemoryDatabase(await makeIdentity()), {
     openWebSocket: open,
     connect: socketConnect({ open, webRtc: null }),

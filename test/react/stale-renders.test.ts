@@ -78,3 +78,23 @@ describe.each([
     }
   });
 });
+
+test('useOpenGroup calls the token function of the latest render that names the same server', async () => {
+  const group = await newGroup();
+  let token = (): string => '';
+  const open = (options: { readonly server: string; readonly token: () => string }): Promise<List> => {
+    ({ token } = options);
+    return Promise.resolve(group);
+  };
+  function App({ server, text }: { readonly server: string; readonly text: string }): ReactNode {
+    useOpenGroup(open, { server, token: () => text });
+    return null;
+  }
+  const render = newRenderer();
+  await render(createElement(App, { server: 'a', text: 'old' }));
+  await render(createElement(App, { server: 'a', text: 'new' }));
+  expect(token()).toBe('new');
+  await render(createElement(App, { server: 'b', text: 'for b' }));
+  expect(token()).toBe('new');
+  await render(null);
+});
