@@ -73,6 +73,7 @@ const replicated = featureFiles('access-control', 'operations', 'people-table', 
 const inMember = featureFiles(
   'access-control',
   'access-policy',
+  'account-switch',
   'command-gate',
   'entry-proofs',
   'people-links',

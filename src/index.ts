@@ -244,6 +244,9 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
  * room is empty. Resolves when this tab has the group's state. There is no timeout, so the call keeps waiting while
  * there is no connection or all members are offline; use `signal` to cancel.
  *
+ * At a server's named address, a user whom `authorize` identifies joins the backend's group as that account. The call
+ * then also fails with NOT_ALLOWED if the user is refused, and with NO_SUCH_GROUP until the backend creates the group.
+ *
  * Peers that cannot reach each other may create two groups under one name. These are never merged: their members
  * receive a `conflict` event, and a new visitor gets ROOM_CONFLICT, with both ids in `cause` and summaries in `groups`.
  * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE, NOT_SUPPORTED,
@@ -258,7 +261,11 @@ export async function openRoom<State, Command, Result, Value = unknown>(
     'name',
   );
   const read = validate(options);
-  return enterRoom(read, (action) => useHost(read, action));
+  return enterRoom(
+    read,
+    (action) => useHost(read, action),
+    () => import('./features/server/account-room.ts'),
+  );
 }
 
 /**

@@ -89,15 +89,19 @@ export interface People {
   /**
    * Changes a user's role. Only owners may call it. A demotion revokes the invites that grant more than the new role,
    * because the user may know them.
+   * @param person an id from `list`, or the application's user id of an account, even one that has not joined yet
    * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
-  setRole(person: PersonId, role: Role, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  setRole(person: string, role: Role, options?: CallOptions): Promise<readonly EndedInvite[]>;
   /**
    * Removes a user and all their devices. Owners can remove other users, which revokes every invite that is not used
    * up, because the user may know it. Any user can remove themselves, which leaves the group and revokes nothing.
+   * An account that an owner has removed, even before it joined, is refused on every browser until `readmit`.
    * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
-  remove(person: PersonId, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  remove(person: string, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  /** Lets a removed account join again, with the role that it had. Only the application's backend may call it. */
+  readmit(person: string, options?: CallOptions): Promise<void>;
   /**
    * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. This
    * revokes every invite that is not used up; only a call by an owner creates replacements.
@@ -109,7 +113,7 @@ export interface People {
   removeDevice(device: HostId, options?: CallOptions): Promise<readonly EndedInvite[]>;
   /**
    * Creates a single-use link that adds another device to the current user. It expires after ten minutes, or when the
-   * user creates another device link.
+   * user creates another device link. An account signs in on the other device instead, and gets NOT_ALLOWED.
    */
   linkDevice(options?: CallOptions): Promise<string>;
   /**

@@ -69,6 +69,8 @@ export interface CommandPolicy {
   /** Whether `restore` is supported. If not, the member halts at a snapshot that contains the state of a policy. */
   readonly canRestore: boolean;
   restore(bytes: Uint8Array): void;
+  /** Whether released code must halt at a snapshot, because it cannot restore the policy's state. */
+  readonly haltsReleasedCode?: boolean;
 }
 
 /** The policy without access control: allows every ordinary command, and ignores signed and system commands. */

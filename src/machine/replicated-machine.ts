@@ -367,7 +367,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   shared(): readonly Uint8Array[] {
     const state = this.policy.snapshot();
     const policy = state === null ? [] : [state];
-    const head = encode([snapshotVersion + policy.length, this.#time, this.#version, this.#instance.form, ...policy]);
+    const { form } = this.#instance;
+    // P20: released code halts at a form that it does not know. The true form then follows the policy's state.
+    const rest = this.policy.haltsReleasedCode ? [maxVersion, state, form] : [form, ...policy];
+    const head = encode([snapshotVersion + policy.length, this.#time, this.#version, ...rest]);
     return [head, this.#sessions.encode()];
   }
 
@@ -441,11 +444,13 @@ interface SnapshotHeader {
 function readSnapshotHeader(section: Uint8Array, own: number, canRestorePolicy: boolean): SnapshotHeader {
   const fields = new FieldReader(decode(section, 1));
   const hasPolicy = fields.integer(snapshotVersion, snapshotVersion + 1) > snapshotVersion;
-  const [time, version, form] = [fields.integerOrNull(), fields.integerOrNull(), fields.integer(1, maxVersion)];
+  const [time, version, first] = [fields.integerOrNull(), fields.integerOrNull(), fields.integer(1, maxVersion)];
+  const policy = hasPolicy ? fields.bytes() : null;
+  const form = fields.remaining > 0 ? fields.integer(1, maxVersion) : first;
   const newest = Math.max(version ?? 0, form);
   // Also halt if the snapshot uses access control but this code's machine does not define `may`.
   if (newest > own || (hasPolicy && !canRestorePolicy)) throw upgradeRequired(newest, own);
-  return { time, version, form, policy: hasPolicy ? fields.bytes() : null };
+  return { time, version, form, policy };
 }
 
 function unlessExhausted<Value>(read: () => Value): Value {

@@ -23,6 +23,7 @@ import {
   restoreMember,
   SharedHosts,
   signalingIn,
+  type UseHost,
 } from '../host/public-api.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from '../features/rooms/enter-room.ts';
 import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';
@@ -117,10 +118,11 @@ export async function openRoom<State, Command, Result, Value = unknown>(
   const read = checkStore(readRoom(options));
   const signaling = signalingIn(read);
   validateAddress(signaling ?? undefined, 'signaling');
-  return enterRoom(read, async (action) => {
+  const useReachableHost: UseHost = async (action) => {
     if (signaling !== null) await checkReachable(signaling);
     return useHost(read, action);
-  });
+  };
+  return enterRoom(read, useReachableHost, () => import('../features/server/account-room.ts'));
 }
 
 const joinTimeoutWarning =

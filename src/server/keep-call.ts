@@ -7,7 +7,7 @@ import { openFromPage } from '../features/server/server-public-key.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import { decodeInvite, type Invite } from '../identity/invite.ts';
 import type { ServerCore } from '../node/serve/server-core.ts';
-import { invalidRequest, type PageRequest, type PageResponse } from './page-requests.ts';
+import { invalidRequest, type PageRequest, type PageResponse, refusal as refuse } from './page-requests.ts';
 
 const statuses = {
   'too-many-groups': 403,
@@ -19,6 +19,10 @@ const statuses = {
 } as const;
 
 export async function keep(core: ServerCore, { visitor, body }: PageRequest): Promise<PageResponse> {
+  // A page of the backend's group registers it again only to learn whether the server still has it.
+  if (visitor.account?.role === 'reader' && !core.deps.index.hasBackendGroup) {
+    return refuse(403, 'read-only', 'an account with the role reader may not register groups');
+  }
   let invite: Invite;
   try {
     invite = decodeInvite(new TextDecoder().decode(await openFromPage(core.key, body)));

@@ -8,11 +8,11 @@ import { validator, type Validator } from '../arguments.ts';
 export type Route = { readonly name: string } & (
   | { readonly kind: 'signaling' }
   | { readonly kind: 'link'; readonly ticket: string }
-  | { readonly kind: 'keep' }
+  | { readonly kind: 'keep' | 'join' }
 );
 
 const nameForm = /^[\w-]{0,128}$/;
-const routeForm = /^(?:\/g\/([\w-]{1,128}))?(?:\/(keep)|\/link\/([\w-]+)|\/?)$/;
+const routeForm = /^(?:\/g\/([\w-]{1,128}))?(?:\/(keep|join)|\/link\/([\w-]+)|\/?)$/;
 
 export const validateName: Validator = validator(
   'a name of up to 128 letters, digits, "-" and "_"',
@@ -28,7 +28,7 @@ export function routeOf(path: string): Route | null {
   if (match === null) return null;
   const [, name = '', kind, ticket] = match;
   if (ticket !== undefined) return { name, kind: 'link', ticket };
-  return { name, kind: kind === 'keep' ? kind : 'signaling' };
+  return { name, kind: kind === 'keep' || kind === 'join' ? kind : 'signaling' };
 }
 
 /**

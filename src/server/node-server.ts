@@ -187,7 +187,8 @@ export class NodeServer implements FlotillaServer {
   request(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const [page, route] = [monitoringPages.get(path), routeOf(path)];
     if (page !== undefined) this.answer(response, () => page(this.#monitored, response));
-    else if (route?.kind === 'keep') this.answer(response, () => this.#router.request(route, request, response));
+    else if (route?.kind === 'keep' || route?.kind === 'join')
+      this.answer(response, () => this.#router.request(route, request, response));
     else return false;
     return true;
   }

@@ -9,6 +9,7 @@ import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import type { FeedChunkRequest, FeedRequest, FeedResponse, FeedWait } from '../node/serve/feeds/feed-reads.ts';
 import { type FeedRemoval, removeFeed } from './feed/remove-feed-call.ts';
 import { createGroup, findGroup, type GroupLookup, type NewGroup, storeInviteKeys } from './backend/backend-calls.ts';
+import { enableAccounts, join } from './join-call.ts';
 import { keep } from './keep-call.ts';
 import type { NamedServer } from './named-server.ts';
 import type { PageRequest, PageResponse } from './page-requests.ts';
@@ -17,6 +18,10 @@ import type { PageRequest, PageResponse } from './page-requests.ts';
 interface OwnerCalls {
   /** Registers a page's group. */
   readonly keep: [PageRequest, PageResponse];
+  /** Admits a page's device to the backend's group, as the user of its account. */
+  readonly join: [PageRequest, PageResponse];
+  /** Enables accounts in a backend's group, unless it has them or lacks access control. */
+  readonly enableAccounts: [GroupId, unknown];
   /** The calls of a change feed. See `FeedReads`. */
   readonly readFeed: [FeedRequest, FeedResponse];
   readonly readFeedSnapshot: [FeedChunkRequest, Uint8Array | null];
@@ -53,6 +58,8 @@ const handlers: {
   readonly [Kind in CallKind]: (server: NamedServer, argument: CallArgument<Kind>) => Promise<CallResult<Kind>>;
 } = {
   keep: ({ core }, argument) => keep(core, argument),
+  join: ({ core, name }, request) => join(core.deps, name, request),
+  enableAccounts: ({ core }, group) => enableAccounts(core.deps, group),
   readFeed: ({ core }, request) => core.feeds.read(request),
   readFeedSnapshot: ({ core }, request) => core.feeds.readSnapshot(request),
   awaitFeed: ({ core }, request) => core.feeds.wait(request),

@@ -10,7 +10,7 @@ import type { GroupKeys } from '../identity/stored-keys.ts';
 import type { HostIdentity } from '../identity/host-keys.ts';
 import type { Openings, Point } from '../identity/cloned-store.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
-import { type GroupId, isGroupId, isMemberId } from '../ids.ts';
+import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { RetainedLog } from './retained-log.ts';
 import type { Storage } from './storage.ts';
@@ -94,6 +94,8 @@ export interface GroupRecord {
   readonly name?: string;
   /** When the group was last opened on this host, in milliseconds since the Unix epoch. */
   readonly usedAt?: number;
+  /** The application's user for whom this host has joined the group; absent without an account. @internal */
+  readonly account?: PersonId;
 }
 
 export const validateGroupRecord: Validator = validator('a group record, as returned by `groups()`', (given) => {

@@ -6,7 +6,7 @@ import { type GroupKeys, isGroupSecret, maxSecrets, isInviteKey, isInvite } from
 import { readRooms, roomFields } from '../identity/group-room.ts';
 import { isAccessSecret } from '../identity/derived-keys.ts';
 import { incarnationFields, readIncarnations } from '../identity/cloned-store.ts';
-import { isGroupId, isMemberId } from '../ids.ts';
+import { isGroupId, isMemberId, type PersonId } from '../ids.ts';
 import type { GroupRecord, Sighting } from './database.ts';
 import { groupTimesFields, readGroupTimes } from './group-times.ts';
 import { encodeRecord } from './record-format.ts';
@@ -36,6 +36,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
   fields.push((record.retainedLogs ?? []).map(retainedLogFields));
   fields.push(record.formerAddresses ?? []);
+  if (record.account !== undefined) fields.push(record.account);
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
   return encodeRecord(fields);
@@ -71,6 +72,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const areServers = isAbsent() ? [] : fields.list((list) => list.boolean());
   const retainedLogs = isAbsent() ? [] : fields.list((list) => list.record(readRetainedLog));
   const formerAddresses = isAbsent() ? [] : fields.list((list) => list.integer());
+  const account = isAbsent() ? undefined : (fields.text(isText) as PersonId);
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const [kept, isServer] = [keptIndexes[place], areServers[place]];
@@ -93,6 +95,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(isRelaxed && { isRelaxed }),
     ...(retainedLogs.length > 0 && { retainedLogs }),
     ...(formerAddresses.length > 0 && { formerAddresses }),
+    ...(account !== undefined && { account }),
   };
 }
 

@@ -2,6 +2,7 @@
 import type { AttachedPolicy, MemberPolicy, PolicyContext } from '../../member/member-policy.ts';
 import type { Member } from '../../member/member.ts';
 import type { ProposalHandle, ProposalOutcome } from '../../member/proposal.ts';
+import { appendAccountSwitch } from './account-switch.ts';
 import { encodeOperation, type Operation } from './operations.ts';
 import { PeopleLinks } from './people-links.ts';
 import type { PeopleTable } from './people-table.ts';
@@ -13,12 +14,14 @@ class AccessPolicy implements AttachedPolicy {
   readonly signing: SignedCommands;
   readonly membership: PeopleVotes;
   readonly links: PeopleLinks;
+  readonly enableAccounts: (wallTime: number) => void;
 
   constructor(init: PeopleInit, context: PolicyContext) {
     this.table = init.table;
     this.signing = new SignedCommands({ ...init, ...context });
     this.membership = new PeopleVotes({ raft: context.raft, people: init.table });
     this.links = new PeopleLinks(init.table, context);
+    this.enableAccounts = (wallTime) => appendAccountSwitch({ ...init, ...context }, wallTime);
   }
 
   get revision(): number {
@@ -44,6 +47,11 @@ export function tableOf(member: PolicyHolder | null | undefined): PeopleTable | 
 /** Like `tableOf`, but includes the effect of uncommitted entries. See `SignedCommands.peopleAtLogEnd`. */
 export function tableAtLogEndOf({ policy }: PolicyHolder): PeopleTable | null {
   return policy instanceof AccessPolicy ? policy.signing.peopleAtLogEnd() : null;
+}
+
+/** Appends the entries that enable accounts, if the member leads. See `appendAccountSwitch`. */
+export function proposeAccounts({ policy }: PolicyHolder, wallTime: number): void {
+  if (policy instanceof AccessPolicy) policy.enableAccounts(wallTime);
 }
 
 /** Proposes an access-control operation, such as a role change. See `Member.proposeSystem`. */

@@ -2,11 +2,11 @@
  * Implements `group.people` and `group.invites`. Each change is a command in the log, and every member checks its
  * permissions when applying it. Used only if the machine defines `may`.
  */
-import { callOptions, validator, text, integerInRange } from '../../arguments.ts';
+import { callOptions, validator, type Validator, text, integerInRange } from '../../arguments.ts';
 import { after, type Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import { isRole, type Operation, peopleLimits } from './operations.ts';
+import { isPerson, isRole, type Operation, peopleLimits } from './operations.ts';
 import type { Role } from '../../machine/author.ts';
 import { ranksBelow } from './rules.ts';
 import type { PeopleTable } from './people-table.ts';
@@ -27,6 +27,10 @@ import type {
 
 const validateRole = validator('a role: up to 40 characters', (given) => typeof given === 'string' && isRole(given));
 const validateId = text(64);
+export const validatePerson: Validator = validator(
+  `a user id of 1 to ${peopleLimits.userId} characters`,
+  (given) => typeof given === 'string' && isPerson(given),
+);
 const validateInviteOptions = callOptions<NewInviteOptions>({
   ...callValidators,
   role: validateRole,
@@ -184,22 +188,27 @@ class GroupUsers implements People {
     return this.#list();
   }
 
-  async setRole(person: PersonId, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
+  async setRole(person: string, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     const table = this.#init.table();
-    const before = table?.person(person);
+    const before = table?.person(person as PersonId);
     // Only its invite shows that a user with another role is the server, which may recover the group (P14).
     const isGrant = before?.role === 'server' && !['owner', 'reader', 'server'].includes(role);
     if (isGrant && !table?.isServer({ ...before, role })) {
       throw new RaftError('NOT_ALLOWED', 'with that role, this server could not recover the group: make it an owner');
     }
     return this.#revokeAndReplace(
-      { kind: 'role', person: validateId(person, 'person'), role: validateRole(role, 'role') },
+      { kind: 'role', person: validatePerson(person as PersonId, 'person'), role: validateRole(role, 'role') },
       options,
     );
   }
 
-  async remove(person: PersonId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
-    return this.#revokeAndReplace({ kind: 'remove', person: validateId(person, 'person') }, options);
+  async remove(person: string, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
+    return this.#revokeAndReplace({ kind: 'remove', person: validatePerson(person as PersonId, 'person') }, options);
+  }
+
+  async readmit(person: string, options: CallOptions = {}): Promise<void> {
+    const operation = { kind: 'readmit', person: validatePerson(person as PersonId, 'person') } as const;
+    await this.#init.act(operation, validateCallOptions(options));
   }
 
   async removeDevice(device: HostId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
@@ -221,7 +230,11 @@ class GroupUsers implements People {
     const isOpen = ({ id, endedBy, isForDevice, uses }: Invite): boolean =>
       endedBy === null && !isForDevice && uses !== 0 && invites.hasExpired?.(id) !== true;
     const isDemotion =
-      operation.kind !== 'role' || ranksBelow(operation.role, table()?.person(operation.person)?.role ?? null);
+      operation.kind !== 'role' ||
+      ranksBelow(
+        operation.role,
+        (table()?.person(operation.person) ?? table()?.account(operation.person))?.role ?? null,
+      );
     const open = isDemotion ? (table()?.invites.filter(isOpen).slice(-maxSuccessors) ?? []) : [];
     const made = await Promise.all(open.map(async (invite) => [invite.id, await invites.prepare(invite)] as const));
     const ended = await act({ ...operation, successors: made.map(([id, next]) => [id, next.id]) }, call);

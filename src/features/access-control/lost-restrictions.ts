@@ -23,6 +23,7 @@ export function restrictionsIn(
   const ended = people.invites.filter(({ endedBy, uses }) => endedBy !== null || uses === 0);
   const operations: Operation[] = [
     ...ended.map(({ id }): Operation => ({ kind: 'revoke', invite: id })),
+    ...people.accountsRemovedBy(isLost).map((person): Operation => ({ kind: 'remove', person })),
     ...people.removedBy(isLost).map((device): Operation => ({ kind: 'remove-device', device })),
     ...demoted.map(({ id, role }): Operation => ({ kind: 'role', person: id, role })),
   ];
@@ -36,6 +37,7 @@ function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index)
     return invite?.endedBy === null && invite.uses !== 0;
   }
   if (operation.kind === 'role') return ranksBelow(operation.role, people.person(operation.person)?.role ?? null);
+  if (operation.kind === 'remove') return (people.account(operation.person)?.removedAt ?? null) === null;
   // Do not remove a device that was admitted after the recovery: it has joined with a new invite.
   return operation.kind === 'remove-device' && (people.device(operation.device)?.since ?? Infinity) <= recoveredAt;
 }

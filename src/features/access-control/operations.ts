@@ -49,7 +49,21 @@ export type Operation =
   /** Records that the group was force-recovered before this entry, which makes a secret rotation due. */
   | { readonly kind: 'recover' }
   /** Rotates the group secret to the one with this hash. */
-  | { readonly kind: 'secret'; readonly name: SecretName };
+  | { readonly kind: 'secret'; readonly name: SecretName }
+  /** Enables accounts, with the author as the group's backend (P20). See `account-switch.ts`. */
+  | { readonly kind: 'accounts' }
+  /** Records what `authorize` has returned for a user, and adds or moves `device` to that user (P21, P22). */
+  | {
+      readonly kind: 'sign-in';
+      readonly person: PersonId;
+      readonly role: Role;
+      readonly name: string;
+      readonly device: HostId | null;
+    }
+  /** Lets a removed account sign in again. */
+  | { readonly kind: 'readmit'; readonly person: PersonId };
+
+export type SignIn = Extract<Operation, { kind: 'sign-in' }>;
 
 export type OperationKind = Operation['kind'];
 
@@ -66,6 +80,8 @@ export const peopleLimits = {
   secrets: 1000,
   /** The maximum length of a name or label, in UTF-16 code units. */
   text: 100,
+  /** The maximum length of an application's user id, in UTF-16 code units. */
+  userId: 256,
   /** The latest time that a `Date` can represent, in milliseconds since the Unix epoch. */
   until: 8_640_000_000_000_000,
 };
@@ -76,8 +92,19 @@ const roleForm = /^[ -~]{1,40}$/;
 export const isName = (text: string): text is string => text.length <= peopleLimits.text;
 export const isRole = (text: string): text is Role => roleForm.test(text);
 export const isDevice = (text: string): text is HostId => idForm.test(text);
-export const isPerson = (text: string): text is PersonId => idForm.test(text);
+/** Rejects unpaired surrogates, because UTF-8 would map different ones to the same id. */
+export const isPerson = (text: string): text is PersonId =>
+  text !== '' && text.length <= peopleLimits.userId && !/\p{Cs}/u.test(text);
 export const isSecret = (text: string): text is SecretName => idForm.test(text);
+
+/** Returns whether released code rejects an operation as malformed. It is valid only once accounts are enabled. */
+export const needsAccounts = (operation: Operation): boolean =>
+  operation.kind === 'sign-in' ||
+  operation.kind === 'readmit' ||
+  ('person' in operation && !idForm.test(operation.person));
+
+/** Follows the device id in the session of the entry that halts released code (P20). */
+export const haltSessionMark = '.halt@';
 
 export const termsFields = ({ id, role, uses, until, label, isForDevice }: InviteTerms): unknown[] => [
   id,
@@ -139,6 +166,11 @@ function fieldsOf(operation: Operation): readonly unknown[] {
       return termsFields(operation.invite);
     case 'revoke':
       return [operation.invite];
+    case 'sign-in':
+      return [operation.person, operation.role, operation.name, operation.device];
+    case 'readmit':
+      return [operation.person];
+    case 'accounts':
     case 'take-over':
     case 'recover':
       return [];
@@ -168,6 +200,14 @@ const decoders: {
   revoke: (fields) => ({ invite: fields.text(isInvite) }),
   'take-over': () => ({}),
   recover: () => ({}),
+  accounts: () => ({}),
+  'sign-in': (fields) => ({
+    person: fields.text(isPerson),
+    role: fields.text(isRole),
+    name: fields.text(isName),
+    device: fields.textOrNull(isDevice),
+  }),
+  readmit: (fields) => ({ person: fields.text(isPerson) }),
   secret: (fields) => ({ name: fields.text(isSecret) }),
 };
 

@@ -24,6 +24,7 @@ import { GroupSecrets } from './group-secrets.ts';
 import { inviteKeys, linkKeys } from './invite-key.ts';
 import { InviteLinks } from './invite-links.ts';
 import { requestLateAdmission } from './late-admission.ts';
+import { stopOnOtherUser } from './other-user.ts';
 import { stopOnKnownRemoval } from './known-removal.ts';
 import { KeyStore } from './key-store.ts';
 import type { InviteTerms } from '../../group/people.ts';
@@ -148,6 +149,7 @@ export class PeopleAccess {
     void stopOnKnownRemoval(this.#replica, () =>
       this.#replica.current.connections.access.admissionDenied({ reason: 'removed-incarnation', detail: '' }),
     );
+    if (hasMay) void stopOnOtherUser(this.#replica, record.account);
     if (hasMay && record.keys === undefined) void requestLateAdmission(this.#replica, reconnect);
   }
 
@@ -161,6 +163,7 @@ export class PeopleAccess {
       generationAt: (index) => recoveryBefore(generation(), index),
       founding: credentials.kind === 'full' && !platform.isGuest ? () => firstInvites : null,
       missedTime: this.#calendar,
+      account: record.account,
       wasServer: (id) => this.#replica.current.lastSeen.wasServer(id),
     });
   }

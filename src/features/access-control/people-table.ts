@@ -9,9 +9,18 @@ import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import type { InviteTerms, Invite } from '../../group/people.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../machine/command-policy.ts';
-import { decodeOperation, deviceOf, type Operation, peopleLimits, type Successors } from './operations.ts';
+import {
+  decodeOperation,
+  deviceOf,
+  haltSessionMark,
+  needsAccounts,
+  type Operation,
+  peopleLimits,
+  type SignIn,
+  type Successors,
+} from './operations.ts';
 import type { Author, Role } from '../../machine/author.ts';
-import { PeopleRecords, type Person } from './records.ts';
+import { type AccountRecord, PeopleRecords, type Person } from './records.ts';
 import { ranksBelow, type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
 
 /**
@@ -35,7 +44,12 @@ const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right
   'take-over': 'take-part',
   recover: 'take-part',
   secret: 'take-part',
+  accounts: 'manage',
+  'sign-in': 'manage',
+  readmit: 'manage',
 };
+
+const newAccount: AccountRecord = { role: null, authorizedRole: null, authorizedName: '', removedAt: null };
 
 /**
  * Returns whether an operation counts as user activity, which blocks a takeover (P7). Automatic `secret` and `join`
@@ -52,6 +66,11 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   constructor(rules: PeopleRules = standardPeopleRules) {
     super();
     this.rules = rules;
+  }
+
+  /** Released code cannot restore a table with accounts (P20). */
+  get haltsReleasedCode(): boolean {
+    return this.backend !== null;
   }
 
   /** Returns the user of a device if they may write, and null if not. Undefined until access control is enabled. */
@@ -106,6 +125,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     const id = deviceOf(session);
     const device = this.device(id);
     if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'stale-session';
+    // P20: this entry exists only to halt released code.
+    if (session.includes(haltSessionMark) && this.authorOf(id)?.role === 'owner') return 'invalid';
     const isOfDevice = this.rules.isOfDevice({ isProven: proof !== 'none' });
     return isOfDevice && (proposer?.startsWith(`${id}.`) ?? true) ? 'valid' : 'invalid';
   }
@@ -126,6 +147,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
    */
   applySystem(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
     const operation = decodeOperation(body);
+    if (this.backend === null && needsAccounts(operation)) throw new NotAllowed('this user is not in the group');
+    if (operation.kind === 'accounts') this.#checkFounder(author);
     if (operation.kind === 'join' && proof !== 'device-and-invite') {
       throw new NotAllowed('this invite link could not be verified: ask for a new one');
     }
@@ -168,7 +191,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   #addPerson(device: HostId, person: Pick<Person, 'role' | 'name' | 'cameBy' | 'invitedBy'>, at: Moment): void {
     const [wasRemoved, isTaken] = [this.removedDevices.has(device), this.persons.has(device as string as PersonId)];
     const isFirst = this.rules.isFirstDevice({ wasRemoved, isTaken });
-    const id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
+    let id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
+    while (this.accounts.has(id)) id = `${id}-${at.index}` as PersonId;
     this.persons.set(id, { id, ...person, seen: at.time, lastSeen: at.wallTime, demotedAt: null });
     this.setDevice(device, { person: id, since: at.index });
     this.removedDevices.delete(device);
@@ -203,6 +227,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
    */
   mayRecover(device: HostId, hasUnknownEntries = false): boolean {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
+    // P24: only a server's recovery preserves the removals and demotions of accounts.
+    if (this.backend !== null) return person?.id === this.backend || person?.role === 'server';
     const wasDemoted = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
     const role = person !== undefined && this.isServer(person) ? 'server' : (person?.role ?? null);
     return this.rules.mayRecover({ role, wasDemoted, hasUnknownEntries });
@@ -232,12 +258,34 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
         this.#change(author.id, { name: operation.name });
         return undefined;
       case 'role':
-        return this.#setRole(operation, author, at);
+        this.#protectBackend(operation.person);
+        return this.#isAccountId(operation.person)
+          ? this.#setAccountRole(operation, author, at)
+          : this.#setRole(operation, author, at);
       case 'remove':
-        return this.#remove(this.#requirePerson(operation.person), author, at, operation.successors);
+        this.#protectBackend(operation.person);
+        return this.#isAccountId(operation.person) && operation.person !== author.id
+          ? this.#removeAccount(operation, author, at)
+          : this.#remove(this.#requirePerson(operation.person), author, at, operation.successors);
+      case 'accounts':
+        this.backend = author.id;
+        return undefined;
+      case 'sign-in':
+        this.#requireBackend(author);
+        this.#signIn(operation, author, at);
+        return undefined;
+      case 'readmit': {
+        this.#requireBackend(author);
+        const account = this.accounts.get(operation.person);
+        if (account !== undefined) this.accounts.set(operation.person, { ...account, removedAt: null });
+        return undefined;
+      }
       case 'remove-device':
         return this.#removeDevice(operation, author, at);
       case 'invite':
+        if (operation.invite.isForDevice && this.accounts.has(author.id)) {
+          throw new NotAllowed('an account needs no device link: sign in on the other device');
+        }
         this.#addInvite(operation.invite, author);
         return undefined;
       case 'revoke': {
@@ -247,6 +295,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
         return undefined;
       }
       case 'take-over': {
+        if (this.backend !== null) throw new NotAllowed("this group belongs to the application's backend");
         const seen = Math.max(...[...this.persons.values()].map((one) => (one.role === 'owner' ? one.seen : 0)));
         if (!this.rules.mayTakeOver({ role: author.role, silentMs: at.time - seen })) {
           throw new NotAllowed(
@@ -265,6 +314,111 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
         this.isSecretDue = false;
         return undefined;
     }
+  }
+
+  /** Throws `NotAllowed` unless `author` is the backend, or may become it: an owner who has joined without an invite. */
+  #checkFounder({ id, role }: Author): void {
+    const isFounder = this.backend === null ? this.persons.get(id)?.cameBy === null : id === this.backend;
+    if (!isFounder || role !== 'owner') throw new NotAllowed('only the creator of a group can enable accounts');
+  }
+
+  #requireBackend({ id }: Author): void {
+    if (id !== this.backend) throw new NotAllowed("only the application's backend may do this");
+  }
+
+  /** P24. */
+  #protectBackend(id: PersonId): void {
+    if (id === this.backend) throw new NotAllowed("the application's backend cannot be removed or demoted");
+  }
+
+  /** Returns whether an id is, or can become, that of an account. Ids that are derived from a device cannot (P21). */
+  #isAccountId(id: PersonId): boolean {
+    const device = id as string as HostId;
+    const isDerived = this.persons.has(id) || this.devices.has(device) || this.removedDevices.has(device);
+    return this.backend !== null && (this.accounts.has(id) || !isDerived);
+  }
+
+  /** Returns the record of an account, or a new one that the caller has to store. */
+  #accountFor(id: PersonId): AccountRecord {
+    const account = this.accounts.get(id);
+    if (account !== undefined) return account;
+    if (this.accounts.size < peopleLimits.people) return newAccount;
+    throw new NotAllowed(`the group has reached its limit of ${peopleLimits.people} accounts`);
+  }
+
+  /**
+   * Returns whether a `sign-in` operation would change the table.
+   * @throws NotAllowed if the group would reject it
+   */
+  checkSignIn({ person: id, role, name, device }: SignIn): boolean {
+    if (!this.#isAccountId(id)) throw new NotAllowed('this user id belongs to a user who has no account');
+    const { removedAt, authorizedRole, authorizedName } = this.#accountFor(id);
+    if (removedAt !== null) throw new NotAllowed('this user was removed from the group');
+    checkAccountRole(role);
+    const owner = device === null ? id : this.devices.get(device)?.person;
+    if (owner !== undefined) this.#protectBackend(owner);
+    return owner !== id || role !== authorizedRole || (name !== '' && name !== authorizedName);
+  }
+
+  #signIn(operation: SignIn, author: Author, at: Moment): void {
+    this.checkSignIn(operation);
+    const { person: id, role: authorizedRole, name, device } = operation;
+    const before = this.#accountFor(id);
+    // P22: a role that an owner has set stays until `authorize` returns another role than before.
+    const isChanged = before.authorizedRole !== null && before.authorizedRole !== authorizedRole;
+    const role = isChanged ? authorizedRole : (before.role ?? authorizedRole);
+    const authorizedName = name === '' ? before.authorizedName : name;
+    this.#setAccountRole({ kind: 'role', person: id, role }, author, at);
+    this.accounts.set(id, { role, authorizedRole, authorizedName, removedAt: null });
+    if (authorizedName !== before.authorizedName) this.#change(id, { name });
+    if (device === null || this.devices.get(device)?.person === id) return;
+    if (!this.persons.has(id)) {
+      const times = { seen: at.time, lastSeen: at.wallTime, demotedAt: null };
+      this.persons.set(id, { id, role, name: authorizedName, cameBy: null, invitedBy: null, ...times });
+    }
+    const previous = this.devices.get(device)?.person;
+    this.setDevice(device, { person: id, since: at.index });
+    this.removedDevices.delete(device);
+    if (previous !== undefined && !this.accounts.has(previous) && this.devicesOf(previous).length === 0) {
+      this.persons.delete(previous);
+    }
+    for (const oldest of this.devicesOf(id).slice(0, -peopleLimits.devicesOfPerson)) {
+      this.#drop(oldest, at.index);
+      this.isSecretDue ||= this.rules.isSecretDue('removal');
+    }
+  }
+
+  #setAccountRole(operation: Extract<Operation, { kind: 'role' }>, author: Author, at: Moment): readonly InviteId[] {
+    const { person: id, role, successors } = operation;
+    checkAccountRole(role);
+    const before = this.#accountFor(id);
+    this.accounts.set(id, { ...before, role });
+    if (this.persons.has(id)) return this.#setRole(operation, author, at);
+    return this.#revokeKnownInvites(before, role, author, at, successors);
+  }
+
+  /** Removes an account until the backend readmits it (P23). */
+  #removeAccount(
+    { person: id, successors }: Extract<Operation, { kind: 'remove' }>,
+    author: Author,
+    at: Moment,
+  ): readonly InviteId[] {
+    const [before, person] = [this.#accountFor(id), this.persons.get(id)];
+    this.accounts.set(id, { ...before, removedAt: before.removedAt ?? at.index });
+    if (person !== undefined) return this.#remove(person, author, at, successors);
+    return this.#revokeKnownInvites(before, null, author, at, successors);
+  }
+
+  /** Applies P8 to an account that is not in the group. One that has left may still know invites. */
+  #revokeKnownInvites(
+    { role, authorizedRole, removedAt }: AccountRecord,
+    left: Role | null,
+    author: Author,
+    at: Moment,
+    successors?: Successors,
+  ): readonly InviteId[] {
+    const hasLeft = role !== null && authorizedRole !== null && removedAt === null;
+    return hasLeft ? this.#revokeInvites(role, left, author, at, successors) : [];
   }
 
   #requirePerson(id: PersonId): Person {
@@ -385,8 +539,10 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     const device = this.devices.get(id);
     if (device === undefined) throw new NotAllowed('this device is not in the group');
     const person = this.#requirePerson(device.person);
-    // Removing a user's last device removes the user.
-    if (this.devicesOf(person.id).length === 1) return this.#remove(person, author, at, successors);
+    // Removing a user's last device removes the user, except for an account, which can sign in again.
+    const isLast = this.devicesOf(person.id).length === 1;
+    if (isLast || id === (person.id as string)) this.#protectBackend(person.id);
+    if (isLast && !this.accounts.has(person.id)) return this.#remove(person, author, at, successors);
     this.#drop(id, at.index);
     this.isSecretDue ||= this.rules.isSecretDue('removal');
     return this.#revokeInvites(person.role, null, author, at, successors);
@@ -414,6 +570,10 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     }
     this.invitesById.set(terms.id, { ...terms, by: author.id, endedBy: null });
   }
+}
+
+function checkAccountRole(role: Role): void {
+  if (role === 'server') throw new NotAllowed('an account cannot have the role server');
 }
 
 /**

@@ -36,10 +36,14 @@ export class PeopleVotes implements MembershipPolicy {
     return !people.wasRemoved(hostOf(id)) && people.authorOf(hostOf(id))?.role !== 'reader';
   }
 
-  /** Requires the `manage` permission (P4), because an editor could otherwise remove an owner's members. */
+  /**
+   * Requires the `manage` permission (P4), because an editor could otherwise remove an owner's members. With accounts,
+   * only the backend may (P24).
+   */
   mayManage(id: NodeId): boolean {
     const { people } = this.#init;
     if (!people.isEnabled) return true;
+    if (people.backend !== null) return people.authorOf(hostOf(id))?.id === people.backend;
     return people.rules.hasRight({ role: people.authorOf(hostOf(id))?.role ?? null, right: 'manage' });
   }
 

@@ -8,7 +8,7 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import { isInvite } from '../../identity/stored-keys.ts';
 import { isDevice, isName, isPerson, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
-import type { Author } from '../../machine/author.ts';
+import type { Author, Role } from '../../machine/author.ts';
 import type { Invite } from '../../group/people.ts';
 
 export interface Person extends Author {
@@ -41,6 +41,19 @@ interface RemovedDevice {
   readonly name: string;
 }
 
+/** What the group remembers about a user of the application, even before they join and after they leave. */
+export interface AccountRecord {
+  /** The user's role; null until `authorize` or an owner has given one. */
+  readonly role: Role | null;
+  /** The role that `authorize` returned last; null if the user has never signed in. */
+  readonly authorizedRole: Role | null;
+  /** The display name that `authorize` returned last. */
+  readonly authorizedName: string;
+  /** The index of the entry that removed the user; null unless they are removed. */
+  readonly removedAt: Index | null;
+}
+
+/** The format of the encoded table. With accounts it is this number plus one, and has two more fields. */
 const tableVersion = 1;
 /** The maximum nesting depth of the encoded table, which contains lists of records. */
 const maxDepth = 4;
@@ -53,6 +66,9 @@ export class PeopleRecords {
   /** The devices that were removed and have not rejoined, limited to the latest `peopleLimits.gone`. */
   protected removedDevices: Map<HostId, RemovedDevice> = new Map();
   protected invitesById: Map<InviteId, Invite> = new Map();
+  protected accounts: Map<PersonId, AccountRecord> = new Map();
+  /** The user of the application's backend; null unless the group uses accounts. */
+  backend: PersonId | null = null;
   /**
    * The hashes of the group's secrets, oldest first; the last is the current one. Limited to `peopleLimits.secrets`.
    */
@@ -107,6 +123,23 @@ export class PeopleRecords {
     return this.persons.get(id) ?? null;
   }
 
+  account(id: PersonId): AccountRecord | null {
+    return this.accounts.get(id) ?? null;
+  }
+
+  /** Returns the account that a device belongs to; null for any other device. */
+  accountOf(device: HostId): PersonId | null {
+    const person = this.#devices.get(device)?.person;
+    return person !== undefined && this.accounts.has(person) ? person : null;
+  }
+
+  /** Returns the accounts that were removed by the entries at the selected indexes. */
+  accountsRemovedBy(isSelected: (index: Index) => boolean): readonly PersonId[] {
+    return [...this.accounts].flatMap(([id, { removedAt }]) =>
+      removedAt !== null && isSelected(removedAt) ? [id] : [],
+    );
+  }
+
   device(id: HostId): Device | null {
     return this.devices.get(id) ?? null;
   }
@@ -148,8 +181,11 @@ export class PeopleRecords {
   }
 
   encode(): Uint8Array {
+    const accounts = [...this.accounts].map(([id, { role, authorizedRole, authorizedName, removedAt }]) => [
+      ...[id, role, authorizedRole, authorizedName, removedAt],
+    ]);
     return encode([
-      tableVersion,
+      tableVersion + (this.backend === null ? 0 : 1),
       [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt }) => [
         id,
         role,
@@ -166,6 +202,7 @@ export class PeopleRecords {
       this.secrets,
       this.isSecretDue,
       this.recoveryNotedAt,
+      ...(this.backend === null ? [] : [this.backend, accounts]),
     ]);
   }
 
@@ -175,7 +212,7 @@ export class PeopleRecords {
    */
   restore(bytes: Uint8Array): void {
     const fields = new FieldReader(decode(bytes, maxDepth));
-    fields.integer(tableVersion, tableVersion);
+    const hasAccounts = fields.integer(tableVersion, tableVersion + 1) > tableVersion;
     const people = fields.list((all) => all.record(readPerson));
     const devices = fields.list((all) =>
       all.record((one) => {
@@ -199,6 +236,9 @@ export class PeopleRecords {
     const secrets = fields.list((all) => all.text(isSecret));
     const isSecretDue = fields.boolean();
     const recoveryNotedAt = fields.integer(-1);
+    const backend = hasAccounts ? fields.text(isPerson) : null;
+    this.accounts = new Map(hasAccounts ? fields.list((all) => all.record(readAccount)) : []);
+    this.backend = backend;
     this.persons = new Map(people.map((person) => [person.id, person]));
     this.#devices = new Map();
     this.#devicesByPerson = new Map();
@@ -210,6 +250,18 @@ export class PeopleRecords {
     this.recoveryNotedAt = recoveryNotedAt;
     this.changes++;
   }
+}
+
+function readAccount(fields: FieldReader): readonly [PersonId, AccountRecord] {
+  return [
+    fields.text(isPerson),
+    {
+      role: fields.textOrNull(isRole),
+      authorizedRole: fields.textOrNull(isRole),
+      authorizedName: fields.text(isName),
+      removedAt: fields.integerOrNull(),
+    },
+  ];
 }
 
 function readPerson(fields: FieldReader): Person {

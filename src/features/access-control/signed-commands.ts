@@ -6,10 +6,11 @@
  */
 import { membersOf } from '../../core/configuration.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';
-import { type HostId, hostOf } from '../../ids.ts';
+import { type HostId, hostOf, type PersonId } from '../../ids.ts';
 import {
   type DecodedHeader,
   encodePayload,
+  openedAt,
   proofBytes,
   type SessionId,
   signedMarker,
@@ -55,6 +56,8 @@ export interface PeopleInit {
   readonly missedTime?: MissedTime;
   /** Returns whether a member, which may be offline now, is known to be a server. */
   readonly wasServer?: (id: NodeId) => boolean;
+  /** The account for which this member proposes commands, if any. */
+  readonly account?: PersonId | undefined;
 }
 
 type SignedCommandsInit = PeopleInit & PolicyContext;
@@ -64,6 +67,10 @@ const enableRetryMs = 200;
 
 /** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
 const founding = 'people@0' as SessionId;
+
+/** Returns whether a device belongs to another user than the one for whom the group was opened (P25). */
+export const isOtherUser = (table: PeopleTable, device: HostId, account: PersonId | undefined): boolean =>
+  table.backend !== null && table.device(device) !== null && table.accountOf(device) !== (account ?? null);
 
 interface SignedCommand {
   readonly payload: Uint8Array;
@@ -108,8 +115,8 @@ export class SignedCommands implements CommandSigning {
    * @param send sends a batch to the leader
    */
   prepare(send: (batch: ProposalBatch) => boolean): boolean {
-    const { table, keys, machine, peers } = this.#init;
-    if (table.isEnabled) return table.device(keys.device) !== null;
+    const { table, keys, machine, peers, account } = this.#init;
+    if (table.isEnabled) return table.device(keys.device) !== null && !isOtherUser(table, keys.device, account);
     const begin = this.#enableBatch();
     if (begin !== null) send(begin);
     return !this.isAwaitingSetup && (machine.version !== null || peers.leadersVersionLimit > 0);
@@ -147,8 +154,10 @@ export class SignedCommands implements CommandSigning {
    * the payloads unchanged if access control is not enabled.
    */
   sign({ session, sequence, known, payloads }: ProposalBatch): Uint8Array[] {
-    const { table, keys, group, generationAt, signed } = this.#init;
+    const { table, keys, group, generationAt, signed, raft } = this.#init;
     if (!table.isEnabled) return [...payloads];
+    // P25: an unapplied entry before the session's start may give this device to another user.
+    if (table.backend !== null && openedAt(session) > raft.appliedIndex) return [];
     const generation = generationAt(Number.POSITIVE_INFINITY);
     if (this.#signedFor !== session + generation) this.#signed.clear();
     this.#signedFor = session + generation;

@@ -1,6 +1,8 @@
 /** The platform-independent part of the public `openRoom`. */
+import { notLoaded } from '../../errors.ts';
 import { openUnlessAborted } from '../../group/calls.ts';
 import type { Group } from '../../group/group.ts';
+import type { NamedRoomOpener } from '../../host/named-room.ts';
 import type { Validators } from '../../arguments.ts';
 import {
   type GroupOptions,
@@ -41,11 +43,13 @@ export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unkno
 
 /**
  * Opens the group of a named room, and waits for its state.
+ * @param loadAccounts loads the code that asks a named server for the group of the user's account
  * @throws RaftError ABORTED, and any error of `resolveRoom` and `waitForState`
  */
 export async function enterRoom<State, Command, Result, Value>(
   options: NamedRoomOptions<State, Command, Result, Value>,
   useHost: UseHost,
+  loadAccounts?: () => Promise<{ readonly openByAccount: NamedRoomOpener }>,
 ): Promise<Group<State, Command, Result, Value>> {
   const { machine, name, password, id = null, signal } = options;
   const signaling = signalingIn(options);
@@ -56,6 +60,11 @@ export async function enterRoom<State, Command, Result, Value>(
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
   const request = { signaling, wanted: id, ...progress, ...(meant && { meant }) };
   const enter = (): Promise<Group<State, Command, Result, Value>> =>
-    useHost(async (host) => resolveRoom(host, machine, await deriveRoomKey(name, password), request, options));
+    useHost(async (host) => {
+      const search = async (hooks?: object): Promise<Group<State, Command, Result, Value>> =>
+        resolveRoom(host, machine, await deriveRoomKey(name, password), { ...request, ...hooks }, options);
+      if (!loadAccounts || !/\/g\/[\w-]+\/?[?#]/.test(options.server ?? '')) return search();
+      return (await loadAccounts().catch(notLoaded)).openByAccount(host, { ...options, ...progress }, search);
+    });
   return waitForState(await openUnlessAborted(signal, enter, 'unknown'), progress);
 }

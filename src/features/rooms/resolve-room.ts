@@ -54,6 +54,7 @@ export async function resolveRoom<State, Command, Result, Value = unknown>(
     return group;
   };
   const create = async (): Promise<AnyGroup> => {
+    if (search.beforeCreate) await search.beforeCreate();
     if (meant !== undefined) {
       return resolveRoom(host, opening.machine, await meant(), { ...search, signaling }, opening.options);
     }

@@ -44,6 +44,8 @@ export interface RoomRequest {
   /** Reports the progress of the search after each change, until the group is open. */
   readonly waiting?: WaitingListener;
   readonly signal?: AbortSignal;
+  /** Delays the creation of a group until it resolves. */
+  readonly beforeCreate?: () => Promise<void>;
 }
 
 export interface RoomInit extends RoomRequest, RoomDiscoveryInit, Pick<RoomVisitor, 'options'> {

@@ -30,6 +30,13 @@ export class CarriedRights extends PeopleTable {
       [...this.devices.keys()].sort().map((device) => [device, this.authorOf(device)]),
       [...this.removedDevices.keys()].sort(),
       this.invites.map(({ id, role, uses, until, endedBy }) => [id, role, uses, until, endedBy === null]),
+      this.backend,
+      [...this.accounts].map(([id, { role, authorizedRole, removedAt }]) => [
+        id,
+        role,
+        authorizedRole,
+        removedAt === null,
+      ]),
     ]);
   }
 
@@ -37,6 +44,7 @@ export class CarriedRights extends PeopleTable {
   anonymize(): this {
     for (const person of this.people) this.persons.set(person.id, { ...person, name: '' });
     for (const [id, gone] of this.removedDevices) this.removedDevices.set(id, { ...gone, name: '' });
+    for (const [id, account] of this.accounts) this.accounts.set(id, { ...account, authorizedName: '' });
     for (const invite of this.invites) this.invitesById.set(invite.id, { ...invite, label: '' });
     return this;
   }
@@ -57,6 +65,9 @@ export class CarriedRights extends PeopleTable {
       this.removedDevices.set(id, { ...gone, index: Math.min(gone.index, last) });
     for (const { demotedAt, ...person } of this.people) {
       this.persons.set(person.id, { ...person, demotedAt: demotedAt === null ? null : Math.min(demotedAt, last) });
+    }
+    for (const [id, { removedAt, ...account }] of this.accounts) {
+      this.accounts.set(id, { ...account, removedAt: removedAt === null ? null : Math.min(removedAt, last) });
     }
     this.recoveryNotedAt = Math.min(this.recoveryNotedAt, last);
   }

@@ -5,12 +5,13 @@
 import type { Clock } from '../../clock.ts';
 import { emptyState } from '../../core/initial-state.ts';
 import { RaftError } from '../../errors.ts';
+import { tableOf } from '../../features/access-control/access-policy.ts';
 import type { AnyGroup, AnyMachine } from '../../host/feature.ts';
 import type { Host } from '../../host/host.ts';
 import type { StoreLocks } from '../../host/platform.ts';
 import { type HostIdentity, identityOf } from '../../identity/host-keys.ts';
 import { signalingOf } from '../../identity/invite.ts';
-import { type GroupId, hostOf } from '../../ids.ts';
+import { type GroupId, hostOf, type PersonId } from '../../ids.ts';
 import type { MemberOptions } from '../../member/member-options.ts';
 import type { InviteKeys } from '../../node/serve/group-index.ts';
 import type { GroupChange } from '../../storage/database.ts';
@@ -47,10 +48,12 @@ export class BackendReplica {
   readonly #init: BackendReplicaInit;
   readonly #host: Host;
   readonly #stopChecking: () => void;
+  readonly #isOwned: boolean;
   #isChecking = false;
   #hasAddress = false;
 
-  private constructor(init: BackendReplicaInit, host: Host, group: AnyGroup) {
+  private constructor(init: BackendReplicaInit, host: Host, group: AnyGroup, isOwned: boolean) {
+    this.#isOwned = isOwned;
     this.group = group;
     this.#init = init;
     this.#host = host;
@@ -75,7 +78,7 @@ export class BackendReplica {
     const shared = { database, durability: 'strict', locks: lockedForever } as const;
     const host = await openBackendHost({ database, shared, clock, connect, isGuest: !isOwned });
     try {
-      return new BackendReplica(init, host, await host.open(machine, record, { settings }));
+      return new BackendReplica(init, host, await host.open(machine, record, { settings }), isOwned);
     } catch (error) {
       host.close();
       throw error;
@@ -92,6 +95,16 @@ export class BackendReplica {
     // The features share this object, and read the address from it whenever they create an invite.
     Object.assign(this.#host.internals().groups.get(this.group.id)?.record ?? {}, { signaling });
     this.#hasAddress = true;
+  }
+
+  /**
+   * Enables accounts if an operation on `person` needs them, because that user has not joined the backend's group.
+   * Returns null if it does not.
+   */
+  enableAccountsFor(person: PersonId): Promise<unknown> | null {
+    const table = tableOf(this.#host.replicaOf(this.group.id)?.member);
+    const isNeeded = this.#isOwned && table?.isEnabled === true && table.backend === null && !table.person(person);
+    return isNeeded ? this.#init.owner.call(this.#init.name, 'enableAccounts', this.group.id) : null;
   }
 
   /** Stops the replica if its group was deleted. Otherwise reconnects without backoff, because the owner responds. */

@@ -5,6 +5,10 @@
 import { validateFunction } from '../../arguments.ts';
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
+import { validatePerson } from '../../features/access-control/group-people.ts';
+import { type CallOptions, unlessAborted, validateCallOptions } from '../../group/calls.ts';
+import type { People } from '../../group/people.ts';
+import type { PersonId } from '../../ids.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import { callListener, type ReadableStore } from '../../observable.ts';
@@ -45,6 +49,25 @@ function lackOfRole({ me }: AnyGroup, role: 'editor' | 'owner'): RaftError | nul
   if (me?.role !== 'server') return null;
   const remedy = `an owner can grant it a role with group.people.setRole('${me.id}', '${role}')`;
   return new RaftError('NOT_ALLOWED', `a page has created this group, so the backend may only read it: ${remedy}`);
+}
+
+/** Lets the backend name a user before the first account has joined, which is when a group enables accounts. */
+function withAccounts(people: People, replica: BackendReplica): People {
+  const whenEnabled = async <Result>(
+    person: string,
+    options: CallOptions | undefined,
+    call: () => Promise<Result>,
+  ): Promise<Result> => {
+    const { signal } = validateCallOptions(options ?? {});
+    const enabling = replica.enableAccountsFor(validatePerson(person as PersonId, 'person'));
+    if (enabling !== null) await unlessAborted(signal, enabling);
+    return call();
+  };
+  return overriding(people, {
+    setRole: (person, role, options) => whenEnabled(person, options, () => people.setRole(person, role, options)),
+    remove: (person, options) => whenEnabled(person, options, () => people.remove(person, options)),
+    readmit: (person, options) => whenEnabled(person, options, () => people.readmit(person, options)),
+  });
 }
 
 /** The listeners and iterators of one handle. */
@@ -105,6 +128,7 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
   const { group } = replica;
   const { presence } = group;
   const own = new Subscriptions(inContext);
+  let people: People | undefined;
   let lastStatus: GroupStatus | null = null;
   const close = (): void => {
     if (own.closed !== null) return;
@@ -184,7 +208,7 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
     },
     // Removing a user returns the links of the replaced invites.
     get people() {
-      return withAddress().people;
+      return (people ??= withAccounts(withAddress().people, replica));
     },
   });
 }

@@ -46,7 +46,7 @@ export class HttpRouter {
   }
 
   /** Answers a page's HTTP request. */
-  async request({ name }: Route, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+  async request({ name, kind }: Route, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const { names, access, url } = this.#init;
     const unavailable = (error: unknown): PageResponse => {
       this.#report(name, error);
@@ -54,7 +54,11 @@ export class HttpRouter {
     };
     const answer = await handlePageRequest(webRequestOf(incoming, url()), {
       ...{ access, name, incoming },
-      deliver: (request) => names.call(name, 'keep', request).catch(unavailable),
+      async deliver(request) {
+        // A visitor without an account opens an ordinary room, which needs no claim of the name yet.
+        if (kind === 'join' && !request.visitor.account) return { status: 204 };
+        return names.call(name, kind === 'join' ? kind : 'keep', request).catch(unavailable);
+      },
     });
     await sendResponse(answer, response);
   }

@@ -1,0 +1,47 @@
+/**
+ * Enables accounts in a group (P20), on the leader. Released code would reject the operations of accounts and diverge,
+ * so it has to halt first. It halts only at an upgrade within the entry's version limit, which the leader writes. The
+ * switch therefore consists of two entries that the leader appends together: an upgrade to the highest version, which
+ * current code ignores, and the `accounts` operation.
+ */
+import {
+  type DecodedPayload,
+  encodeLogCommand,
+  encodePayload,
+  maxVersion,
+  type SessionId,
+  signedMarker,
+} from '../../machine/log-command.ts';
+import type { PolicyContext } from '../../member/member-policy.ts';
+import { commandStatement, encodeOperation, haltSessionMark } from './operations.ts';
+import type { PeopleInit } from './signed-commands.ts';
+
+/** Signs and appends both entries. Does nothing unless this member leads, so repeat it until the table has a backend. */
+export function appendAccountSwitch(init: PeopleInit & PolicyContext, wallTime: number): void {
+  const { id: proposer, raft, machine, keys, group, generationAt, signed } = init;
+  const { version } = machine;
+  if (raft.role !== 'leader' || version === null) return;
+  const sign = (
+    mark: string,
+    versionLimit: number,
+    content: DecodedPayload,
+    done: (entry: Uint8Array) => void,
+  ): void => {
+    const position = { session: `${keys.device}${mark}${raft.commit.toString(36)}` as SessionId, sequence: 1 };
+    const plain = encodePayload(content);
+    keys.sign(commandStatement(group, generationAt(Infinity), position, plain), (proof) => {
+      const payload = Uint8Array.of(signedMarker, ...proof, ...plain);
+      done(encodeLogCommand({ ...position, elapsedMs: 0, wallTime, versionLimit, proposer, known: 0, payload }));
+    });
+  };
+  sign(haltSessionMark, maxVersion, { kind: 'upgrade', version: maxVersion }, (halt) => {
+    sign(
+      '.accounts@',
+      version,
+      { kind: 'people', version: 1, body: encodeOperation({ kind: 'accounts' }) },
+      (enable) => {
+        if (raft.propose([halt, enable]).accepted) signed();
+      },
+    );
+  });
+}

@@ -1,0 +1,250 @@
+/**
+ * `openRoom` at a server's named address: joins the backend's group as the user's account, and otherwise continues with
+ * an ordinary room. A page loads this file on demand.
+ */
+import { after, pause } from '../../clock.ts';
+import { toBase64Url } from '../../encoding/base64url.ts';
+import { RaftError } from '../../errors.ts';
+import { aborted, unlessAborted } from '../../group/calls.ts';
+import type { Group } from '../../group/group.ts';
+import type { AnyGroup } from '../../host/feature.ts';
+import type { OpenRequest } from '../../host/group-opener.ts';
+import { type Host, openRequest, typed } from '../../host/host.ts';
+import { type AccountRoomOptions, otherUserError, type SearchHooks } from '../../host/named-room.ts';
+import { derive } from '../../identity/crypto.ts';
+import { hostSigner } from '../../identity/host-keys.ts';
+import { serverKeyOf } from '../../identity/invite.ts';
+import { type GroupId, groupIdBytes, type PersonId } from '../../ids.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import { Backoff } from '../../transport/timers.ts';
+import { type JoinOutcome, type JoinTarget, requestJoin } from './join-client.ts';
+import type { JoinAnswer } from './join-messages.ts';
+
+/** How long a stored group waits for the server before it opens as it would offline. */
+const storedTimeoutMs = 5000;
+const timeoutMs = 20_000;
+const lockRetryMs = 100;
+
+const newBackoff = (): Backoff => new Backoff(500, 30_000, () => Math.random());
+
+/** The open groups whose account is checked at each reconnect. */
+const watched = new WeakSet<AnyGroup>();
+
+type Call = Pick<AccountRoomOptions<never, never, never, never>, 'id' | 'waiting'>;
+type Search = (hooks?: SearchHooks) => Promise<AnyGroup>;
+
+/** Implements `NamedRoomOpener`. */
+export async function openByAccount<State, Command, Result, Value>(
+  host: Host,
+  options: AccountRoomOptions<State, Command, Result, Value>,
+  search: (hooks?: SearchHooks) => Promise<Group<State, Command, Result, Value>>,
+): Promise<Group<State, Command, Result, Value>> {
+  const { groups, addTask } = host.internals();
+  const { database, clock } = groups.platform;
+  const request = openRequest(options.machine, options);
+  const signaling = request.given.address ?? '';
+  const [, name] = /\/g\/([\w-]+)\/?$/.exec(new URL(signaling).pathname) ?? [];
+  if (name === undefined) return search();
+  const serverKey = serverKeyOf(signaling) ?? '';
+  const utf8 = new TextEncoder();
+  const room = toBase64Url(
+    await derive(utf8.encode(name), utf8.encode(serverKey), 'flotilla account room', groupIdBytes),
+  );
+  const target = { signaling, serverKey, name, clock, device: await hostSigner(database) };
+  const { signal } = options;
+  const ended = new AbortController();
+  const onAbort = (): void => ended.abort(signal && aborted(signal, 'unknown'));
+  const endTask = addTask({ pause: () => undefined, resume: () => undefined, end: (reason) => ended.abort(reason) });
+  signal?.addEventListener('abort', onAbort);
+  if (signal?.aborted === true) onAbort();
+  try {
+    const entry = new AccountRoom({
+      host,
+      request,
+      target,
+      room: room as GroupId,
+      call: options,
+      signal: ended.signal,
+    });
+    return await typed(entry.open(search as unknown as Search));
+  } catch (error) {
+    throw ended.signal.aborted ? ended.signal.reason : error;
+  } finally {
+    signal?.removeEventListener('abort', onAbort);
+    endTask();
+  }
+}
+
+interface AccountRoomInit {
+  readonly host: Host;
+  readonly request: OpenRequest;
+  readonly target: JoinTarget;
+  /** The id under which the name's group is stored. */
+  readonly room: GroupId;
+  readonly call: Call;
+  /** Aborted with the call, and when the host closes. */
+  readonly signal: AbortSignal;
+}
+
+class AccountRoom {
+  readonly #init: AccountRoomInit;
+
+  constructor(init: AccountRoomInit) {
+    this.#init = init;
+  }
+
+  async open(search: Search): Promise<AnyGroup> {
+    const { host, request, room, call, signal } = this.#init;
+    const records = await host.groups();
+    // The backend may have deleted the name's group and created another one.
+    const [stored] = records
+      .filter((record) => record.room === room && (call.id ?? record.group) === record.group)
+      .sort((one, other) => (other.usedAt ?? 0) - (one.usedAt ?? 0));
+    const mayBeStored = records.some((record) => record.room !== undefined);
+    const outcome = await this.#ask(stored, mayBeStored ? storedTimeoutMs : timeoutMs, signal);
+    signal.throwIfAborted();
+    if (outcome.kind === 'admitted') return this.#join(outcome.answer);
+    if (outcome.kind === 'refused') throw outcome.error;
+    if (outcome.kind !== 'room' && stored?.account !== undefined) {
+      return this.#watch(await host.internals().opener.open(request, stored), stored.account, false);
+    }
+    return outcome.kind === 'room' || outcome.kind === 'unsupported' ? search() : this.#searchWhileAsking(search);
+  }
+
+  #ask(stored: GroupRecord | undefined, limitMs: number, signal: AbortSignal): Promise<JoinOutcome> {
+    const { target, request } = this.#init;
+    const join = { member: stored?.member ?? null, openAs: null };
+    return requestJoin(target, join, { options: request.options, timeoutMs: limitMs, signal });
+  }
+
+  /**
+   * Runs the ordinary search while it is unknown whether the user has an account. The search opens a stored room and
+   * reports why it waits. It creates a group only after a request that was sent while the server was connected has
+   * shown that there is no account, or has failed, which then means that the server does not support the route.
+   */
+  async #searchWhileAsking(search: Search): Promise<AnyGroup> {
+    const { target, call, signal } = this.#init;
+    const done = new AbortController();
+    const stop = (): void => done.abort();
+    let wake = (): void => undefined;
+    /** Ends the search's wait in `beforeCreate`; null while it does not wait there. */
+    let allowCreation: (() => void) | null = null;
+    let isRoom = false;
+    const searching = search({
+      signal: done.signal,
+      waiting(why, cause) {
+        call.waiting?.(why, cause);
+        if (why.signaling === 'connected' || cause.kind === 'server-refused') wake();
+      },
+      beforeCreate: () =>
+        new Promise((resolve) => {
+          allowCreation = resolve;
+          if (isRoom) resolve();
+          else wake();
+        }),
+    });
+    searching.then(stop, stop);
+    signal.addEventListener('abort', stop);
+    const waitingCreation = (): (() => void) | null => allowCreation;
+    const backoff = newBackoff();
+    for (let isDue = false; !done.signal.aborted;) {
+      if (!isDue) {
+        let stopTimer = (): void => undefined;
+        const due = new Promise<void>((resolve) => (stopTimer = after(target.clock, backoff.next(), (wake = resolve))));
+        await unlessAborted(done.signal, due).catch(() => undefined);
+        stopTimer();
+      }
+      const wasConnected = waitingCreation() !== null;
+      const outcome = await this.#ask(undefined, timeoutMs, done.signal);
+      if (outcome.kind === 'admitted' || outcome.kind === 'refused') {
+        stop();
+        (await searching.catch(() => null))?.close();
+        if (outcome.kind === 'refused') throw outcome.error;
+        return this.#join(outcome.answer);
+      }
+      isRoom = outcome.kind === 'failed' ? wasConnected : outcome.kind !== 'unavailable';
+      if (isRoom) {
+        waitingCreation()?.();
+        break;
+      }
+      isDue = !wasConnected && waitingCreation() !== null;
+    }
+    return searching;
+  }
+
+  async #join({ user, isMemberRemoved, ...grant }: JoinAnswer): Promise<AnyGroup> {
+    const { host, request, target, room, call } = this.#init;
+    if ((call.id ?? grant.group) !== grant.group) {
+      throw new RaftError('NO_SUCH_GROUP', `the group of the name "${target.name}" has another id than \`id\``);
+    }
+    const stored = await this.#storedFor(grant.group, user);
+    // Replace a removed member like a stale store, which retains the user's outbox.
+    const isStale = stored !== null && (isMemberRemoved || stored.keys?.isOut === true);
+    const fields = { room, account: user, ...(isStale && { isCopy: true }) };
+    const invite = { ...grant, signaling: target.signaling };
+    return this.#watch(await host.internals().opener.join(request, invite, fields), user, true);
+  }
+
+  /**
+   * Returns the stored group if it belongs to `user`. Otherwise deletes it with its outboxes (P25), once the other tabs
+   * have noticed the new user and stopped.
+   */
+  async #storedFor(group: GroupId, user: PersonId): Promise<GroupRecord | null> {
+    const { host, target, call, signal } = this.#init;
+    const { groups } = host.internals();
+    for (;;) {
+      const stored = await groups.platform.database.group(group);
+      if (stored === null || stored.account === user) return stored;
+      groups.get(group)?.replicas.networked.stop(otherUserError());
+      try {
+        await host.forget(group);
+      } catch (error) {
+        if (!(error instanceof RaftError) || !['INVALID_ARGUMENT', 'NO_SUCH_GROUP'].includes(error.code)) throw error;
+        const reason = 'Another tab still has this open for the previous user. Close that tab to continue.';
+        call.waiting?.({ present: 1, signaling: 'connected', reason }, { kind: 'stale-data' });
+        await pause(target.clock, lockRetryMs);
+        signal.throwIfAborted();
+      }
+    }
+  }
+
+  /**
+   * Checks the account whenever the page reconnects, so that a changed role arrives and another user is noticed.
+   * @param isChecked whether the server has just confirmed the account, so that the first connection needs no check
+   */
+  #watch(group: AnyGroup, user: PersonId, isChecked: boolean): AnyGroup {
+    const { host, target } = this.#init;
+    const local = host.internals().groups.get(group.id);
+    if (local === undefined || watched.has(group)) return group;
+    watched.add(group);
+    let skipsConnection = isChecked;
+    /** Ends the check of the current connection; null while there is no connection. */
+    let connection: AbortController | null = null;
+    const check = async (signal: AbortSignal): Promise<void> => {
+      for (const backoff = newBackoff(); !signal.aborted; await pause(target.clock, backoff.next())) {
+        const outcome = await requestJoin(
+          target,
+          { member: null, openAs: user },
+          { options: local.options, timeoutMs, signal },
+        );
+        if (outcome.kind === 'refused' && outcome.code === 'other-user') local.replicas.networked.stop(outcome.error);
+        if (outcome.kind !== 'failed' && outcome.kind !== 'unavailable') return;
+      }
+    };
+    const reconcile = (): void => {
+      const { signaling, stopped } = group.status();
+      if (signaling !== 'connected' || stopped !== null) {
+        connection?.abort();
+        connection = null;
+      } else if (connection === null) {
+        connection = new AbortController();
+        if (!skipsConnection) void check(connection.signal);
+        skipsConnection = false;
+      }
+    };
+    group.on('status', reconcile);
+    group.on('stopped', reconcile);
+    reconcile();
+    return group;
+  }
+}

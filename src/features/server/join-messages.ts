@@ -1,0 +1,90 @@
+/**
+ * The bodies of `POST /g/NAME/join`, for the page and the server. The request is encrypted to the server's key and
+ * signed by the device. It contains a fresh key that encrypts the response, so a proxy cannot read the group's secret.
+ */
+import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { decode, encode } from '../../encoding/msgpack.ts';
+import { bufferSource, publicKeyBytes, randomBytes, signatureBytes, verify } from '../../identity/crypto.ts';
+import { isAccessSecret } from '../../identity/derived-keys.ts';
+import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
+import type { Invite } from '../../identity/invite.ts';
+import { isInviteKey } from '../../identity/stored-keys.ts';
+import { type HostId, isGroupId, isMemberId, type NodeId, type PersonId } from '../../ids.ts';
+import { openFromPage, sealForServer, type ServerKey } from './server-public-key.ts';
+
+export interface JoinRequest {
+  /** The member that the device has stored, if any. */
+  readonly member: NodeId | null;
+  /** The user of a page that is already open. Such a request refreshes the role, and never admits or moves a device. */
+  readonly openAs: PersonId | null;
+}
+
+export interface JoinAnswer extends Omit<Invite, 'signaling'> {
+  readonly user: PersonId;
+  /** Whether the group has removed `JoinRequest.member`, so that the device needs a new member. */
+  readonly isMemberRemoved: boolean;
+}
+
+const replyKeyBytes = 32;
+/** The IV is random, because a request can be repeated with the same key. */
+const ivBytes = 12;
+
+const isUser = (text: string): text is PersonId => text !== '';
+const statement = (serverKey: string, name: string, fields: readonly unknown[]): Uint8Array =>
+  encode(['flotilla account', serverKey, name, ...fields]);
+const cipherKey = (bytes: Uint8Array): Promise<CryptoKey> =>
+  crypto.subtle.importKey('raw', bufferSource(bytes), 'AES-GCM', false, ['encrypt', 'decrypt']);
+
+/**
+ * Creates the body of a request, and the function that decrypts its response.
+ * @throws RangeError if `serverKey` is not a valid key
+ */
+export async function sealJoinRequest(
+  serverKey: string,
+  name: string,
+  device: HostSigner,
+  { member, openAs }: JoinRequest,
+): Promise<{ readonly body: Uint8Array<ArrayBuffer>; readonly open: (sealed: string) => Promise<JoinAnswer> }> {
+  const replyKey = randomBytes(replyKeyBytes);
+  const signed = [replyKey, member, openAs];
+  const signature = await device.sign(statement(serverKey, name, signed));
+  const open = async (text: string): Promise<JoinAnswer> => {
+    const sealed = fromBase64Url(text);
+    const [iv, bytes] = [bufferSource(sealed.slice(0, ivBytes)), bufferSource(sealed.slice(ivBytes))];
+    const plain = await crypto.subtle.decrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), bytes);
+    const fields = new FieldReader(decode(new Uint8Array(plain), 1));
+    const [group, access, key] = [fields.text(isGroupId), fields.text(isAccessSecret), fields.textOrNull(isInviteKey)];
+    return { group, access, ...(key && { key }), user: fields.text(isUser), isMemberRemoved: fields.boolean() };
+  };
+  return { body: await sealForServer(serverKey, encode([device.publicKey, signature, ...signed])), open };
+}
+
+export interface OpenedJoinRequest extends JoinRequest {
+  readonly device: HostId;
+  readonly seal: (answer: JoinAnswer) => Promise<string>;
+}
+
+/**
+ * Decrypts a request, and verifies that its device has signed it for this name.
+ * @throws RangeError
+ */
+export async function openJoinRequest(key: ServerKey, name: string, body: Uint8Array): Promise<OpenedJoinRequest> {
+  const fields = new FieldReader(decode(await openFromPage(key, body), 1));
+  const [publicKey, signature] = [fields.bytes(publicKeyBytes), fields.bytes(signatureBytes)];
+  const [replyKey, member, openAs] = [
+    fields.bytes(replyKeyBytes),
+    fields.textOrNull(isMemberId),
+    fields.textOrNull(isUser),
+  ];
+  if (!(await verify(publicKey, signature, statement(key.publicKey, name, [replyKey, member, openAs])))) {
+    throw new RangeError('the request is not signed by its device');
+  }
+  const seal = async ({ group, access, key: invite, user, isMemberRemoved }: JoinAnswer): Promise<string> => {
+    const iv = bufferSource(randomBytes(ivBytes));
+    const plain = bufferSource(encode([group, access, invite ?? null, user, isMemberRemoved]));
+    const sealed = await crypto.subtle.encrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), plain);
+    return toBase64Url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
+  };
+  return { device: await hostIdOf(bufferSource(publicKey)), member, openAs, seal };
+}

@@ -1,0 +1,31 @@
+/** What the features share in order to open a room at a server's named address, where the user may have an account. */
+import { RaftError } from '../errors.ts';
+import type { Group } from '../group/group.ts';
+import type { WaitingListener } from '../group/status.ts';
+import type { GroupId } from '../ids.ts';
+import type { Host } from './host.ts';
+import type { GroupOptions, ServerOption, WaitOptions } from './public-api.ts';
+
+/** The parts of an ordinary room search that its caller can replace. */
+export interface SearchHooks {
+  readonly signal: AbortSignal;
+  readonly waiting: WaitingListener;
+  /** Delays the creation of a group until it resolves. */
+  readonly beforeCreate: () => Promise<void>;
+}
+
+export type AccountRoomOptions<State, Command, Result, Value> = GroupOptions<State, Command, Result, Value> &
+  ServerOption &
+  Pick<WaitOptions, 'waiting'> & { readonly id?: GroupId };
+
+/** Opens the group of the user's account, or else calls `search` for an ordinary room. */
+export type NamedRoomOpener = <State, Command, Result, Value>(
+  host: Host,
+  options: AccountRoomOptions<State, Command, Result, Value>,
+  search: (hooks?: SearchHooks) => Promise<Group<State, Command, Result, Value>>,
+) => Promise<Group<State, Command, Result, Value>>;
+
+export const otherUserError = (): RaftError =>
+  new RaftError('NOT_ALLOWED', 'another user has signed in on this browser: open the group again with openRoom', {
+    forPeople: 'Someone else has signed in on this device. Reload the page to continue.',
+  });
