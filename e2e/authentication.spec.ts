@@ -1,6 +1,7 @@
 /** Tests which cookies and tokens a browser delivers to `authorize`, from the server's origin and from others. */
+import { lookup } from 'node:dns';
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
+import { createServer as createHttpServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Page } from 'playwright/test';
 import { createServer, type ServerOptions } from '../src/server/index.ts';
@@ -25,10 +26,10 @@ async function startApplication(site: string, directory: string, given: ServerOp
     },
   });
   const http = createHttpServer(({ url = '/' }, response) => {
-    void fetch(new URL(url.slice(1), site)).then(async (file) => {
-      response.writeHead(file.status, { 'content-type': file.headers.get('content-type') ?? '' });
-      response.end(Buffer.from(await file.arrayBuffer()));
-    });
+    // Node does not resolve the site's subdomain of `localhost`.
+    get(new URL(url.slice(1), site), { lookup: (_, how, found) => lookup('localhost', how, found) }, (file) =>
+      file.pipe(response.writeHead(file.statusCode ?? 502, file.headers)),
+    );
   });
   server.attach(http);
   await once(http.listen(0, '127.0.0.1'), 'listening');
