@@ -55,7 +55,8 @@ export class DirectoryStore implements NameStore {
   async claim(name: string): Promise<Claim> {
     const markActive = (isActive: boolean): Promise<void> =>
       this.#root.writeNotes([[activePrefix + name, isActive ? '1' : null]]);
-    if (name === '') return { database: this.#root, markActive, release: () => Promise.resolve() };
+    const lost = new AbortController().signal;
+    if (name === '') return { database: this.#root, lost, markActive, release: () => Promise.resolve() };
     const open = (): LevelSection =>
       new LevelSection(this.#root.connection, prefixOf(name), (...batch) => this.#write(name, ...batch));
     const database = await LevelDatabase.openWith(() => Promise.resolve(open()), `of the name ${name}`);
@@ -66,7 +67,7 @@ export class DirectoryStore implements NameStore {
       const deletions = (await section.keys().all()).map((key): Operation => ({ type: 'del', key }));
       await section.batch(deletions, { sync: false });
     };
-    return { database, markActive, release };
+    return { database, lost, markActive, release };
   }
 
   async activeNames(): Promise<readonly string[]> {

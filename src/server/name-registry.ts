@@ -139,7 +139,9 @@ export class NameRegistry implements OwnerCaller {
   #startOpening(name: string, opening: Pick<NamedServerInit, 'restoreFrom'>): NameState {
     const open = async (): Promise<void> => {
       try {
-        const server = await NamedServer.open(name, await this.store.claim(name), { ...this.#init, ...opening });
+        const claim = await this.store.claim(name, { isOwnerUnreachable: false });
+        if ('process' in claim) throw new RaftError('CLOSED', `another process owns the name "${name}"`);
+        const server = await NamedServer.open(name, claim, { ...this.#init, ...opening });
         this.#names.set(name, { kind: 'open', server });
       } catch (error) {
         this.#names.delete(name);

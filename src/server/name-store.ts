@@ -8,6 +8,11 @@ import type { LevelDatabase } from '../storage/leveldb.ts';
 export interface Claim {
   readonly database: LevelDatabase;
   /**
+   * Aborted, with an error that gives the reason, when another process owns the name or the store has lost writes.
+   * From then on `database` rejects reads and writes. Not aborted by `release`, which must be called in either case.
+   */
+  readonly lost: AbortSignal;
+  /**
    * Records whether `onOpen` may have unfinished work for the name. The record is durable before any later write to
    * `database`, and outlives the claim.
    */
@@ -17,6 +22,38 @@ export interface Claim {
    * @param how `discard` also deletes the database, which has nothing worth keeping
    */
   release(how: 'keep' | 'discard'): Promise<void>;
+}
+
+/** Another process that owns a name, and whose lease has not expired. */
+export interface RemoteOwner {
+  readonly process: string;
+  /** The origin of its HTTP server, such as `http://10.0.0.7:8080`; null if other processes cannot reach it. */
+  readonly address: string | null;
+}
+
+export interface ClaimOptions {
+  /** Whether the owner's port refuses connections. Its lease then expires after 1 s of silence instead of 3 s. */
+  readonly isOwnerUnreachable: boolean;
+}
+
+/** The processes that share a store. */
+export interface Cluster {
+  /** The id of this process. It is random, and different after each start. */
+  readonly process: string;
+  /** The address that the application has configured for this process, if any. */
+  readonly configuredAddress: string | null;
+  /** Why this process cannot serve, because it has not renewed its lease for 10 s; otherwise null. */
+  readonly problem: string | null;
+  /** Publishes the address at which other processes reach this one. Later claims wait until it is stored. */
+  setAddress(address: string): void;
+  /** Returns the IP address from which this process connects to the database; null for a Unix socket. */
+  localHost(): string | null;
+  /** Returns the other process that owns a name, or null if none does. Claims nothing. */
+  ownerOf(name: string): Promise<RemoteOwner | null>;
+  /** Returns whether a process had a lease at the last heartbeat, or has been returned as an owner since. */
+  isAlive(process: string): boolean;
+  /** Calls `listener` after each heartbeat, including a failed one. Returns a function that removes it. */
+  onHeartbeat(listener: () => void): () => void;
 }
 
 /** A group in the catalog of a store. */
@@ -30,10 +67,15 @@ export interface NameStore {
   readonly hasPermanentRoot: boolean;
   /** The number of synced writes since the store was opened. */
   readonly syncs: number;
+  /** Present if several processes can share the store. */
+  readonly cluster?: Cluster;
   /** Returns the key that all names share. A new store adopts the result of `create`. */
   serverKey(create: () => Promise<ServerKey>): Promise<ServerKey>;
-  /** Takes ownership of a name, and creates its database if necessary. A process claims a name once at a time. */
-  claim(name: string): Promise<Claim>;
+  /**
+   * Takes ownership of a name, and creates its database if necessary, unless another process owns it. A process claims
+   * a name once at a time.
+   */
+  claim(name: string, options: ClaimOptions): Promise<Claim | RemoteOwner>;
   /** Lists the names that are marked with `markActive`, and that no running process owns. */
   activeNames(): Promise<readonly string[]>;
   /** Lists the groups of all names, without claiming any. */
