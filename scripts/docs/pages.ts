@@ -13,7 +13,7 @@ function addressOf(path: string): string {
   return /^examples\/[\w-]+$/.test(page) ? page : (/^docs\/[\w/-]+$/.exec(page)?.[0].slice(5) ?? `code/${page}`);
 }
 
-const hidden = /(^|\/)(node_modules|dist|test-results|README\.md|package-lock\.json)|\.(png|ico)$/;
+const hidden = /(^|\/)(node_modules|dist|\.next|data\/|test-results|README\.md|package-lock\.json)|\.(png|ico)$/;
 
 /** A file as a block of code, or all files of a folder under their names. */
 function showCode(path: string): string {

@@ -1,0 +1,47 @@
+'use client';
+
+import { openRoom, RaftError } from 'flotilla';
+import { GroupProvider, useConnection, useGroup, useOpenGroup, usePeople, useReplicated } from 'flotilla/react';
+import { useEffect, useState } from 'react';
+import { type Command, poker, type Round } from '@/lib/poker';
+import { Table, type TableView } from './table';
+
+const sentenceOf = (error: unknown): string => (error instanceof RaftError ? error.forPeople : String(error));
+
+/** Shows what the server has rendered until the group is open in this browser, and then follows the group. */
+export function LiveBoard({ server, rendered }: { server: string; rendered: TableView }) {
+  // The session cookie authenticates the connection. The server connects the browsers, so they need no STUN.
+  const options = { machine: poker, name: rendered.board, server, iceServers: [] };
+  const opened = useOpenGroup(openRoom, options, server);
+  if (opened.status === 'opening') return <Table {...rendered} status={opened.waiting?.reason ?? 'Connecting…'} />;
+  if (opened.status === 'failed') return <Table {...rendered} status={sentenceOf(opened.error)} />;
+  return (
+    <GroupProvider group={opened.group}>
+      <LiveTable rendered={rendered} />
+    </GroupProvider>
+  );
+}
+
+function LiveTable({ rendered }: { rendered: TableView }) {
+  const group = useGroup<Round, Command>();
+  const round = useReplicated<Round>();
+  const { me, people } = usePeople();
+  const { noLeader, stopped } = useConnection();
+  const [problem, setProblem] = useState('');
+  const [isCurrent, setCurrent] = useState(false);
+  useEffect(() => {
+    // A returning browser opens its stored copy, which is older than the HTML. Only a stopped group fails this call.
+    group.barrier({ timeoutMs: Infinity }).then(
+      () => setCurrent(true),
+      () => undefined,
+    );
+  }, [group]);
+  if (stopped) return <p role="status">{stopped.forPeople}</p>;
+  if (!isCurrent || me === null) return <Table {...rendered} status={noLeader ?? 'Connecting…'} />;
+  const propose = (command: Command): void => {
+    setProblem('');
+    // Without a timeout, a command waits through a restart of the server.
+    group.propose(command, { timeoutMs: Infinity }).catch((error: unknown) => setProblem(sentenceOf(error)));
+  };
+  return <Table {...{ board: rendered.board, me, people, round, propose, problem }} status={noLeader ?? 'Live'} />;
+}

@@ -1,0 +1,32 @@
+import Link from 'next/link';
+import { requireUser } from '@/lib/access';
+import { getBackend } from '@/lib/backend';
+import { createBoard, signOut } from './actions';
+
+export default async function Home() {
+  const user = await requireUser();
+  const { rows: boards } = await getBackend().database.query<{ id: string; title: string }>(
+    "SELECT id, title FROM boards JOIN members ON board = id WHERE user_id = $1 AND role = 'facilitator' ORDER BY title",
+    [user.id],
+  );
+  return (
+    <section className="panel narrow">
+      <form action={signOut} className="row spread">
+        <h1>Hello, {user.name}</h1>
+        <button>Sign out</button>
+      </form>
+      <p>Create a board, and send its address to your team.</p>
+      <form action={createBoard} className="row">
+        <input name="title" aria-label="Board title" placeholder="Sprint 12" maxLength={60} required />
+        <button className="primary">Create board</button>
+      </form>
+      <ul>
+        {boards.map(({ id, title }) => (
+          <li key={id}>
+            <Link href={`/boards/${id}`}>{title}</Link>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
