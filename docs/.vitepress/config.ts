@@ -35,6 +35,7 @@ const guides = [
   'react',
   'testing',
   'change-feed',
+  'accounts',
 ].map((name) => `guides/${name}`);
 const internals = ['decisions', 'rules', 'wire-format', 'simulation'].map((name) => `internals/${name}`);
 

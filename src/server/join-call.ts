@@ -140,10 +140,12 @@ async function switchToAccounts({ clock, host }: ServerDeps, { group, replica, t
     if (invite?.endedBy === null) await act(group, { kind: 'revoke', invite: invite.id });
   }
   const deadline = clock.now() + limit.timeoutMs;
-  for (let retryAt = clock.now(); !isEnabled(); await pause(clock, pollMs)) {
+  for (let retryAt = clock.now(); !isEnabled();) {
     if (clock.now() > deadline) throw new RaftError('TIMEOUT', 'the server must lead the group to enable accounts');
-    if (clock.now() < retryAt || replica.member.role !== 'leader') continue;
-    retryAt = clock.now() + switchRetryMs;
-    proposeAccounts(replica.member, clock.wallTime());
+    if (clock.now() >= retryAt && replica.member.role === 'leader') {
+      retryAt = clock.now() + switchRetryMs;
+      proposeAccounts(replica.member, clock.wallTime());
+    }
+    await pause(clock, pollMs);
   }
 }

@@ -41,4 +41,5 @@ export async function signIn({ flotilla }: Mounted, token: string | (() => strin
 export const stopsWith = (group: Notes, code: string): Promise<void> =>
   expect.poll(() => group.status().stopped?.code, polling).toBe(code);
 
-export const hasRole = (group: Notes, role: string): Promise<void> => expect.poll(() => group.me?.role, polling).toBe(role);
+export const hasRole = (group: Notes, role: string): Promise<void> =>
+  expect.poll(() => group.me?.role, polling).toBe(role);

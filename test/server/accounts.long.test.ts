@@ -9,7 +9,8 @@ import type { HostId, PersonId } from '../../src/ids.ts';
 import type * as Machine from '../../src/machine/replicated-machine.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { backupFolderOf } from '../../src/server/backup-layout.ts';
-import type { NodeServer } from '../../src/server/node-server.ts';
+import { NodeServer } from '../../src/server/node-server.ts';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { importReleased, released } from '../released/released-code.ts';
 import { signedNotesBy } from '../released/server-groups.ts';
@@ -28,22 +29,30 @@ test('P22 a changed role arrives when an open page reconnects', async () => {
   await hasRole(page, 'reader');
 });
 
-test.each(['online', 'offline'])('P23 a browser that was removed while %s returns once its user is readmitted', async (when) => {
-  const server = await mount(withAccounts);
-  const backend = await server.flotilla.open(board);
-  const database = await newBrowser();
-  const page = await signIn(server, 'owner:ann', { database });
-  const link = await page.invites.create();
-  await expect(page.members.remove(page.members.list.find(({ id }) => id !== page.memberId)?.id ?? page.memberId)).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
-  if (when === 'offline') page.close();
-  await backend.people.remove('ann');
-  if (when === 'online') await stopsWith(page, 'REMOVED');
-  await expect.poll(() => backend.members.list.length, polling).toBe(1);
-  await expect(signIn(server, 'owner:ann', { database })).rejects.toMatchObject({ code: 'REMOVED' });
-  expect([link !== '', backend.invites.list.filter(({ by, endedBy }) => by === 'ann' && endedBy === null)]).toEqual([true, []]);
-  await backend.people.readmit('ann');
-  expect(await (await signIn(server, 'owner:ann', { database })).propose('back')).toBe(1);
-});
+test.each(['online', 'offline'])(
+  'P23 a browser that was removed while %s returns once its user is readmitted',
+  async (when) => {
+    const server = await mount(withAccounts);
+    const backend = await server.flotilla.open(board);
+    const database = await newBrowser();
+    const page = await signIn(server, 'owner:ann', { database });
+    const link = await page.invites.create();
+    await expect(
+      page.members.remove(page.members.list.find(({ id }) => id !== page.memberId)?.id ?? page.memberId),
+    ).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+    if (when === 'offline') page.close();
+    await backend.people.remove('ann');
+    if (when === 'online') await stopsWith(page, 'REMOVED');
+    await expect.poll(() => backend.members.list.length, polling).toBe(1);
+    await expect(signIn(server, 'owner:ann', { database })).rejects.toMatchObject({ code: 'REMOVED' });
+    expect([link !== '', backend.invites.list.filter(({ by, endedBy }) => by === 'ann' && endedBy === null)]).toEqual([
+      true,
+      [],
+    ]);
+    await backend.people.readmit('ann');
+    expect(await (await signIn(server, 'owner:ann', { database })).propose('back')).toBe(1);
+  },
+);
 
 test("P25 opens offline, and never sends the previous user's outbox as the next user", async () => {
   const first = await mount(withAccounts);
@@ -61,7 +70,10 @@ test("P25 opens offline, and never sends the previous user's outbox as the next 
   const server = await first.restart();
   const ben = await signIn(server, 'editor:ben', { database, outbox: true });
   await ben.propose('next');
-  expect(ben.state).toEqual([{ by: 'ann', text: 'sent' }, { by: 'ben', text: 'next' }]);
+  expect(ben.state).toEqual([
+    { by: 'ann', text: 'sent' },
+    { by: 'ben', text: 'next' },
+  ]);
 });
 
 test('P25 a tab of the previous user proposes nothing once its device has moved', async () => {
@@ -74,7 +86,7 @@ test('P25 a tab of the previous user proposes nothing once its device has moved'
   };
   const writing = write().catch((error: unknown) => error);
   // Another tab has the same device key and, here, a store of its own.
-  const tab = new (database.constructor as new (identity: typeof database) => typeof database)(database);
+  const tab = new MemoryDatabase(database);
   signIn(server, 'editor:ben', { database: tab }).catch(() => undefined);
   expect(await writing).toMatchObject({ code: 'NOT_ALLOWED' });
   await backend.barrier();
@@ -117,12 +129,16 @@ test('P23 a restore of an older backup keeps removals and demotions', async () =
   const backend = await flotilla.open(board);
   const database = await newBrowser();
   (await signIn(server, 'editor:ann', { database })).close();
-  await (flotilla as NodeServer).names.find('board')?.core.deps.backups?.exportNow(backend.id);
+  if (!(flotilla instanceof NodeServer)) throw new Error('not a server in Node');
+  await flotilla.names.find('board')?.core.deps.backups?.exportNow(backend.id);
   await backend.people.setRole('ann', 'reader');
   await backend.people.remove('eve');
   const folder = backupFolderOf(backup.directory, 'board');
-  const file = readdirSync(folder).filter((name) => name.startsWith(backend.id) && name.endsWith('.flotilla')).sort().at(-1);
-  await flotilla.restore({ path: join(folder, file ?? readdirSync(folder).join()), name: 'board' });
+  const file = readdirSync(folder)
+    .filter((name) => name.startsWith(backend.id) && name.endsWith('.flotilla'))
+    .sort()
+    .at(-1);
+  await flotilla.restore({ path: join(folder, file ?? ''), name: 'board' });
   await expect(signIn(server, 'editor:eve')).rejects.toMatchObject({ code: 'REMOVED' });
   await hasRole(await signIn(server, 'editor:ann'), 'reader');
   await stopsWith(await signIn(server, 'editor:ann', { database }), 'RECOVERED');
@@ -134,7 +150,9 @@ test('P20 a released page halts before the first account, and does not stall the
   const backend = await first.flotilla.open(board);
   const database = await released.LevelDatabase.open(temporaryFolder());
   const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
-  const connect = released.socketConnect({ open, webRtc: null });
+  // The release calls this option `otherwise`.
+  const withoutWebRtc = { open, webRtc: null, otherwise: null };
+  const connect = released.socketConnect(withoutWebRtc);
   const host = await released.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
   onTestFinished(() => {
     host.close();
@@ -152,13 +170,18 @@ test('P20 a released page halts before the first account, and does not stall the
 });
 
 test('P20 released code halts at a snapshot with accounts, which current code restores', async () => {
-  const old = { ...((await importReleased('machine/replicated-machine.js')) as typeof Machine), ...((await importReleased('people/table.js')) as typeof Table) };
+  const old = {
+    ...((await importReleased('machine/replicated-machine.js')) as typeof Machine),
+    ...((await importReleased('people/table.js')) as typeof Table),
+  };
   const table = new PeopleTable();
   const at = { index: 1, time: 0, wallTime: 0 };
   table.enable({ people: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, at);
   const machine = new ReplicatedMachine(notes, undefined, table);
   const restoreReleased = (): void =>
-    new old.ReplicatedMachine(signedNotesBy(released.defineMachine), undefined, new old.PeopleTable()).restore(machine.snapshot());
+    new old.ReplicatedMachine(signedNotesBy(released.defineMachine), undefined, new old.PeopleTable()).restore(
+      machine.snapshot(),
+    );
   restoreReleased();
   table.act({ kind: 'accounts' }, { id: 'backend' as PersonId, role: 'owner' }, at);
   expect(restoreReleased).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));

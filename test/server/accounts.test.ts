@@ -10,12 +10,20 @@ test('P21 an account is one user on several browsers, and a reload appends nothi
   const server = await mount(withAccounts);
   const backend = await server.flotilla.open(board);
   const [database, user] = [await newBrowser(), 'auth0|zoë@example.org'];
-  const [laptop, phone] = await Promise.all([signIn(server, `editor:${user}`, { database }), signIn(server, `editor:${user}`)]);
+  const [laptop, phone] = await Promise.all([
+    signIn(server, `editor:${user}`, { database }),
+    signIn(server, `editor:${user}`),
+  ]);
   await laptop.propose('a');
   await phone.propose('b');
   await backend.barrier();
   expect(backend.state.map(({ by }) => by)).toEqual([user, user]);
-  expect(backend.people.list[1]).toMatchObject({ id: user, role: 'editor', name: user.toUpperCase(), devices: { length: 2 } });
+  expect(backend.people.list[1]).toMatchObject({
+    id: user,
+    role: 'editor',
+    name: user.toUpperCase(),
+    devices: { length: 2 },
+  });
   expect(laptop.invites.list.map(({ link }) => link)).toEqual([null, null]);
   const { changedAt } = backend;
   laptop.close();
@@ -75,7 +83,8 @@ test('refuses a request that is signed for another name, and the registration of
   const post = async (path: string, body: Uint8Array<ArrayBuffer>): Promise<number> =>
     (await fetch(server.at(path), { method: 'POST', body, headers: { authorization: 'Bearer reader:ann' } })).status;
   const device = await hostSigner(await newBrowser());
-  const bodyFor = async (name: string) => (await sealJoinRequest(key, name, device, { member: null, openAs: null })).body;
+  const bodyFor = async (name: string) =>
+    (await sealJoinRequest(key, name, device, { member: null, openAs: null })).body;
   expect(await post('/sync/g/board/join', await bodyFor('other'))).toBe(400);
   expect(await post('/sync/g/board/join', await sealForServer(key, Uint8Array.of(1)))).toBe(400);
   expect(await post('/sync/g/board/join', await bodyFor('board'))).toBe(200);

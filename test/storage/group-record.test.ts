@@ -1,4 +1,5 @@
 /** Every `Database` implementation persists every field of a `GroupRecord`. */
+import type { PersonId } from '../../src/ids.ts';
 import 'fake-indexeddb/auto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

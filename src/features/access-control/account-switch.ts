@@ -16,7 +16,7 @@ import type { PolicyContext } from '../../member/member-policy.ts';
 import { commandStatement, encodeOperation, haltSessionMark } from './operations.ts';
 import type { PeopleInit } from './signed-commands.ts';
 
-/** Signs and appends both entries. Does nothing unless this member leads, so repeat it until the table has a backend. */
+/** Signs and appends both entries. Does nothing unless this member leads, so repeat it until they apply. */
 export function appendAccountSwitch(init: PeopleInit & PolicyContext, wallTime: number): void {
   const { id: proposer, raft, machine, keys, group, generationAt, signed } = init;
   const { version } = machine;

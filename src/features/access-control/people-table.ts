@@ -316,7 +316,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     }
   }
 
-  /** Throws `NotAllowed` unless `author` is the backend, or may become it: an owner who has joined without an invite. */
+  /** Throws `NotAllowed` unless `author` is the backend, or may become it: one of the initial owners. */
   #checkFounder({ id, role }: Author): void {
     const isFounder = this.backend === null ? this.persons.get(id)?.cameBy === null : id === this.backend;
     if (!isFounder || role !== 'owner') throw new NotAllowed('only the creator of a group can enable accounts');

@@ -221,7 +221,8 @@ class AccountRoom {
     /** Ends the check of the current connection; null while there is no connection. */
     let connection: AbortController | null = null;
     const check = async (signal: AbortSignal): Promise<void> => {
-      for (const backoff = newBackoff(); !signal.aborted; await pause(target.clock, backoff.next())) {
+      const backoff = newBackoff();
+      while (!signal.aborted) {
         const outcome = await requestJoin(
           target,
           { member: null, openAs: user },
@@ -229,6 +230,7 @@ class AccountRoom {
         );
         if (outcome.kind === 'refused' && outcome.code === 'other-user') local.replicas.networked.stop(outcome.error);
         if (outcome.kind !== 'failed' && outcome.kind !== 'unavailable') return;
+        await pause(target.clock, backoff.next());
       }
     };
     const reconcile = (): void => {

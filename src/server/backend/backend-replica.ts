@@ -11,7 +11,7 @@ import type { Host } from '../../host/host.ts';
 import type { StoreLocks } from '../../host/platform.ts';
 import { type HostIdentity, identityOf } from '../../identity/host-keys.ts';
 import { signalingOf } from '../../identity/invite.ts';
-import { type GroupId, hostOf, type PersonId } from '../../ids.ts';
+import { type GroupId, type HostId, hostOf, type PersonId } from '../../ids.ts';
 import type { MemberOptions } from '../../member/member-options.ts';
 import type { InviteKeys } from '../../node/serve/group-index.ts';
 import type { GroupChange } from '../../storage/database.ts';
@@ -103,7 +103,9 @@ export class BackendReplica {
    */
   enableAccountsFor(person: PersonId): Promise<unknown> | null {
     const table = tableOf(this.#host.replicaOf(this.group.id)?.member);
-    const isNeeded = this.#isOwned && table?.isEnabled === true && table.backend === null && !table.person(person);
+    if (!this.#isOwned || table?.isEnabled !== true || table.backend !== null) return null;
+    // A user who joined by invite has the id of their first device.
+    const isNeeded = table.person(person) === null && !table.wasRemoved(person as string as HostId);
     return isNeeded ? this.#init.owner.call(this.#init.name, 'enableAccounts', this.group.id) : null;
   }
 

@@ -59,7 +59,9 @@ test('P21 only the backend admits accounts, and their ids never meet those of de
   board.act({ kind: 'role', person: 'later' as PersonId, role: 'reader' });
   board.joinAsGuest('later');
   expect(board.table.accountOf('later' as HostId)).toBeNull();
-  expect(() => board.act({ kind: 'invite', invite: { ...link, id: 'x' as InviteId, isForDevice: true } }, 'laptop')).toThrow('sign in');
+  expect(() =>
+    board.act({ kind: 'invite', invite: { ...link, id: 'x' as InviteId, isForDevice: true } }, 'laptop'),
+  ).toThrow('sign in');
 });
 
 test('P21 the 33rd device of an account evicts the one that was admitted first', () => {
@@ -78,24 +80,30 @@ test('P22 a role that an owner has set outlasts a stale token and leaving, until
   expect([board.signIn('owner', 'phone'), board.signIn('editor', 'phone')]).toEqual(['reader', 'editor']);
 });
 
-test.each(['stays', 'leaves'])('P23 a removal revokes the invites of an account that %s, until it is readmitted', (how) => {
-  const board = new Board();
-  board.signIn('owner', 'laptop');
-  board.signIn('owner', 'other', 'ben');
-  if (how === 'leaves') board.act({ kind: 'remove', person: ann }, 'laptop');
-  board.act({ kind: 'remove', person: ann });
-  expect(() => board.signIn('owner', 'phone')).toThrow('was removed');
-  expect(() => board.joinAsGuest('phone')).toThrow('revoked');
-  expect(() => board.act({ kind: 'readmit', person: ann }, 'other')).toThrow('only the application');
-  const { operations } = restrictionsIn(board.table, 0, () => true);
-  expect(operations.map((bytes) => decodeOperation(bytes))).toContainEqual({ kind: 'remove', person: ann });
-  board.act({ kind: 'readmit', person: ann });
-  expect(board.signIn('owner', 'laptop')).toBe('owner');
-});
+test.each(['stays', 'leaves'])(
+  'P23 a removal revokes the invites of an account that %s, until it is readmitted',
+  (how) => {
+    const board = new Board();
+    board.signIn('owner', 'laptop');
+    board.signIn('owner', 'other', 'ben');
+    if (how === 'leaves') board.act({ kind: 'remove', person: ann }, 'laptop');
+    board.act({ kind: 'remove', person: ann });
+    expect(() => board.signIn('owner', 'phone')).toThrow('was removed');
+    expect(() => board.joinAsGuest('phone')).toThrow('revoked');
+    expect(() => board.act({ kind: 'readmit', person: ann }, 'other')).toThrow('only the application');
+    const { operations } = restrictionsIn(board.table, 0, () => true);
+    expect(operations.map((bytes) => decodeOperation(bytes))).toContainEqual({ kind: 'remove', person: ann });
+    board.act({ kind: 'readmit', person: ann });
+    expect(board.signIn('owner', 'laptop')).toBe('owner');
+  },
+);
 
 test('P23 a restore notices the restrictions of accounts that have no device', () => {
   const board = new Board();
-  for (const operation of [{ kind: 'role', person: ann, role: 'reader' }, { kind: 'remove', person: ann }] as const) {
+  for (const operation of [
+    { kind: 'role', person: ann, role: 'reader' },
+    { kind: 'remove', person: ann },
+  ] as const) {
     const before = new CarriedRights(board.table.encode());
     board.act(operation);
     const after = new CarriedRights(board.table.encode());
