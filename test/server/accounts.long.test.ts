@@ -97,6 +97,8 @@ test('waits for an unreachable server, and does not create the group when the fi
   const server = await mount(withAccounts);
   const realFetch = fetch;
   const spy = vi.spyOn(globalThis, 'fetch').mockRejectedValueOnce(new TypeError('fetch failed'));
+  // Signaling works meanwhile, so the search gets as far as creating a group.
+  for (let i = 0; i < 3; i++) spy.mockResolvedValueOnce(new Response(null, { status: 502 }));
   onTestFinished(() => spy.mockRestore());
   await expect(signIn(server, 'editor:ann')).rejects.toMatchObject({ code: 'NO_SUCH_GROUP' });
   expect(await server.flotilla.groups()).toEqual([]);
