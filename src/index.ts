@@ -264,7 +264,7 @@ export async function openRoom<State, Command, Result, Value = unknown>(
   return enterRoom(
     read,
     (action) => useHost(read, action),
-    () => import('./features/server/account-room.ts'),
+    () => import('./features/server/account-room.ts').then(({ openByAccount }) => openByAccount),
   );
 }
 

@@ -122,7 +122,9 @@ export async function openRoom<State, Command, Result, Value = unknown>(
     if (signaling !== null) await checkReachable(signaling);
     return useHost(read, action);
   };
-  return enterRoom(read, useReachableHost, () => import('../features/server/account-room.ts'));
+  return enterRoom(read, useReachableHost, () =>
+    import('../features/server/account-room.ts').then(({ openByAccount }) => openByAccount),
+  );
 }
 
 const joinTimeoutWarning =

@@ -49,7 +49,7 @@ export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unkno
 export async function enterRoom<State, Command, Result, Value>(
   options: NamedRoomOptions<State, Command, Result, Value>,
   useHost: UseHost,
-  loadAccounts?: () => Promise<{ readonly openByAccount: NamedRoomOpener }>,
+  loadAccounts?: () => Promise<NamedRoomOpener>,
 ): Promise<Group<State, Command, Result, Value>> {
   const { machine, name, password, id = null, signal } = options;
   const signaling = signalingIn(options);
@@ -64,7 +64,7 @@ export async function enterRoom<State, Command, Result, Value>(
       const search = async (hooks?: object): Promise<Group<State, Command, Result, Value>> =>
         resolveRoom(host, machine, await deriveRoomKey(name, password), { ...request, ...hooks }, options);
       if (!loadAccounts || !/\/g\/[\w-]+\/?[?#]/.test(options.server ?? '')) return search();
-      return (await loadAccounts().catch(notLoaded)).openByAccount(host, { ...options, ...progress }, search);
+      return (await loadAccounts().catch(notLoaded))(host, { ...options, ...progress }, search);
     });
   return waitForState(await openUnlessAborted(signal, enter, 'unknown'), progress);
 }
