@@ -94,6 +94,16 @@ const changeNetwork =
     }
   };
 
+/** To a page, this is the same as a frozen server process whose names another process takes over. */
+const loseConnectionSilently: Scenario = async (stage) => {
+  for (const tab of await gather(stage, 'a server')) {
+    await tab.write();
+    tab.browser.computer.network++;
+    expectAtMost(stage, 'the time to the next commit', await tab.write(), 5000);
+    await stage.scheduler.sleep(30_000);
+  }
+};
+
 async function storm({ scheduler }: Stage, tab: Tab): Promise<number> {
   const before = tab.browser.dials;
   for (let i = 0; i < 400; i++) {
@@ -165,6 +175,7 @@ export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromE
     [`an event storm dials nothing on a fast network, through ${route}`, stormWhileHealthy(route, 16, 0)],
     [`an event storm closes no link with round trips of 1 s, through ${route}`, stormWhileHealthy(route, 400, 30)],
   ]),
+  ['a command commits within 5 s after the connection to a server has died silently', loseConnectionSilently],
   ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
   ['an open tab follows the server when another tab has stored its new address', moveServerInSecondTab],
 ]);

@@ -94,7 +94,12 @@ export class Mesh implements Connector {
     };
     this.#stopTicking = timers.every(tickMs, () => {
       this.#signalRelay.tick();
-      for (const { links } of this.#peers.values()) for (const link of links) link.tick();
+      for (const peer of this.#peers.values()) {
+        for (const link of peer.links) link.tick();
+        // The fragments of a large transfer can arrive seconds apart, and a new link would start it again.
+        if (peer.link?.isStalled !== true || peer.isTransferring) continue;
+        for (const client of this.#signalingClients.values()) client.linkStalled(peer.id);
+      }
       this.#reportProblems();
     });
   }

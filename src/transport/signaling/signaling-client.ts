@@ -5,7 +5,8 @@
  *
  * A connection can die silently, for example when a router restarts, and browsers cannot send WebSocket pings. An idle
  * client therefore probes the server by relaying an empty message to itself, which every server version supports.
- * After a network change it also dials a spare connection, and keeps whichever of the two responds first.
+ * After a network change, or if the link that it carries stalls, it also dials a spare connection, and keeps whichever
+ * of the two responds first.
  */
 import {
   type ClientMessage,
@@ -57,6 +58,10 @@ const maxTextLength = 256 * 1024;
 const maxPeers = 512;
 /** The longest head start that a slow dial gives a probe over the spare connection, in milliseconds. */
 const maxHeadStartMs = 1000;
+/** The shortest interval between two spare connections for a stalled link, in milliseconds. */
+const spareIntervalMs = 1500;
+/** A server that goes away after a connection has lasted this many milliseconds has failed anew. */
+const newFailureMs = 1000;
 /** The limit of `SignalingClient.#slowness`. */
 const maxSlowness = 4;
 
@@ -82,6 +87,8 @@ export class SignalingClient implements SignalingChannel {
   shared: SharedSocket | undefined;
   /** Cancels the spare connection, or the delay before it is dialed; null if there is neither. */
   #cancelSpare: (() => void) | null = null;
+  /** The earliest time at which `linkStalled` dials another spare connection. */
+  #spareDueAt = 0;
   #state: SignalingState = 'connecting';
   /** Why the last connection failed; undefined while connected, and during the first attempt. */
   #problem: ConnectionProblem | undefined;
@@ -221,6 +228,17 @@ export class SignalingClient implements SignalingChannel {
     if (this.isConnected && this.#cancelSpare === null && this.#probe()) this.#dialSpareAfter(graceMs);
   }
 
+  /**
+   * Dials a spare connection if this one carries the stalled link to `host`. The server's process may be frozen, and
+   * another may take over. Repeated calls replace the spare, which a load balancer may have sent to the same process.
+   */
+  linkStalled(host: string): void {
+    const now = this.#timers.now();
+    if (this.shared?.member.host !== host || this.shared.channel === undefined || now < this.#spareDueAt) return;
+    this.#spareDueAt = now + Math.max(spareIntervalMs, 2 * (this.#welcomedAt - this.#dialedAt));
+    this.#dialSpareAfter(this.#timings.firstMs * this.#timers.random());
+  }
+
   #dropSpare(): void {
     this.#cancelSpare?.();
     this.#cancelSpare = null;
@@ -306,8 +324,10 @@ export class SignalingClient implements SignalingChannel {
     this.#isProbingEarly = false;
     this.#socket = null;
     if (this.#state === 'closed') return;
-    // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`.
-    if (this.isConnected && this.#timers.now() - this.#welcomedAt >= this.#timings.longestMs) this.#backoff.reset();
+    // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`. A short
+    // one suffices if the server went away, because a rolling deploy ends several connections in quick succession.
+    const lastingMs = /^refused:(?!draining)/.test(problem ?? '') ? this.#timings.longestMs : newFailureMs;
+    if (this.isConnected && this.#timers.now() - this.#welcomedAt >= lastingMs) this.#backoff.reset();
     this.#setState('connecting', problem ?? undefined);
     this.#stopTimer = this.#timers.after(pauseMs ?? this.#backoff.next(), () => this.#connect());
     this.#endShared();

@@ -345,6 +345,45 @@ test('the first redial after a lasting connection does not use the backoff of an
   expect(sockets).toHaveLength(10);
 });
 
+test.each([
+  { reason: '', lastsMs: 1000, isReset: true },
+  { reason: 'draining: the server is closing', lastsMs: 1000, isReset: true },
+  { reason: '', lastsMs: 900, isReset: false },
+  { reason: 'slow-reader: the client does not read', lastsMs: 9000, isReset: false },
+])('a connection of $lastsMs ms that ends with "$reason" resets the backoff: $isReset', (given) => {
+  const { timers, sockets, welcome, fail } = scripted();
+  fail(8);
+  welcome();
+  timers.pass(given.lastsMs);
+  sockets.at(-1)?.onclose?.({ reason: given.reason } as CloseEvent);
+  timers.pass(250);
+  expect(sockets).toHaveLength(given.isReset ? 10 : 9);
+});
+
+test('a stalled link on the connection causes a spare connection, which is replaced every 1.5 s', () => {
+  const { timers, client, hear, open: areOpen } = scripted();
+  const stallFor = (ms: number, host = 'server'): void => {
+    for (let passed = 0; passed < ms; passed += 500) {
+      client.linkStalled(host);
+      timers.pass(500);
+    }
+  };
+  client.shared = { member: { peer: 'm', host: 'server', run: 'r' }, isOpen: true, send: () => undefined };
+  hear({ type: 'welcome', protocol: 1, peer: 'p' });
+  stallFor(500);
+  client.shared.channel = { receive: () => undefined, ended: () => undefined };
+  stallFor(500, 'another server');
+  expect(areOpen()).toEqual([true]);
+
+  stallFor(1500);
+  expect(areOpen()).toEqual([true, true]);
+  stallFor(500);
+  expect(areOpen()).toEqual([true, false, true]);
+  hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
+  expect(areOpen()).toEqual([true, false, false]);
+  client.close();
+});
+
 test.each(['online', 'resumed'] as const)('`%s` redials without waiting for the backoff', (event) => {
   const { client, sockets, cut, fail } = scripted();
   fail(8);
