@@ -27,7 +27,7 @@ export interface Claim {
 /** Another process that owns a name, and whose lease has not expired. */
 export interface RemoteOwner {
   readonly process: string;
-  /** The origin of its HTTP server, such as `http://10.0.0.7:8080`; null if other processes cannot reach it. */
+  /** What it has passed to `setAddress`, such as `http://10.0.0.7:8080/sync`; null if it has not. */
   readonly address: string | null;
 }
 
@@ -40,7 +40,7 @@ export interface ClaimOptions {
 export interface Cluster {
   /** The id of this process. It is random, and different after each start. */
   readonly process: string;
-  /** The address that the application has configured for this process, if any. */
+  /** The address that the application has configured for this process, if any. Only `setAddress` publishes it. */
   readonly configuredAddress: string | null;
   /** Why this process cannot serve, because it has not renewed its lease for 10 s; otherwise null. */
   readonly problem: string | null;
@@ -52,6 +52,8 @@ export interface Cluster {
   ownerOf(name: string): Promise<RemoteOwner | null>;
   /** Returns whether a process had a lease at the last heartbeat, or has been returned as an owner since. */
   isAlive(process: string): boolean;
+  /** Lists the other processes that had a lease at the last heartbeat. */
+  peers(): readonly RemoteOwner[];
   /** Calls `listener` after each heartbeat, including a failed one. Returns a function that removes it. */
   onHeartbeat(listener: () => void): () => void;
 }
@@ -73,7 +75,7 @@ export interface NameStore {
   serverKey(create: () => Promise<ServerKey>): Promise<ServerKey>;
   /**
    * Takes ownership of a name, and creates its database if necessary, unless another process owns it. A process claims
-   * a name once at a time.
+   * a name once at a time. A name that is still recorded as this process's, after a failed release, can be claimed.
    */
   claim(name: string, options: ClaimOptions): Promise<Claim | RemoteOwner>;
   /** Lists the names that are marked with `markActive`, and that no running process owns. */
