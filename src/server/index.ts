@@ -5,11 +5,15 @@ import { LevelDatabase } from '../storage/leveldb.ts';
 import { canListenForAdmin, listenForAdmin } from './command/admin-socket.ts';
 import { DirectoryStore } from './directory-store.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
+import { nodePlatform } from './node-platform.ts';
 import { NodeServer } from './node-server.ts';
+import { openPostgres } from './postgres/open-postgres.ts';
 import { describeEvent, type ServerLog } from './problem-log.ts';
 import { type ServerOptions, settingsOf, validateServerOptions } from './server-options.ts';
 import { ServerUrl } from './server-url.ts';
 
+export { postgres } from './postgres/postgres-option.ts';
+export type { PostgresOption, PostgresOptions, PostgresPool } from './postgres/postgres-option.ts';
 export type { FlotillaServer };
 export type { RestoreResult } from '../node/serve/restore.ts';
 export type { DeleteResult } from './delete-call.ts';
@@ -33,13 +37,15 @@ const suggestCall: SuggestCommand = (operation, argument, name) => {
 /**
  * Creates a server, and resolves once its store is open. Call `attach` to connect it to your HTTP server.
  * @throws RaftError INVALID_ARGUMENT; NOT_SUPPORTED if the store's package is not installed; STORAGE_IN_USE if another
- *   process uses the directory; STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED
+ *   process uses the directory; NOT_ALLOWED if PostgreSQL refuses the role; STORAGE_FAILED, STORAGE_CORRUPT,
+ *   QUOTA_EXCEEDED
  */
 export async function createServer(options: ServerOptions = {}): Promise<FlotillaServer> {
   const read = validateServerOptions(options);
   const { url = '/flotilla', authorize, allowedOrigins = null, addressOf, limits, log = logToConsole } = read;
   const given = settingsOf(read);
-  const hasAdminSocket = canListenForAdmin(given.data);
+  const shared = read.store !== undefined && 'pool' in read.store ? read.store : null;
+  const hasAdminSocket = shared === null && canListenForAdmin(given.data);
   const settings = hasAdminSocket ? given : { ...given, suggest: suggestCall };
   const server = await NodeServer.open({
     ...{ settings, authorize, log },
@@ -47,6 +53,7 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
     url: new ServerUrl(url),
     signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },
     openStore: async () => {
+      if (shared !== null) return openPostgres(shared, { clock: nodePlatform().clock, log });
       await requirePackages('a server', { 'classic-level': () => import('classic-level') });
       return DirectoryStore.open(await LevelDatabase.open(settings.data));
     },

@@ -14,6 +14,7 @@ import {
   type Validators,
 } from '../arguments.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
+import { type PostgresOption, postgres } from './postgres/postgres-option.ts';
 import type { ServerLog } from './problem-log.ts';
 import { validateUrl } from './server-url.ts';
 import type { Authorize } from './visitor-access.ts';
@@ -42,8 +43,8 @@ export interface ServerOptions {
    * `/flotilla`.
    */
   readonly url?: string;
-  /** Where the data is stored. Default: `{ directory: 'flotilla-data' }`. */
-  readonly store?: DirectoryOption;
+  /** Where the data is stored: a directory, or `postgres(pool)`. Default: `{ directory: 'flotilla-data' }`. */
+  readonly store?: DirectoryOption | PostgresOption;
   /** Decides whether a page may connect to a name, and as which user. By default every page may, anonymously. */
   readonly authorize?: Authorize;
   /**
@@ -86,9 +87,21 @@ const positive = validator('a number above 0', (given) => typeof given === 'numb
 const path = text(4096);
 const limitValidators = Object.fromEntries(Object.keys(limits).map((name) => [name, integerInRange(1, 1e9)]));
 
+const validateDirectory = callOptions<DirectoryOption>({ directory: path }, 'directory');
+
+const validateStore: Validator = <Value>(given: Value, name?: string): Value => {
+  // The message leaves out the value, which may be a URL with a password.
+  if (typeof given !== 'object' || given === null || 'connect' in given) {
+    throw invalid(`${name} must be \`{ directory }\`, or \`postgres(pool)\` with a Pool of the package pg`);
+  }
+  if (!('pool' in given)) return validateDirectory(given, name);
+  const { pool, address, ...rest } = given as unknown as PostgresOption;
+  return postgres(pool, { ...rest, address: address ?? undefined }) as Value;
+};
+
 const validators: Validators<ServerOptions> = {
   url: validateUrl,
-  store: callOptions<DirectoryOption>({ directory: path }, 'directory'),
+  store: validateStore,
   authorize: validateFunction,
   onOpen: validateFunction,
   allowedOrigins: validator(
@@ -119,7 +132,7 @@ export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'advise
     throw invalid(`maxFeedBytes must be at most a third of maxGroupBytes (${maxGroupBytes}): raise that as well`);
   }
   return {
-    data: resolve(store?.directory ?? defaultDirectory),
+    data: resolve(store !== undefined && 'directory' in store ? store.directory : defaultDirectory),
     keepsVote: options.keepVote ?? false,
     maxGroups: options.maxGroups ?? 10_000,
     maxGroupBytes,

@@ -13,15 +13,17 @@ import { endSignal } from '../../node/end-signal.ts';
 import { openSite } from '../../node/serve/application-files.ts';
 import type { ServerSettings } from '../../node/serve/server-settings.ts';
 import { DirectoryStore } from '../directory-store.ts';
+import type { NameStore } from '../name-store.ts';
+import { nodePlatform } from '../node-platform.ts';
+import type { PostgresOption } from '../postgres/postgres-option.ts';
 import { describeEvent, problemLog, type ServerLog } from '../problem-log.ts';
 import { defaultDirectory, settingsOf } from '../server-options.ts';
 import type { AdminRequest } from './admin-requests.ts';
 import type { ServerInit } from './standalone-server.ts';
+import { postgresIn, type StoreOptions, storeOptions, suggestFor } from './store-options.ts';
 
-export interface ServeOptions extends Pick<
-  ExtraValues,
-  'allowedOrigins' | 'tokenFile' | 'trustProxy' | 'tlsCert' | 'tlsKey'
-> {
+export interface ServeOptions
+  extends StoreOptions, Pick<ExtraValues, 'allowedOrigins' | 'tokenFile' | 'trustProxy' | 'tlsCert' | 'tlsKey'> {
   readonly port: number;
   readonly host?: string;
   readonly url?: string;
@@ -90,6 +92,7 @@ export function addServe(program: Command): void {
       ),
     )
     .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1');
+  for (const option of storeOptions()) command.addOption(option);
   for (const option of extraOptions(Number)) if (shared.has(option.name())) command.addOption(option);
   const amounts = [
     new Option('--max-groups <n>', 'maximum number of groups per token, or in total without tokens').default(10_000),
@@ -112,7 +115,7 @@ export function addServe(program: Command): void {
       'roll one group of the running server back to this backup file; given a backup directory, restore the whole server',
     )
     .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 2 if it could not start.')
-    .action((options: ServeOptions) => finish(() => run(options)));
+    .action((options: ServeOptions) => finish(() => run(options, command.getOptionValueSource('data') !== 'default')));
 }
 
 /** How long the process waits for its links to close before it exits anyway, in milliseconds. */
@@ -132,24 +135,48 @@ function adminRequestIn({ list, json, delete: target, recover, restore, name }: 
   return request === undefined ? null : { ...request, ...(name !== undefined && { name }) };
 }
 
-async function run(options: ServeOptions): Promise<number> {
-  const { data } = options;
+/** Opens the store of a server. Returns null if `ending` aborts first. */
+async function openStore(
+  store: PostgresOption | null,
+  init: ServerInit,
+  log: Log,
+  ending: AbortSignal,
+): Promise<NameStore | null> {
+  if (store !== null) {
+    const { openPostgres } = await import('../postgres/open-postgres.ts');
+    return openPostgres(store, { clock: nodePlatform().clock, log: init.log });
+  }
+  const database = await openDatabase(init.data, log, ending);
+  return database && DirectoryStore.open(database);
+}
+
+/** @param hasData whether `--data` was passed */
+async function run(options: ServeOptions, hasData: boolean): Promise<number> {
   const request = adminRequestIn(options);
+  const postgres = await postgresIn(options);
+  if (postgres !== null && hasData) {
+    const remedy = 'pass only one, or move the directory with --move-to';
+    throw new RaftError(
+      'INVALID_ARGUMENT',
+      `--data and --postgres (or FLOTILLA_POSTGRES_URL) are two stores: ${remedy}`,
+    );
+  }
+  const settings = { ...settingsIn(options), ...(postgres && { suggest: suggestFor(postgres) }) };
   if (request !== null) {
     const { runAdminCommand } = await import('./admin-command.ts');
-    return runAdminCommand(request, settingsIn(options));
+    return runAdminCommand(request, settings);
   }
   const ending = endSignal();
   // Ignore errors on stdout: a closed log pipe must not interrupt the leadership transfer at shutdown.
   process.stdout.removeAllListeners('error').on('error', () => undefined);
-  await requirePackages('a server', { 'classic-level': () => import('classic-level') });
+  if (postgres === null) await requirePackages('a server', { 'classic-level': () => import('classic-level') });
   const log = logTo(options.json === true);
   log({ event: 'starting' }, 'starting');
   const { startServer } = await import('./standalone-server.ts');
-  const init = await initOf(options, log);
-  const database = await openDatabase(data, log, ending);
-  if (database === null) return 0;
-  const server = await startServer(await DirectoryStore.open(database), init);
+  const init = { ...settings, ...(await initOf(options, log)) };
+  const store = await openStore(postgres, init, log, ending);
+  if (store === null) return 0;
+  const server = await startServer(store, init);
   try {
     log({ event: 'listening', address: server.address }, `listening; connect with server: '${server.address}'`);
     if (options.metricsPort !== undefined) {
@@ -171,7 +198,7 @@ async function run(options: ServeOptions): Promise<number> {
 
 const isFolder = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
-async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
+async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit, keyof ServerSettings>> {
   // Omit `metricsPort`, or `loadExtras` would start the separate metrics endpoint of `flotilla-signaling`.
   const { metricsPort: _, ...given } = options;
   const { port, url, files, allowedOrigins = null, tokenFile } = options;
@@ -197,7 +224,6 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
     (path) => path !== undefined,
   );
   return {
-    ...settingsIn(options),
     url,
     files: files === undefined ? undefined : await openSite(files, secrets, (problem) => advise('files', problem)),
     signaling: { host, port, allowedOrigins, ...extras.options },

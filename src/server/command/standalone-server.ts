@@ -67,7 +67,8 @@ export async function startServer(store: NameStore, init: ServerInit): Promise<R
     await listen(http, completeOptions({ ...signaling, report })).catch((cause: unknown) => {
       throw new SignalingServerError(cause);
     });
-    admin = await listenForAdmin(settings.data, server.operations);
+    // With a shared store, the operator's commands reach this process as other processes do.
+    if (store.cluster === undefined) admin = await listenForAdmin(settings.data, server.operations);
     const members = {
       get groups() {
         return names.servers.flatMap(({ core }) => core.groups);
