@@ -1,13 +1,16 @@
 /** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
-import type { Clock } from '../clock.ts';
+import { after, type Clock } from '../clock.ts';
+import { RaftError } from '../errors.ts';
 import type { ServerKey } from '../features/server/server-public-key.ts';
 import { openHostWith } from '../node/node-host.ts';
 import type { GroupQuota } from '../node/serve/group-registration.ts';
+import type { LoadLimit } from '../node/serve/load-limit.ts';
 import { ServerCore } from '../node/serve/server-core.ts';
 import type { ServerFiles } from '../node/serve/server-files.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
 import { backupFolderOf } from './backup-layout.ts';
 import { OpenHook } from './backend/open-hook.ts';
+import { fencedFiles } from './cluster/fenced-files.ts';
 import type { Claim } from './name-store.ts';
 import { pathOfName } from './names.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
@@ -18,6 +21,9 @@ export interface NamedServerInit {
   readonly files: ServerFiles;
   readonly key: ServerKey;
   readonly quota: GroupQuota;
+  readonly loadLimit: LoadLimit;
+  /** Whether other processes can claim the names too. */
+  readonly isShared: boolean;
   /** Returns the server's URL, without a name or key. */
   readonly url: () => string;
   readonly settings: Omit<ServerSettings, 'advise'>;
@@ -30,11 +36,16 @@ export interface NamedServerInit {
 
 /** How long a name without groups stays open after its last use. It is short, because any visitor can open one. */
 const closeEmptyAfterMs = 2000;
+/** How long `abandon` waits for the last writes and backups before it releases the name. */
+const abandonMs = 500;
+
+const checkClaim = ({ database }: Claim): Promise<void> => database.connection.read(async (level) => level.check?.());
 
 export class NamedServer {
   readonly name: string;
   readonly core: ServerCore;
   readonly #claim: Claim;
+  readonly #ending = new AbortController();
   readonly #clock: Clock;
   /** The connections and calls that use this name, each with the function that ends it. */
   readonly #holds = new Set<{ readonly end: () => void }>();
@@ -65,31 +76,50 @@ export class NamedServer {
 
   /** Opens the server of a claimed name. Releases the claim if that fails. */
   static async open(name: string, claim: Claim, init: NamedServerInit): Promise<NamedServer> {
-    const { clock, files, key, quota, settings } = init;
-    const { database } = claim;
+    const { clock, key, quota, loadLimit, settings } = init;
+    const { database, lost } = claim;
+    const released = new AbortController();
+    const files = fencedFiles(fencedFiles(init.files, lost), released.signal);
+    const release: Claim['release'] = (how) => {
+      released.abort(new RaftError('CLOSED', 'this process has released the name'));
+      return claim.release(how);
+    };
     const backups = settings.backups && {
       ...settings.backups,
       directory: backupFolderOf(settings.backups.directory, name),
     };
     const log = problemLog(init.log, name);
     // `NameSweep` logs the names that await a restore in one line.
-    const advise: typeof log = (subject, problem) =>
+    const advise: typeof log = (subject, problem) => {
+      if (lost.aborted || released.signal.aborted) return;
       log(subject, subject === 'restore' && name !== '' ? null : problem);
+    };
     try {
       const core = await ServerCore.open(
         {
-          ...{ clock, files, key, quota, database },
+          ...{ clock, files, key, quota, loadLimit, database },
+          checkClaim: init.isShared ? () => checkClaim(claim) : undefined,
           openHost: (links) => openHostWith(database, links),
           url: () => init.url() + pathOfName(name),
         },
         { ...settings, name, backups, advise },
         init.restoreFrom === undefined ? undefined : backupFolderOf(init.restoreFrom, name),
       );
-      return new NamedServer(name, core, claim, init);
+      return new NamedServer(name, core, { database, lost, release, markActive: (is) => claim.markActive(is) }, init);
     } catch (error) {
-      await claim.release('keep').catch(() => undefined);
+      await release('keep').catch(() => undefined);
       throw error;
     }
+  }
+
+  /** Aborted, with the reason, by `abandon`. */
+  get ended(): AbortSignal {
+    return this.#ending.signal;
+  }
+
+  /** Rejects if another process has claimed the name. */
+  checkClaim(): Promise<void> {
+    return checkClaim(this.#claim);
   }
 
   /**
@@ -156,6 +186,24 @@ export class NamedServer {
     await this.closeGroups();
     for (const { end } of [...this.#holds, ...this.#passive]) end();
     const isEmpty = await this.core.deps.index.isEmpty().catch(() => false);
-    await this.#claim.release(isEmpty ? 'discard' : 'keep');
+    await this.#claim.release(isEmpty && !this.#claim.lost.aborted ? 'discard' : 'keep');
+  }
+
+  /**
+   * Ends the name as a crash would, and releases it promptly, so that another process continues. The connections are
+   * cut first, so that no page takes over the leadership. Does not wait for `onOpen` to return; `closeGroups` does.
+   */
+  async abandon(reason: unknown): Promise<void> {
+    this.#ending.abort(reason);
+    for (const { end } of [...this.#holds, ...this.#passive]) end();
+    const returned = this.#hook?.close();
+    const unloaded = this.core.close();
+    this.#closingCore = Promise.resolve(returned);
+    await new Promise<void>((resolve) => {
+      const stopTimer = after(this.#clock, this.#claim.lost.aborted ? 0 : abandonMs, resolve);
+      void Promise.allSettled([unloaded]).then(stopTimer).then(resolve);
+    });
+    this.core.deps.host.close();
+    await this.#claim.release('keep');
   }
 }

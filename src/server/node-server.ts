@@ -14,12 +14,18 @@ import type { DeleteResult } from './delete-call.ts';
 import { ChangeFeeds } from './feed/change-feeds.ts';
 import type { Change, ChangesOptions, FeedOptions } from './feed/feed-options.ts';
 import { Backend, type OpenScope } from './backend/backend.ts';
-import { connectLocally } from './backend/local-socket.ts';
+import { connectLocally, connectToOwner } from './backend/local-socket.ts';
 import type { BackendOpenOptions } from './backend/open-options.ts';
+import { OwnerRouter } from './cluster/owner-router.ts';
+import { PeerServer } from './cluster/peer-server.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
 import { type Monitored, monitoringPages } from './http/monitoring.ts';
+import { PeerRoutes } from './http/peer-routes.ts';
+import { HttpPeerTransport, peerPath } from './http/peer-transport.ts';
+import { processAddressOf } from './http/process-address.ts';
+import { SocketForwarder } from './http/socket-forwarder.ts';
 import { targetOf, withHeaders } from './http/web-request.ts';
 import { NameRegistry } from './name-registry.ts';
 import type { NameStore } from './name-store.ts';
@@ -69,10 +75,16 @@ export class NodeServer implements FlotillaServer {
   readonly warn: Advise;
   readonly #url: ServerUrl;
   readonly #feeds: ChangeFeeds;
+  readonly #owners: OwnerRouter;
+  readonly #transport: HttpPeerTransport;
   readonly #router: HttpRouter;
+  /** Null unless the store is shared. */
+  readonly #peerRoutes: PeerRoutes | null;
   readonly #monitored: Monitored;
   readonly #timers = new Map<string, () => void>();
   readonly #cleanups: (() => void)[] = [];
+  /** The HTTP server whose address the other processes have, or get when it listens. */
+  #published: Server | null = null;
   #closing: Promise<void> | null = null;
 
   private constructor(
@@ -84,16 +96,22 @@ export class NodeServer implements FlotillaServer {
   ) {
     const advise = problemLog(init.log, '');
     this.names = names;
+    const transport = (this.#transport = new HttpPeerTransport(() => init.url.provisionalHref));
+    const owners = (this.#owners = new OwnerRouter({ names, clock, transport, warn: (...of) => this.warn(...of) }));
+    const forwarder = new SocketForwarder(owners, transport);
     this.backend = new Backend({
       clock,
-      owner: names,
-      connect: (name, isPassive) => connectLocally(names, clock, name, isPassive),
+      owner: owners,
+      connect: (name, isPassive) =>
+        isPassive
+          ? connectLocally(names, clock, name, true)
+          : connectToOwner(owners, clock, name, (target, pair) => forwarder.backend(target, pair)),
       address: (name) => this.address(name),
       scopes: new AsyncLocalStorage<OpenScope | undefined>(),
       lingerMs: Math.min(lingerMs, init.settings.closeAfterMs),
     });
     this.#url = init.url;
-    this.#feeds = new ChangeFeeds({ names, clock, backend: this.backend });
+    this.#feeds = new ChangeFeeds({ names: owners, clock, backend: this.backend });
     this.warn = (subject, problem) => {
       if (this.#closing !== null) return;
       advise(subject, problem);
@@ -105,17 +123,28 @@ export class NodeServer implements FlotillaServer {
       ...init.signaling,
       report: (event) => (event.type === 'notice' ? this.warn('connections', event.text) : undefined),
     });
-    this.#router = new HttpRouter({ names, access, signaling, url: () => init.url.href, advise: this.warn });
+    const router = new HttpRouter({
+      owners,
+      forwarder,
+      access,
+      signaling,
+      url: () => init.url.href,
+      advise: this.warn,
+    });
+    const peers = names.store.cluster && new PeerServer(names, clock, names.store.cluster.process);
+    this.#router = router;
+    this.#peerRoutes = peers === undefined ? null : new PeerRoutes({ names, clock, peers, router });
     const load = new ProcessorLoad();
     const sample = (): void => advise('processor', load.sample(clock.now()));
     this.#timers.set('processor', clock.every(loadSampleMs, sample));
-    const shared = { clock, files, store: names.store, owners: names, settings: init.settings };
+    const shared = { clock, files, store: names.store, owners, settings: init.settings };
     const sweep = new NameSweep({ ...shared, advise });
     this.onClose(() => sweep.stop());
     this.operations = new Operations(shared, () => sweep.recount());
     this.#monitored = {
       names,
       sweep,
+      forwarder,
       load,
       signaling: this.#router.signaling,
       isClosing: () => this.#closing !== null,
@@ -137,6 +166,7 @@ export class NodeServer implements FlotillaServer {
         onOpen && ((name, signal): unknown => server.backend.runInScope({ name, signal }, () => onOpen(name, signal))),
     });
     const server = new NodeServer(init, names, access, clock, files);
+    if (url.http !== null) server.#follow(url.http);
     // Resume in a later task, when the caller has the server that `onOpen` refers to.
     if (onOpen !== undefined) clock.later(() => void names.resume());
     return server;
@@ -163,8 +193,26 @@ export class NodeServer implements FlotillaServer {
   }
 
   attach(http: Server): void {
-    this.#url.follow(validateHttp(http, 'http'));
+    this.#follow(validateHttp(http, 'http'));
     intercept(http, this);
+  }
+
+  /** Takes the public URL and the address of this process from the first HTTP server, once that listens. */
+  #follow(http: Server): void {
+    const { cluster } = this.names.store;
+    this.#url.follow(http);
+    if (cluster === undefined || this.#published !== null) return;
+    this.#published = http;
+    const publish = (): void => {
+      const address = this.#closing === null ? processAddressOf(http, this.#url.prefix, cluster) : null;
+      if (address !== null) this.names.setAddress(address);
+      else if (typeof http.address() === 'string') {
+        this.warn('address', 'other processes cannot reach this one, which listens on a Unix socket: set `address`');
+      }
+    };
+    http.on('listening', publish);
+    this.onClose(() => http.off('listening', publish));
+    publish();
   }
 
   handleRequest(request: IncomingMessage, response: ServerResponse): boolean {
@@ -179,14 +227,16 @@ export class NodeServer implements FlotillaServer {
 
   #relativePath(request: IncomingMessage): string | null {
     const { server } = request.socket as { readonly server?: Server };
-    if (server !== undefined) this.#url.follow(server);
+    if (server !== undefined) this.#follow(server);
     return this.#url.relative(pathOf(request));
   }
 
   /** Like `handleRequest`, for a path that is relative to the server's URL. */
   request(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const [page, route] = [monitoringPages.get(path), routeOf(path)];
+    const peers = path === peerPath ? this.#peerRoutes : null;
     if (page !== undefined) this.answer(response, () => page(this.#monitored, response));
+    else if (peers !== null) this.answer(response, () => peers.request(request, response));
     else if (route?.kind === 'keep' || route?.kind === 'join')
       this.answer(response, () => this.#router.request(route, request, response));
     else return false;
@@ -195,6 +245,10 @@ export class NodeServer implements FlotillaServer {
 
   /** Like `handleUpgrade`, for a path that is relative to the server's URL. */
   upgrade(path: string, request: IncomingMessage, head: Buffer): boolean {
+    if (path === peerPath && this.#peerRoutes !== null) {
+      this.#peerRoutes.upgrade(request, head).catch(() => request.socket.destroy());
+      return true;
+    }
     const route = routeOf(path);
     if (route?.kind !== 'signaling' && route?.kind !== 'link') return false;
     this.#router.upgrade(route, request, head);
@@ -242,8 +296,10 @@ export class NodeServer implements FlotillaServer {
     // Leadership must be transferred before the connections close.
     const closingGroups = this.names.closeGroups();
     this.backend.close();
+    this.#owners.close();
     await closingGroups;
     await this.#router.close();
+    this.#transport.close();
     await this.names.close();
   }
 

@@ -5,6 +5,7 @@
 import type { GroupId } from '../ids.ts';
 import type { InviteKeys } from '../node/serve/group-index.ts';
 import type { FolderOutcome, RestoreResult } from '../node/serve/restore.ts';
+import { locateBackupFolder } from './backup-layout.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import type { FeedChunkRequest, FeedRequest, FeedResponse, FeedWait } from '../node/serve/feeds/feed-reads.ts';
 import { type FeedRemoval, removeFeed } from './feed/remove-feed-call.ts';
@@ -75,7 +76,21 @@ const handlers: {
 };
 
 /** The calls that run for many names in a row. They do not keep a name open after they have ended. */
-export const bulkCalls: ReadonlySet<CallKind> = new Set(['maintain', 'restoreFolder', 'delete'] as const);
+const bulkCalls: ReadonlySet<CallKind> = new Set(['maintain', 'restoreFolder', 'delete'] as const);
+
+/** Returns how a call uses its name. */
+export function useOptionsOf<Kind extends CallKind>(
+  kind: Kind,
+  argument: CallArgument<Kind>,
+): { readonly isVisit: boolean; readonly restoreFrom?: string } {
+  return {
+    isVisit: !bulkCalls.has(kind),
+    // Access-controlled groups know the name by the host key in the folder that it is restored from.
+    ...(kind === 'restoreFolder' && { restoreFrom: locateBackupFolder(argument as string).root }),
+  };
+}
+
+export const isCallKind = (kind: string): boolean => Object.hasOwn(handlers, kind);
 
 export const runCall = <Kind extends CallKind>(
   server: NamedServer,

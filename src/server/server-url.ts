@@ -29,6 +29,11 @@ export class ServerUrl {
     this.#http ??= http;
   }
 
+  /** The HTTP server that `follow` was first called with. */
+  get http(): Server | null {
+    return this.#http;
+  }
+
   /** @throws RaftError INVALID_ARGUMENT if the origin is not known yet */
   get href(): string {
     const address = this.#http?.address() ?? null;

@@ -3,7 +3,6 @@ import { RaftError } from '../../errors.ts';
 import type { Invite } from '../../identity/invite.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import { defaultSnapshotOptions } from '../../member/snapshots.ts';
-import { Queue } from '../../queue.ts';
 import { type AnyGroup, withoutHistory } from '../always-on.ts';
 import { FeedLog } from './feeds/feed-log.ts';
 import { FeedRetention } from './feeds/feed-retention.ts';
@@ -15,18 +14,11 @@ import { messageOf } from './server-settings.ts';
 /** The secret of a group, and the key of the invite that admits the server. */
 export type GroupInvite = Pick<Invite, 'access' | 'key'>;
 
-/**
- * The maximum number of groups that load concurrently. After a restart all clients reconnect at once, and without a
- * limit every load would exceed its page's timeout.
- */
-const maxLoading = 16;
 /** The longest retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
 
 export class GroupLoader {
   readonly #context: HostingContext;
-  readonly #loadQueue = new Queue<() => void>();
-  #loading = 0;
 
   constructor(context: HostingContext) {
     this.#context = context;
@@ -88,7 +80,7 @@ export class GroupLoader {
     return new FeedRetention({ group, index, settings, log, registered }, slot.entry.feeds);
   }
 
-  async #join(invite: Invite, feeds: FeedRetention): Promise<AnyGroup> {
+  #join(invite: Invite, feeds: FeedRetention): Promise<AnyGroup> {
     const { entries = defaultSnapshotOptions.entries, ...raft } = this.#context.deps.settings.compaction ?? {};
     const snapshots = {
       ...defaultSnapshotOptions,
@@ -96,16 +88,10 @@ export class GroupLoader {
       isHeldBack: (index: number) => feeds.needsLogBefore(index),
     };
     const settings = { ...withoutHistory.settings, snapshots, raft };
-    if (this.#loading < maxLoading) this.#loading++;
-    else await new Promise<void>((resolve) => this.#loadQueue.push(resolve));
-    try {
+    return this.#context.deps.loadLimit.run(() => {
       if (this.#context.isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
-      return await this.#context.deps.host.join(statelessMachine, invite, { settings });
-    } finally {
-      const next = this.#loadQueue.shift();
-      if (next === undefined) this.#loading--;
-      else next();
-    }
+      return this.#context.deps.host.join(statelessMachine, invite, { settings });
+    });
   }
 
   #failWithoutRecord(slot: GroupSlot): null {

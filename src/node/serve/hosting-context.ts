@@ -5,6 +5,7 @@ import type { GroupId } from '../../ids.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import type { Backups } from './backups.ts';
 import type { GroupIndex } from './group-index.ts';
+import type { LoadLimit } from './load-limit.ts';
 import { messageOf, type ServerSettings } from './server-settings.ts';
 import type { ServerTopics } from './server-topics.ts';
 import type { SizeLimit } from './size-limit.ts';
@@ -17,6 +18,7 @@ export interface HostingDeps {
   readonly index: GroupIndex;
   readonly topics: ServerTopics;
   readonly sizeLimit: SizeLimit;
+  readonly loadLimit: LoadLimit;
   readonly backups: Backups | null;
   /**
    * Returns this server's address without its key. It replaces an invite's address, so the server dials no other host.

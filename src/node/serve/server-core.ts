@@ -22,6 +22,7 @@ import { GroupIndex } from './group-index.ts';
 import { type GroupQuota, GroupRegistration, type KeepRefusal } from './group-registration.ts';
 import type { ProblemCause } from './hosted-group.ts';
 import { HostedGroups } from './hosted-groups.ts';
+import { LoadLimit } from './load-limit.ts';
 import { nativeCipher } from './native-cipher.ts';
 import { recoverGroup, recoverLostGroup } from './recovery.ts';
 import { awaitRestore, type FolderOutcome, restore, restoreFolder, type RestoreResult } from './restore.ts';
@@ -45,6 +46,10 @@ export interface ServerPlatform {
   readonly key?: ServerKey;
   /** The limit on groups, if it applies to several databases together. */
   readonly quota?: GroupQuota;
+  /** The limit on concurrent loads, if it applies to several databases together. */
+  readonly loadLimit?: LoadLimit;
+  /** Rejects if another process has taken over the database. Omitted if none can. */
+  readonly checkClaim?: (() => Promise<void>) | undefined;
 }
 
 /** The body of `/readyz`. */
@@ -105,6 +110,7 @@ export class ServerCore {
     );
     const key = (await storedServerKey(database)) ?? (await initialize(platform, index, keyFolder));
     const topics = new ServerTopics({
+      checkClaim: platform.checkClaim,
       groupIn: (topic) => index.groupIn(topic),
       load: async (group) => (await groups.load(group)) !== null,
       isClosedToNewGroups: () => index.hasBackendGroup,
@@ -135,6 +141,7 @@ export class ServerCore {
       ...common,
       topics,
       sizeLimit,
+      loadLimit: platform.loadLimit ?? new LoadLimit(),
       url: () => platform.url(),
       recoverLost: (group) => recoverLostGroup(deps, group),
     });

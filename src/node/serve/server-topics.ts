@@ -19,6 +19,8 @@ import type { GroupId } from '../../ids.ts';
 
 /** Resolves topics to groups, and loads them. */
 export interface TopicResolver {
+  /** Rejects if another process has taken over the database, and may know a group that `groupIn` does not. */
+  readonly checkClaim?: (() => Promise<void>) | undefined;
   /** Returns the hosted group that a topic belongs to, or null. Rejects if the database cannot be read. */
   groupIn(topic: string): Promise<GroupId | null>;
   /** Loads a group. Resolves to false if it cannot be loaded now. */
@@ -178,6 +180,7 @@ export class ServerTopics extends LocalTopics {
   async #resolve(topic: string, visit: Visit): Promise<void> {
     const group = await this.#resolver.groupIn(topic);
     if (group === null) {
+      if (visit.wish === 'ask' && this.#resolver.checkClaim) await this.#resolver.checkClaim();
       const isRefused = visit.wish === 'ask' && this.#resolver.isClosedToNewGroups?.() === true;
       if (isRefused) this.#refuse(topic, visit, inviteRequired(topic));
       else this.#admit(topic, visit);

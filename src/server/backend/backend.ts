@@ -9,8 +9,9 @@ import type { Group } from '../../group/group.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import { typed } from '../../host/host.ts';
 import type { MemberOptions } from '../../member/member-options.ts';
+import { OwnerUnavailable } from '../cluster/attempt.ts';
 import type { OwnerCaller } from '../owner-calls.ts';
-import type { FoundGroup } from './backend-calls.ts';
+import type { FoundGroup, GroupLookup } from './backend-calls.ts';
 import { BackendReplica } from './backend-replica.ts';
 import { groupHandle } from './group-handle.ts';
 import { newGroup } from './new-group.ts';
@@ -66,6 +67,8 @@ export class Backend {
   readonly #replicas = new Map<SharedReplica, OpenScope | undefined>();
   /** The replicas that take further users, by scope and key. Those outside any scope are under the backend itself. */
   readonly #shared = new WeakMap<OpenScope | Backend, Map<string, SharedReplica>>();
+  /** Why a replica has not reached the owner of its name, by the replica's `closed` signal. */
+  readonly #outages = new WeakMap<AbortSignal, string>();
   #isClosed = false;
 
   constructor(init: BackendInit) {
@@ -109,7 +112,8 @@ export class Backend {
     let shared: SharedReplica | null = null;
     const onAbort = (): void => cancel.abort(signal && aborted(signal, outcome));
     const stopTimer = after(this.#init.clock, Math.min(timeoutMs, maxTimerMs), () => {
-      const message = `the group of the name "${name}" did not open in ${timeoutMs} ms: ${whyWaiting(shared)}`;
+      const why = (shared?.replica === null ? this.#outages.get(shared.closed) : null) ?? whyWaiting(shared);
+      const message = `the group of the name "${name}" did not open in ${timeoutMs} ms: ${why}`;
       cancel.abort(new RaftError('TIMEOUT', message, { outcome }));
     });
     signal?.addEventListener('abort', onAbort);
@@ -176,23 +180,35 @@ export class Backend {
   async #openReplica(call: OpenCall, signal: AbortSignal): Promise<BackendReplica> {
     const { clock, owner, connect, address } = this.#init;
     const { name, machine, settings, scope } = call;
-    const found = await this.findOrCreate(call, signal);
+    const found = await this.findOrCreate(call, signal, ({ message }) => this.#outages.set(signal, message));
     throwIfAborted(signal);
     const links = { connect: () => connect(name, scope?.name === name), address: () => address(name) };
     return BackendReplica.open({ ...links, clock, owner, name, machine, settings }, found);
   }
 
-  /** Looks up the group of a name, and creates it if `create` is true and the name has none. */
-  async findOrCreate({ name, id, machine, create }: AnyOpenOptions, signal: AbortSignal): Promise<FoundGroup> {
+  /**
+   * Looks up the group of a name, and creates it if `create` is true and the name has none.
+   * @param onUnavailable called each time that no process has served the name, before the next attempt
+   */
+  async findOrCreate(
+    { name, id, machine, create }: AnyOpenOptions,
+    signal: AbortSignal,
+    onUnavailable?: (error: RaftError) => void,
+  ): Promise<FoundGroup> {
     const { clock, owner } = this.#init;
+    const pending = (error: unknown): GroupLookup => {
+      if (!(error instanceof OwnerUnavailable)) throw error;
+      onUnavailable?.(error);
+      return { kind: 'pending' };
+    };
     for (;;) {
       throwIfAborted(signal);
-      const found = await owner.call(name, 'findGroup', id ?? null);
+      const found = await owner.call(name, 'findGroup', id ?? null).catch(pending);
       if (found.kind === 'found') return found;
       if (found.kind === 'pending') await pause(clock, pollMs);
       else if (found.kind === 'empty' && create === true) {
         // The owner refuses the group if another caller was first, or if the name was discarded and has a new key.
-        await owner.call(name, 'createGroup', await newGroup(machine, found.hostKey, clock, signal));
+        await owner.call(name, 'createGroup', await newGroup(machine, found.hostKey, clock, signal)).catch(pending);
       } else if (found.kind === 'several') {
         const message = `the name "${name}" has ${found.count} groups: pass the \`id\` of the one to open`;
         throw new RaftError('INVALID_ARGUMENT', message);

@@ -1,6 +1,6 @@
 /**
- * Connects a backend to a name that this process owns: a pair of in-memory sockets, with a signaling `Connection` at
- * the server's end. It bypasses HTTP, `authorize` and the limits on connections.
+ * Connects a backend to the owner of a name: a pair of in-memory sockets, whose other end is a signaling `Connection`
+ * or is forwarded to another process. It bypasses `authorize` and the limits on connections.
  */
 import { Buffer } from 'node:buffer';
 import { EventEmitter } from 'node:events';
@@ -8,6 +8,9 @@ import type { WebSocket as ServerSocket } from 'ws';
 import { Connection } from '../../../signaling-server/connection.ts';
 import { completeOptions } from '../../../signaling-server/options.ts';
 import type { Clock } from '../../clock.ts';
+import type { Attempt } from '../cluster/attempt.ts';
+import type { OwnerRouter } from '../cluster/owner-router.ts';
+import type { Target } from '../cluster/peer-client.ts';
 import type { NameRegistry } from '../name-registry.ts';
 import type { NamedServer } from '../named-server.ts';
 
@@ -16,14 +19,7 @@ const [open, closed] = [1, 3];
 /** See `BackendInit.connect`. */
 export function connectLocally(names: NameRegistry, clock: Clock, name: string, isPassive: boolean): WebSocket {
   const pair = new SocketPair(clock);
-  const accept = (server: NamedServer): void => {
-    if (pair.readyState !== open) return;
-    const cut = (): void => pair.terminate();
-    pair.once('close', isPassive ? server.whenClosed(cut) : server.hold(cut));
-    if (!isPassive) server.activate();
-    const options = completeOptions({ clock, maxMessagesPerSecond: 1e9 });
-    new Connection(pair as unknown as ServerSocket, 'the backend', server.core.topics.forBackends, options);
-  };
+  const accept = (server: NamedServer): void => acceptBackend(server, pair, clock, isPassive);
   const server = names.find(name);
   if (!isPassive) names.use(name, accept).catch(() => pair.terminate());
   else if (server === null) pair.terminate();
@@ -31,11 +27,48 @@ export function connectLocally(names: NameRegistry, clock: Clock, name: string, 
   return pair.client as unknown as WebSocket;
 }
 
+/**
+ * Like `connectLocally` for a connection that is not passive, with an owner that may be another process.
+ * @param forward connects the server's end of the pair to another process
+ */
+export function connectToOwner(
+  owners: OwnerRouter,
+  clock: Clock,
+  name: string,
+  forward: (target: Target, pair: SocketPair) => Promise<Attempt<null>>,
+): WebSocket {
+  const pair = new SocketPair(clock);
+  const done = { kind: 'done', value: null } as const;
+  const local = (server: NamedServer): Attempt<null> => {
+    acceptBackend(server, pair, clock, false);
+    return done;
+  };
+  const remote = async (target: Target): Promise<Attempt<null>> =>
+    pair.readyState === open ? forward(target, pair) : done;
+  owners.deliver(name, { local, remote, isRepeatable: true }).catch(() => pair.terminate());
+  return pair.client as unknown as WebSocket;
+}
+
+/** Serves the connection of a backend, which may run in another process. */
+export function acceptBackend(
+  server: NamedServer,
+  socket: SocketPair | ServerSocket,
+  clock: Clock,
+  isPassive: boolean,
+): void {
+  if (socket.readyState !== open) return;
+  const cut = (): void => socket.terminate();
+  (socket as EventEmitter).once('close', isPassive ? server.whenClosed(cut) : server.hold(cut));
+  if (!isPassive) server.activate();
+  const options = completeOptions({ clock, maxMessagesPerSecond: 1e9 });
+  new Connection(socket as ServerSocket, 'the backend', server.core.topics.forBackends, options);
+}
+
 /** Implements the part of `ws` that `Connection` uses. `client` is the other end, as `SignalingClient` uses it. */
-class SocketPair extends EventEmitter {
-  readonly OPEN = open;
+export class SocketPair extends EventEmitter {
+  readonly OPEN: number = open;
   readonly bufferedAmount = 0;
-  readyState = open;
+  readyState: number = open;
   readonly client: ClientEnd = {
     onmessage: null,
     onclose: null,

@@ -5,6 +5,7 @@ import { throwIfAborted, unlessAborted } from '../../group/calls.ts';
 import type { AnyMachine } from '../../host/feature.ts';
 import type { GroupId } from '../../ids.ts';
 import type { Backend, OpenScope } from '../backend/backend.ts';
+import { OwnerUnavailable } from '../cluster/attempt.ts';
 import type { NameRegistry } from '../name-registry.ts';
 import type { NamedServer } from '../named-server.ts';
 import { type CallArgument, type CallKind, type CallResult, runCall } from '../owner-calls.ts';
@@ -18,12 +19,12 @@ import {
 } from './feed-options.ts';
 
 export interface ChangeFeedsInit {
-  readonly names: NameRegistry;
+  readonly names: Pick<NameRegistry, 'call' | 'find'>;
   readonly clock: Clock;
   readonly backend: Pick<Backend, 'scope' | 'findOrCreate'>;
 }
 
-/** The delay before a call is repeated because its name was being released. */
+/** The delay before a call is repeated because its name was being released, or has no owner at the moment. */
 const retryMs = 100;
 
 export class ChangeFeeds {
@@ -139,7 +140,8 @@ class OwnerSource implements FeedSource {
       try {
         return await unlessAborted(this.#ended, result);
       } catch (error) {
-        if (!(error instanceof RaftError && error.code === 'CLOSED')) throw error;
+        if (!(error instanceof OwnerUnavailable || (error instanceof RaftError && error.code === 'CLOSED')))
+          throw error;
         await pause(clock, retryMs);
       }
     }

@@ -1,22 +1,24 @@
-/** Routes the HTTP requests and WebSocket upgrades of a server in Node to its names. */
+/** Routes the HTTP requests and WebSocket upgrades of a server in Node to the owners of its names. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type Refusal, unauthorized } from '../../../signaling-server/admission.ts';
-import { SignalingEndpoint } from '../../../signaling-server/endpoint.ts';
+import { unauthorized } from '../../../signaling-server/admission.ts';
+import { type ChooseTopics, SignalingEndpoint } from '../../../signaling-server/endpoint.ts';
 import type { SignalingServerOptions } from '../../../signaling-server/options.ts';
 import type { Topics } from '../../../signaling-server/topics.ts';
 import { RaftError } from '../../errors.ts';
 import { type Advise, messageOf } from '../../node/serve/server-settings.ts';
-import type { NameRegistry } from '../name-registry.ts';
+import type { OwnerRouter } from '../cluster/owner-router.ts';
 import type { NamedServer } from '../named-server.ts';
 import type { Route } from '../names.ts';
 import { handlePageRequest, type PageResponse, refusal } from '../page-requests.ts';
 import type { VisitorAccess } from '../visitor-access.ts';
 import { LinkSockets } from './link-sockets.ts';
-import { sendResponse, webRequestOf } from './web-request.ts';
+import type { SocketForwarder } from './socket-forwarder.ts';
+import { refuseUpgrade, sendResponse, webRequestOf } from './web-request.ts';
 
 export interface HttpRouterInit {
-  readonly names: NameRegistry;
+  readonly owners: OwnerRouter;
+  readonly forwarder: SocketForwarder;
   readonly access: VisitorAccess;
   readonly signaling: SignalingServerOptions;
   readonly url: () => string;
@@ -27,27 +29,26 @@ export interface HttpRouterInit {
 const closeLinksMs = 2500;
 const unavailableMessage = 'this server cannot open its data at the moment';
 
-/** Refuses a WebSocket upgrade with an HTTP status. */
-export function refuseUpgrade(socket: Duplex, status = '404 Not Found'): void {
-  socket.on('error', () => undefined);
-  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`, () => socket.destroy());
-}
-
 export class HttpRouter {
   readonly signaling: SignalingEndpoint;
   readonly #init: HttpRouterInit;
   readonly #links = new LinkSockets();
   /** The sockets of all signaling connections and links. */
   readonly #sockets = new Set<Duplex>();
+  /** The IP addresses of the pages that other processes have forwarded. */
+  readonly #forwardedFor = new WeakMap<IncomingMessage, string>();
 
   constructor(init: HttpRouterInit) {
     this.#init = init;
-    this.signaling = new SignalingEndpoint(init.signaling);
+    this.signaling = new SignalingEndpoint({
+      ...init.signaling,
+      addressOf: (incoming) => this.#forwardedFor.get(incoming) ?? init.signaling.addressOf(incoming),
+    });
   }
 
   /** Answers a page's HTTP request. */
   async request({ name, kind }: Route, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { names, access, url } = this.#init;
+    const { owners, access, url } = this.#init;
     const unavailable = (error: unknown): PageResponse => {
       this.#report(name, error);
       return refusal(503, 'unavailable', unavailableMessage);
@@ -57,7 +58,7 @@ export class HttpRouter {
       async deliver(request) {
         // A visitor without an account opens an ordinary room, which needs no claim of the name yet.
         if (kind === 'join' && !request.visitor.account) return { status: 204 };
-        return names.call(name, kind === 'join' ? kind : 'keep', request).catch(unavailable);
+        return owners.call(name, kind === 'join' ? kind : 'keep', request).catch(unavailable);
       },
     });
     await sendResponse(answer, response);
@@ -65,28 +66,62 @@ export class HttpRouter {
 
   upgrade(route: Route, incoming: IncomingMessage, head: Buffer): void {
     const { socket } = incoming;
+    const { owners, forwarder } = this.#init;
     if (route.kind !== 'link') {
-      this.signaling.track(socket);
-      this.signaling.upgrade(incoming, head, () => this.#topicsFor(route.name, incoming)).catch(() => socket.destroy());
+      void this.#upgradeSignaling(incoming, head, () => this.#topicsFor(route.name, incoming, head));
       return;
     }
     // A ticket was issued over an authorized connection, so it needs no authorization and claims no name.
-    const server = this.#init.names.find(route.name);
-    if (server?.core.acceptor.isExpected(route.ticket) !== true) {
-      refuseUpgrade(socket);
+    const { name, ticket } = route;
+    const server = owners.find(name);
+    if (server !== null) {
+      this.acceptLink(server, ticket, incoming, head);
       return;
     }
-    this.#hold(server, socket);
-    this.#links.upgrade(incoming, head, (webSocket) => server.core.acceptor.accept(route.ticket, webSocket));
+    socket.on('error', () => undefined);
+    owners
+      .forward(name, (target) => forwarder.page(target, { kind: 'link', ticket }, incoming, head))
+      .then(
+        ({ kind }) => (kind === 'done' ? undefined : refuseUpgrade(socket)),
+        () => refuseUpgrade(socket),
+      );
   }
 
-  async #topicsFor(name: string, incoming: IncomingMessage): Promise<Topics | Refusal> {
-    const { names, access, url } = this.#init;
+  /** Accepts the WebSocket of a link, if this process owns the name and has issued the ticket. */
+  acceptLink(server: NamedServer | null, ticket: string, incoming: IncomingMessage, head: Buffer): void {
+    if (server?.core.acceptor.isExpected(ticket) !== true) {
+      refuseUpgrade(incoming.socket);
+      return;
+    }
+    this.#hold(server, incoming.socket);
+    this.#links.upgrade(incoming, head, (webSocket) => server.core.acceptor.accept(ticket, webSocket));
+  }
+
+  /** Accepts a signaling connection that another process has authorized, from a page with this IP address. */
+  acceptForwarded(server: NamedServer, address: string, incoming: IncomingMessage, head: Buffer): Promise<void> {
+    if (incoming.socket.destroyed) return Promise.resolve();
+    this.#forwardedFor.set(incoming, address);
+    this.#hold(server, incoming.socket);
+    return this.#upgradeSignaling(incoming, head, () => Promise.resolve(server.core.topics));
+  }
+
+  #upgradeSignaling(incoming: IncomingMessage, head: Buffer, chooseTopics: ChooseTopics): Promise<void> {
+    this.signaling.track(incoming.socket);
+    return this.signaling.upgrade(incoming, head, chooseTopics).catch(() => void incoming.socket.destroy());
+  }
+
+  async #topicsFor(name: string, incoming: IncomingMessage, head: Buffer): ReturnType<ChooseTopics> {
+    const { owners, forwarder, access, signaling, url } = this.#init;
+    const address = signaling.addressOf(incoming);
     if ((await access.identify(() => webRequestOf(incoming, url()), name, incoming)) === null) return unauthorized;
     try {
-      return await names.use(name, (server) => {
-        this.#hold(server, incoming.socket);
-        return server.core.topics;
+      return await owners.deliver<Topics | null>(name, {
+        isRepeatable: true,
+        local: (server) => {
+          this.#hold(server, incoming.socket);
+          return { kind: 'done', value: server.core.topics };
+        },
+        remote: (target) => forwarder.page(target, { kind: 'signaling', address }, incoming, head),
       });
     } catch (error) {
       this.#report(name, error);

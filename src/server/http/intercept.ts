@@ -6,7 +6,7 @@
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { refuseUpgrade } from './http-router.ts';
+import { refuseUpgrade } from './web-request.ts';
 
 /** Each method returns whether it has taken the request. */
 export interface HttpHandler {

@@ -1,5 +1,6 @@
 /** Converts between Node's HTTP objects and the web-standard `Request` and `Response` that the server works with. */
 import { IncomingMessage, type ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
 /** Returns the request's target as the client sent it. Express removes the mount path from `url`. */
@@ -46,4 +47,10 @@ export async function sendResponse(response: Response, target: ServerResponse): 
     ...(!response.ok && { connection: 'close' }),
   });
   target.end(body);
+}
+
+/** Refuses a WebSocket upgrade with an HTTP status. */
+export function refuseUpgrade(socket: Duplex, status = '404 Not Found'): void {
+  socket.on('error', () => undefined);
+  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`, () => socket.destroy());
 }
