@@ -31,7 +31,7 @@ export interface Fence {
 
 export interface Beat {
   /** The processes whose lease has not expired. */
-  readonly alive: readonly string[];
+  readonly alive: readonly RemoteOwner[];
   /** The number of names that the database attributes to this process, and the sum of their write counts. */
   readonly names: number;
   readonly writes: number;

@@ -1,13 +1,13 @@
 /** Renews the lease of this process, and tracks which other processes are alive. Part of `LeasedStore`. */
 import type { Clock } from '../../clock.ts';
 import { type Advise, messageOf } from '../../node/serve/server-settings.ts';
+import type { RemoteOwner } from '../name-store.ts';
 import { type Beat, beatMs, cutOffMs, type FencedTables } from './fenced-tables.ts';
 
 export interface HeartbeatInit {
   readonly tables: FencedTables;
   readonly clock: Clock;
   readonly process: string;
-  readonly address: string | null;
   readonly advise: Advise;
 }
 
@@ -24,9 +24,10 @@ export class Heartbeat {
   readonly #listener: HeartbeatListener;
   /** The other processes that are alive, each with the number of heartbeats that had started when that was known. */
   readonly #alive = new Map<string, number>();
+  #peers: readonly RemoteOwner[] = [];
   #started = 0;
-  #address: string | null;
-  #storedAddress: string | null;
+  #address: string | null = null;
+  #storedAddress: string | null = null;
   #beating: Promise<void> | null = null;
   #beatenAt = 0;
   /** The first error since the last heartbeat. */
@@ -37,12 +38,16 @@ export class Heartbeat {
   constructor(init: HeartbeatInit, listener: HeartbeatListener) {
     this.#init = init;
     this.#listener = listener;
-    this.#address = this.#storedAddress = init.address;
   }
 
   /** Why this process is cut off from the database; null if it is not. */
   get problem(): string | null {
     return this.#problem;
+  }
+
+  /** The other processes that had a lease at the last heartbeat. */
+  get peers(): readonly RemoteOwner[] {
+    return this.#peers;
   }
 
   get isAddressStored(): boolean {
@@ -117,7 +122,8 @@ export class Heartbeat {
   #record({ alive }: Beat): void {
     this.#beatenAt = this.#init.clock.now();
     this.#failure = this.#problem = null;
-    for (const process of alive) this.sawAlive(process);
+    this.#peers = alive.filter(({ process }) => process !== this.#init.process);
+    for (const { process } of this.#peers) this.sawAlive(process);
     for (const [process, started] of this.#alive) if (started < this.#started) this.#alive.delete(process);
   }
 }

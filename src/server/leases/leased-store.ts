@@ -20,7 +20,7 @@ export interface LeasedStoreInit {
   readonly clock: Clock;
   /** Returns a random UUID, for the id of the process and for each token. */
   readonly randomId: () => string;
-  /** The address at which other processes reach this one, if the operator has configured it. */
+  /** See `Cluster.configuredAddress`. */
   readonly address: string | null;
   readonly log: ServerLog;
 }
@@ -59,7 +59,7 @@ export class LeasedStore implements NameStore {
     const { tables, clock, address } = init;
     const [process, advise] = [init.randomId(), problemLog(init.log, '')];
     const heartbeat = new Heartbeat(
-      { tables, clock, process, address, advise },
+      { tables, clock, process, advise },
       {
         beforeBeat: () => this.#beforeBeat(),
         onCutOff: (problem) => this.#onCutOff(problem),
@@ -82,6 +82,7 @@ export class LeasedStore implements NameStore {
         return owner;
       },
       isAlive: (other) => heartbeat.isAlive(other),
+      peers: () => heartbeat.peers,
       onHeartbeat: (listener) => {
         this.#listeners.add(listener);
         return () => void this.#listeners.delete(listener);

@@ -54,7 +54,8 @@ RETURNS TABLE (alive text, held text, written text) LANGUAGE plpgsql AS $$ BEGIN
     SELECT id FROM ${f}processes WHERE ${f}silence(beat_at, _process, _gap_ms) > 20 * _lease_ms FOR UPDATE SKIP LOCKED
   );
   RETURN QUERY SELECT
-    (SELECT string_agg(id::text, ' ') FROM ${f}processes WHERE ${f}silence(beat_at, _process, _gap_ms) < _lease_ms),
+    (SELECT json_agg(json_build_object('process', id, 'address', address))::text FROM ${f}processes
+     WHERE ${f}silence(beat_at, _process, _gap_ms) < _lease_ms),
     count(*)::text, coalesce(sum(writes), 0)::text FROM ${f}names WHERE process = _process;
 END $$;
 

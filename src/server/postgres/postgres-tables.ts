@@ -106,7 +106,8 @@ export class PostgresTables implements FencedTables {
     // The database is back. Connections from before may be dead without either end having noticed.
     if (this.#interruptedAt !== null) this.sql.dropOlderThan(this.#interruptedAt);
     this.#interruptedAt = null;
-    return { alive: row?.[0]?.split(' ') ?? [], names: Number(row?.[1]), writes: Number(row?.[2]) };
+    const alive = JSON.parse(row?.[0] ?? '[]') as RemoteOwner[];
+    return { alive, names: Number(row?.[1]), writes: Number(row?.[2]) };
   }
 
   async leave(process: string): Promise<void> {
