@@ -60,7 +60,7 @@ const maxPeers = 512;
 const maxHeadStartMs = 1000;
 /** The shortest interval between two spare connections for a stalled link, in milliseconds. */
 const spareIntervalMs = 1500;
-/** A server that goes away after a connection has lasted this many milliseconds has failed anew. */
+/** If a server goes away after a connection has lasted this many milliseconds, that counts as a new failure. */
 const newFailureMs = 1000;
 /** The limit of `SignalingClient.#slowness`. */
 const maxSlowness = 4;
