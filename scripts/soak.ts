@@ -16,6 +16,7 @@ import { killMembers } from './soak/crash/members.ts';
 import { killStore } from './soak/crash/store.ts';
 import { fuzzSignalingServer } from './soak/fuzz/signaling.ts';
 import { fuzzDecoders } from './soak/fuzz/targets.ts';
+import { playPostgres } from './soak/postgres/postgres.ts';
 import { playServer } from './soak/server/server.ts';
 import { playChaos, playScenarios, playTurnovers } from './soak/tabs.ts';
 import { playWeeks } from './soak/year.ts';
@@ -33,6 +34,7 @@ const kinds: Readonly<Record<string, (seed: number, options: Options) => Promise
   turnover: playTurnovers,
   year: playWeeks,
   server: playServer,
+  postgres: playPostgres,
   scenarios: (seed, { only }) => playScenarios(seed, only),
 };
 
@@ -48,6 +50,7 @@ Plays one round of what the name says:
   turnover   real tabs that open and close at random, down to one, while a client writes: a minute
   year       a group for a year of virtual time: new laptops, restored disks, a new build every week: two minutes
   server     visitors of a server's groups, while it is killed, its disk is full, and connections die: two minutes
+  postgres   three servers on PostgreSQL, through deploys, kills, freezes and database restarts, in one run: two minutes
   scenarios  each fault during each activity, in three real tabs, and a table of what happened: half an hour
 
 Without a name: one round of each but the last, and of these, with new seeds:
@@ -59,7 +62,7 @@ Without a name: one round of each but the last, and of these, with new seeds:
   --only TEXT  the scenarios with this text in their names
   --weeks N    how long the year is (default 52)
   --groups N   how many groups the server has (default 500)
-  --json       prints what happened in the year, or at the server, as one JSON object, and nothing else`;
+  --json       prints what happened in the year, or at the servers, as one JSON object, and nothing else`;
 
 const given = commandLine(help, {
   name: nameArgument(Object.keys(kinds)),

@@ -93,6 +93,11 @@ export class TemporaryPostgres implements AsyncDisposable {
     await promisify(execFile)(join(programs ?? '', program), args, { ...this.#user, cwd: this.#folder });
   }
 
+  /** The id of the running server process, whose children serve the connections. */
+  get pid(): number {
+    return Number.parseInt(readFileSync(join(this.#folder, 'data/postmaster.pid'), 'utf8'), 10);
+  }
+
   /** Returns the URL of a database for the superuser. */
   url(database = 'postgres'): string {
     return `postgres://postgres:${postgresPassword}@127.0.0.1:${this.port}/${database}`;

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { build } from 'vite';
 import { WebSocket as NodeSocket } from 'ws';
@@ -17,11 +17,17 @@ const compiledTo = `dist/commands/serve-${process.pid}`;
 /** The command `flotilla`, once `compileServe` has ended. */
 export const flotilla: string = join(compiledTo, 'cli.js');
 
-/** Compiles the command, so that memory use and start time match what users see. The output is deleted on exit. */
-export async function compileServe(): Promise<void> {
+/** Compiles a program that runs a server, and returns the path of the result. The output is deleted on exit. */
+export async function compileProgram(source: string): Promise<string> {
   process.once('exit', () => rmSync(compiledTo, { recursive: true, force: true }));
-  const options = { ssr: 'src/node/cli.ts', outDir: compiledTo, minify: false };
+  const options = { ssr: source, outDir: compiledTo, minify: false, emptyOutDir: false };
   await build({ configFile: false, logLevel: 'warn', build: options });
+  return join(compiledTo, `${basename(source, '.ts')}.js`);
+}
+
+/** Compiles the command, so that memory use and start time match what users see. */
+export async function compileServe(): Promise<void> {
+  await compileProgram('src/node/cli.ts');
 }
 
 const keptLines = 50;
@@ -35,18 +41,25 @@ export class ServeProcess {
   readonly #exit: Promise<unknown[]>;
   #isToldToEnd = false;
 
-  private constructor(args: readonly string[]) {
-    const command = [flotilla, 'serve', '--json', ...args];
+  private constructor(command: readonly string[]) {
     this.#child = spawn(process.execPath, command, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#exit = once(this.#child, 'exit');
+    const kill = (): void => void this.#child.kill('SIGKILL');
+    process.once('exit', kill);
+    this.#child.once('exit', () => process.off('exit', kill));
   }
 
   /**
    * Starts the server, and resolves when pages can reach it. Call `compileServe` first.
    * @throws Error with the server's log if it does not start
    */
-  static async start(...args: readonly string[]): Promise<ServeProcess> {
-    const server = new ServeProcess(args);
+  static start(...args: readonly string[]): Promise<ServeProcess> {
+    return ServeProcess.run(flotilla, 'serve', '--json', ...args);
+  }
+
+  /** Like `start`, for a result of `compileProgram` that logs the `listening` event as the command does. */
+  static async run(...command: readonly string[]): Promise<ServeProcess> {
+    const server = new ServeProcess(command);
     const listening = new Promise<void>((resolve) => {
       for (const output of [server.#child.stdout, server.#child.stderr]) {
         if (output === null) continue;
@@ -72,6 +85,15 @@ export class ServeProcess {
   /** Whether the process has exited unexpectedly. */
   get hasFailed(): boolean {
     return !this.#isToldToEnd && (this.#child.exitCode ?? this.#child.signalCode) !== null;
+  }
+
+  /** Suspends the process. Its sockets stay open, and the kernel still accepts connections for it. */
+  freeze(): void {
+    this.#child.kill('SIGSTOP');
+  }
+
+  resume(): void {
+    this.#child.kill('SIGCONT');
   }
 
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
