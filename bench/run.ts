@@ -2,8 +2,10 @@
 import { commandLine, flagOption, nameArgument, usageError, wholeNumber } from '../scripts/shared/command-line.ts';
 import { print, progress } from '../scripts/shared/figures.ts';
 import { availability } from './availability.ts';
+import { capacity } from './capacity.ts';
 import { ofTheClass } from './class.ts';
 import { authors, commit } from './commit.ts';
+import { failover, failoverCases } from './failover/cases.ts';
 import { groups } from './groups.ts';
 import { hidden } from './hidden.ts';
 import type { Measure } from './measure.ts';
@@ -38,6 +40,14 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
     'what rooms of three pages cost a server: joining, idle and per command; floor: y-websocket',
     serverLoad,
   ],
+  capacity: [
+    'processor time, memory and throughput of a server with busy groups, on a directory and on PostgreSQL',
+    capacity,
+  ],
+  failover: [
+    'three servers on PostgreSQL: how long writes pause after a fault, and the latency of a command',
+    failover,
+  ],
   wan: ['browsers behind NATs, with delay, loss and limited bandwidth. Needs Linux and root', wan],
   'page-size': ['what a page loads, after gzip', pageSize],
   'other-sizes': ['what a page loads of other libraries, which it installs', otherSizes],
@@ -56,28 +66,34 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
 };
 
 const list = Object.entries(benchmarks).map(([name, [about]]) => `  ${name.padEnd(12)} ${about}`);
-const wanList = Object.entries(wanCases).map(([name, [about]]) => `  ${name.padEnd(15)} ${about}`);
+const cases: Readonly<Record<string, Readonly<Record<string, readonly [about: string, ...unknown[]]>>>> = {
+  wan: wanCases,
+  failover: failoverCases,
+};
+const caseLists = Object.entries(cases).map(([benchmark, own]) => {
+  const lines = Object.entries(own).map(([name, [about]]) => `  ${name.padEnd(15)} ${about}`);
+  return `The cases of ${benchmark}, which runs all of them by default:\n${lines.join('\n')}`;
+});
 const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--json]
 
 ${list.join('\n')}
 
-The cases of wan, which runs all of them by default:
-${wanList.join('\n')}
+${caseLists.join('\n\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
-  --rooms N   the number of rooms in server-load (default: 100)
+  --rooms N   the number of rooms in server-load and failover (default: 100), and in capacity (default: 200)
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
-const { name, wanCase, rounds, rooms, json } = commandLine(help, {
+const { name, only, rounds, rooms, json } = commandLine(help, {
   name: nameArgument(Object.keys(benchmarks)),
-  wanCase: nameArgument(Object.keys(wanCases)),
+  only: nameArgument(Object.values(cases).flatMap(Object.keys)),
   rounds: wholeNumber(null),
   rooms: wholeNumber(null),
   json: flagOption,
 });
 
 if (name === null) usageError('which benchmark?');
-if (wanCase !== null && name !== 'wan') usageError(`${wanCase} is a case of wan, not of ${name}`);
+if (only !== null && cases[name]?.[only] === undefined) usageError(`${only} is not a case of ${name}`);
 progress(name);
 await benchmarks[name]?.[1](
   (figure) => {
@@ -85,7 +101,7 @@ await benchmarks[name]?.[1](
     print(figure, json);
   },
   rounds ?? undefined,
-  { rooms: rooms ?? undefined, wanCase: wanCase ?? undefined },
+  { rooms: rooms ?? undefined, only: only ?? undefined },
 );
 // Open connections would keep the Node process alive.
 process.exit();

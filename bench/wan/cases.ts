@@ -85,7 +85,7 @@ export const wanCases: Readonly<Record<string, readonly [about: string, run: (se
 };
 
 /** Runs one case, or all of them. A failed case does not stop the others. */
-export const wan: Measure = async (report, rounds = 3, { wanCase } = {}) => {
+export const wan: Measure = async (report, rounds = 3, { only } = {}) => {
   const missing = missingRequirements();
   if (missing !== null) {
     console.error(missing);
@@ -98,7 +98,7 @@ export const wan: Measure = async (report, rounds = 3, { wanCase } = {}) => {
     const server = { server: address, iceServers: stunServers };
     const webrtc = { signaling, iceServers: stunServers };
     for (const [name, [, run]] of Object.entries(wanCases)) {
-      if (wanCase !== undefined && wanCase !== name) continue;
+      if (only !== undefined && only !== name) continue;
       progress(`wan ${name}`);
       await run({ rig, server, webrtc, rounds, report }).catch((error: unknown) => {
         console.error(`wan ${name} failed:`, error);
