@@ -1,6 +1,8 @@
 /** The simulated application: a list of write ids, in two versions whose commands and states have different forms. */
+import type { Author } from '../../src/machine/author.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
+import { userPrefix } from './model/accounts.ts';
 import type { GroupPlan } from './plan.ts';
 import type { Report } from './report.ts';
 
@@ -12,8 +14,11 @@ export interface Build {
   readonly fault: null | 'failing migration' | 'changed reducer';
 }
 
-/** `file` stays in the state, and makes the group grow. */
-export type Command = { readonly add: number; readonly file: string } | { readonly id: number; readonly blob: string };
+/** `file` stays in the state, and makes the group grow. `by` is the account that must be the author. */
+export type Command = (
+  | { readonly add: number; readonly file: string }
+  | { readonly id: number; readonly blob: string }
+) & { readonly by?: string };
 
 export type State =
   | { readonly added: readonly number[]; readonly files: string }
@@ -21,11 +26,15 @@ export type State =
 
 export type Machine = MachineDefinition<State, Command, number>;
 
-export const commandOf = (version: Version, id: number, file: string): Command =>
-  version === 1 ? { add: id, file } : { id, blob: file };
+export const commandOf = (version: Version, id: number, file: string, by?: string): Command => ({
+  ...(version === 1 ? { add: id, file } : { id, blob: file }),
+  ...(by !== undefined && { by }),
+});
 
 const convert = (command: Command, version: Version): Command =>
-  'add' in command ? commandOf(version, command.add, command.file) : commandOf(version, command.id, command.blob);
+  'add' in command
+    ? commandOf(version, command.add, command.file, command.by)
+    : commandOf(version, command.id, command.blob, command.by);
 
 export const idsIn = (state: State): readonly number[] => ('added' in state ? state.added : state.ids);
 
@@ -37,9 +46,22 @@ export function machineOf(plan: GroupPlan, build: Build, report: Report): Machin
     report.fail('versions', `the version ${version} reducer of ${plan.name} received ${given}`);
     throw new Error('wrong version');
   };
+  const checkAuthor = (command: Command, { id }: Author): void => {
+    if (command.by === (id.startsWith(userPrefix) ? id : undefined)) return;
+    const write = 'add' in command ? command.add : command.id;
+    report.fail('rights', `write ${write} of ${command.by ?? 'a guest'} to ${plan.name} has the author ${id}`);
+  };
   const define = (version: Version, options: Parameters<typeof defineMachine<State, Command, number>>[0]): Machine =>
     version >= (plan.accessControlFrom ?? Infinity)
-      ? defineMachine<State, Command, number>({ ...options, version, may: 'editor' })
+      ? defineMachine<State, Command, number>({
+          ...options,
+          version,
+          may: 'editor',
+          apply(state, command, context) {
+            checkAuthor(command, context.author);
+            return options.apply(state, command, context);
+          },
+        })
       : defineMachine<State, Command, number>({ ...options, version });
   const first = define(1, {
     name: plan.name,

@@ -1,8 +1,9 @@
 /** The application's request handlers. Each opens a group in the server, and reports to the model as a page does. */
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import { commandOf, idsIn, machineOf } from './application.ts';
+import type { Acknowledgement } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
-import type { SimGroup } from './page.ts';
+import { expectStored, type SimGroup } from './page.ts';
 import { exited } from './server-process.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
@@ -15,8 +16,16 @@ const expected: readonly RaftErrorCode[] = [
   ...(['NO_SUCH_GROUP', 'STORAGE_LOST', 'STORAGE_FAILED'] as const),
 ];
 
+/** Records that the server has confirmed a change of rights just now. */
+export function acknowledgeInServer(stage: Stage, site: Site): Acknowledgement {
+  const mayBeLost = site.ledger.needsMarker;
+  const acknowledgement = { at: stage.scheduler.now, storedAt: null, isCopied: false, mayBeLost };
+  if (!mayBeLost) expectStored(stage, acknowledgement);
+  return acknowledgement;
+}
+
 /** Opens the group, checks its state, and runs a handler. Resolves with null if that fails, or the server exits. */
-async function handle<Result>(
+export async function handle<Result>(
   { server, scheduler, report }: Stage,
   site: Site,
   handler: (group: SimGroup) => Promise<Result>,

@@ -25,6 +25,8 @@ export class Browser {
   readonly #stores = new MemoryStores();
   readonly #locks = new SimLocks();
   readonly #channels = new SimChannels();
+  /** The users who have signed in here, in order. */
+  readonly users: string[] = [];
   tabsOpened = 0;
   /** The number of WebSockets that its tabs have dialed. */
   dials = 0;
@@ -36,6 +38,11 @@ export class Browser {
     this.#server = server;
     this.#webRtc = webRtc;
     this.hasWebRtc = hasWebRtc;
+  }
+
+  /** The user who is signed in. */
+  get user(): string | null {
+    return this.users.at(-1) ?? null;
   }
 
   /** Returns how many recoveries of a group this browser's store has recorded. */
@@ -52,7 +59,7 @@ export class Browser {
     const tab = new SimProcess(this.#webRtc.network.scheduler, this.computer);
     this.tabsOpened++;
     tab.environment = {
-      fetch: (url, body, signal) => this.#server.fetch(tab, url, body, signal),
+      fetch: (request, signal) => this.#server.fetch(tab, request, signal),
       openChannel: (name) => this.#channels.open(tab, name),
       session: new Map(),
     };

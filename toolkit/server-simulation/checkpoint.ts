@@ -10,6 +10,7 @@ import { dayMs, hourMs } from './plan.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
 import { invite } from './steps/access-steps.ts';
+import { openAs } from './steps/account-steps.ts';
 import { withdrawFaultyBuilds } from './steps/build-steps.ts';
 import { restoreFile } from './steps/operator-steps.ts';
 
@@ -41,11 +42,12 @@ async function insist<Result>(
 
 /** The link by which a newcomer can certainly write; null if the model knows none. */
 function entranceOf({ dice, scheduler }: Stage, site: Site): Link | null {
-  const { entrance, upgrade, deployed, rights, mayBeClosedByName, kept } = site;
+  const { entrance, upgrade, deployed, mayBeClosedByName, kept } = site;
   // Only an owner can upgrade a group with access control, so a newcomer might have to wait for one.
   if (deployed === 2 && upgrade?.mayBeLost !== false) return null;
-  const name = rights.links.find(({ text }) => text === null);
-  if (name !== undefined && kept !== null && !mayBeClosedByName && dice.chance(0.7)) return name;
+  const name = site.nameLink;
+  if (site.accounts !== null) return name;
+  if (name !== null && kept !== null && !mayBeClosedByName && dice.chance(0.7)) return name;
   return entrance !== null && !entrance.made.mayBeLost && entrance.link.until > scheduler.date + 2 * limitMs
     ? entrance.link
     : null;
@@ -54,6 +56,7 @@ function entranceOf({ dice, scheduler }: Stage, site: Site): Link | null {
 /** A browser that the group has never seen finds all acknowledged writes and adds one, while all others are closed. */
 async function visitAlone(stage: Stage, site: Site, link: Link): Promise<void> {
   const browser = await stage.newBrowser();
+  if (site.accounts !== null) stage.signIn(browser, site.accounts.register('editor'));
   stage.open(site, browser, link);
   const page = (): Page | undefined => stage.pagesOf(site)[0];
   await insist(stage, site, 'a newcomer cannot write while the other browsers are closed', () => page()?.write());
@@ -162,8 +165,10 @@ async function useBackend(stage: Stage, site: Site): Promise<void> {
 /** All browsers return. The server must lead the group again, and each member must see a new write. */
 async function reunite(stage: Stage, site: Site): Promise<void> {
   const { scheduler, dice } = stage;
-  const { visitors, ledger } = site;
+  const { visitors, ledger, accounts } = site;
   await reopenAll(stage, site);
+  // The backend may have restricted every other user.
+  if (accounts !== null) await openAs(stage, site, accounts.register('owner'));
   const keptWith = (isSuitable: (role: string) => boolean): Page | undefined =>
     dice.pick(stage.pagesOf(site).filter((page) => page.isKept && isSuitable(page.group?.me?.role ?? 'owner')));
   let hasRestored = false;
@@ -184,7 +189,11 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
     () => keptWith((role) => role !== 'reader')?.write() ?? restoreIfNeeded(),
   );
   if (ledger.needsMarker) ledger.mark(write);
-  const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);
+  const members = [...visitors].filter(([{ user }, { link, admission, mayBeRemoved }]) =>
+    user === null
+      ? admission?.mayBeLost === false && !mayBeRemoved
+      : link === site.nameLink && accounts?.mayBeRemoved(user) === false,
+  );
   await Promise.all(members.map(([browser]) => catchUp(stage, site, browser, write)));
   await awaitTable(stage, site, write);
   if (stage.plan.hasBackend) await useBackend(stage, site);

@@ -5,8 +5,9 @@ import type { Report } from './report.ts';
 export function watchClaims(store: NameStore, report: Report): NameStore {
   const claim = store.claim.bind(store);
   const owned = new Set<string>();
-  store.claim = async (name) => {
-    const claimed = await claim(name);
+  store.claim = async (name, options) => {
+    const claimed = await claim(name, options);
+    if ('process' in claimed) return claimed;
     if (owned.has(name)) report.fail('durability', `the name "${name}" is claimed twice`);
     owned.add(name);
     if (name === '') return claimed;

@@ -3,7 +3,7 @@
  * settings under which a part of the system matters, and sequences of steps that put stress on it.
  */
 import type { GroupPlan, Plan, ServerPlan } from './plan.ts';
-import { dayMs, firstBackendSeed, smallGroupBytes } from './plan.ts';
+import { dayMs, firstAccountSeed, firstBackendSeed, smallGroupBytes } from './plan.ts';
 
 export interface Focus {
   readonly server?: Partial<ServerPlan>;
@@ -24,10 +24,14 @@ export type FocusName =
   | 'clocks'
   | 'builds'
   | 'outbox'
-  | BackendFocusName;
+  | BackendFocusName
+  | AccountFocusName;
 
 const backendFocusNames = ['idle names', 'deletion', 'feed', 'backend'] as const;
 type BackendFocusName = (typeof backendFocusNames)[number];
+
+const accountFocusNames = ['shared browser', 'stale authorize', 'restored accounts'] as const;
+type AccountFocusName = (typeof accountFocusNames)[number];
 
 export const focuses: Readonly<Record<FocusName, Focus>> = {
   loading: {
@@ -181,11 +185,66 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
       ['founder returns', 'settle', 'keep writing', 'wait', 'restore a group', 'settle', 'write'],
     ],
   },
+  'shared browser': {
+    group: { hasOutbox: true },
+    sequences: [
+      ['settle', 'switch the user', 'write', 'settle', 'switch the user', 'keep writing'],
+      ['settle', 'come back', 'freeze a tab', 'switch the user', 'write', 'write', 'read everywhere'],
+      ['settle', 'SIGTERM', 'switch the user', 'sign in on a new browser', 'write', 'wait'],
+      ['settle', 'keep writing', 'switch the user', 'restore a group', 'write', 'settle'],
+    ],
+  },
+  'stale authorize': {
+    sequences: [
+      ['settle', 'remove an account', 'settle', 'reload the accounts', 'settle', 'read everywhere'],
+      ['settle', 'demote an account', 'settle', 'reload the accounts', 'settle', 'read everywhere'],
+      ['settle', 'authorize another role', 'reload the accounts', 'settle', 'read everywhere'],
+      ['go offline', 'write', 'remove an account', 'crash', 'wait', 'readmit an account', 'reload the accounts'],
+    ],
+  },
+  'restored accounts': {
+    sequences: [
+      [
+        'settle',
+        'remove an account',
+        'demote an account',
+        'settle',
+        'restore a group',
+        'wait',
+        'reload the accounts',
+        'settle',
+        'read everywhere',
+      ],
+      [
+        'settle',
+        'remove an account',
+        'demote an account',
+        'wait',
+        'lose the disk',
+        'wait',
+        'reload the accounts',
+        'settle',
+        'read everywhere',
+      ],
+      ['settle', 'demote an account', 'SIGTERM', 'wait', 'close all tabs', 'wait', 'recover a group', 'come back'],
+    ],
+  },
 };
 
 /** Seeds take these in turn, so every batch of this size has each focus. Null: all steps are random. */
 export const focusCycle: readonly (FocusName | null)[] = [
-  ...(Object.keys(focuses) as FocusName[]).filter((name) => !backendFocusNames.some((each) => each === name)),
+  ...([
+    'loading',
+    'size',
+    'expiry',
+    'shutdown',
+    'votes',
+    'rollback',
+    'lost disk',
+    'clocks',
+    'builds',
+    'outbox',
+  ] as const),
   ...Array.from({ length: 5 }, () => null),
 ];
 
@@ -196,15 +255,25 @@ export const backendFocusCycle: readonly (FocusName | null)[] = [
   ...backendFocusNames,
 ];
 
+/** The ranges of seeds, in ascending order, each with its cycle. */
+export const seedRanges: readonly { readonly first: number; readonly cycle: readonly (FocusName | null)[] }[] = [
+  { first: 1, cycle: focusCycle },
+  { first: firstBackendSeed, cycle: backendFocusCycle },
+  {
+    first: firstAccountSeed,
+    cycle: [...accountFocusNames, null, 'outbox', ...accountFocusNames, null, 'lost disk', null],
+  },
+];
+
 export function focusOf(seed: number): FocusName | null {
-  const cycle = seed < firstBackendSeed ? focusCycle : backendFocusCycle;
+  const cycle = seedRanges.findLast(({ first }) => first <= seed)?.cycle ?? focusCycle;
   return cycle[seed % cycle.length] ?? null;
 }
 
-/** The first seeds that have a focus, from 1 on, or from `firstBackendSeed` on if the focus needs a backend. */
+/** The first seeds that have a focus, in the lowest range that has it. */
 export function seedsWith(focus: FocusName | null, count: number): number[] {
   const seeds: number[] = [];
-  const first = focusCycle.includes(focus) ? 1 : firstBackendSeed;
+  const first = seedRanges.find(({ cycle }) => cycle.includes(focus))?.first ?? 1;
   for (let seed = first; seeds.length < count; seed++) if (focusOf(seed) === focus) seeds.push(seed);
   return seeds;
 }

@@ -6,6 +6,7 @@ import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
+import { openByAccount } from '../../src/features/server/account-room.ts';
 import { type Build, type Command, commandOf, idsIn, machineOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';
@@ -43,6 +44,23 @@ const queuedWithinMs = 100;
 /** A removed browser may still receive entries until the members that it is linked to have applied the removal. */
 const removalGraceMs = 1000;
 
+/** Marks a change that the server has as stored, and then as copied, unless the server has a fault meanwhile. */
+export function expectStored(
+  { scheduler, server }: PageContext,
+  acknowledgement: Acknowledgement,
+  stored?: () => void,
+): void {
+  const { at } = acknowledgement;
+  scheduler.director.after(storedWithinMs, () => {
+    if (server.healthySince > at - storedWithinMs || acknowledgement.mayBeLost) return;
+    acknowledgement.storedAt = scheduler.now;
+    stored?.();
+  });
+  scheduler.director.after(copiedWithinMs, () => {
+    acknowledgement.isCopied = acknowledgement.storedAt !== null && server.healthySince <= at;
+  });
+}
+
 export class Page {
   readonly name: string;
   readonly browser: Browser;
@@ -57,6 +75,8 @@ export class Page {
   /** Why the page has no group, for the story. */
   waitsFor = 'the page is loading';
   isRefused = false;
+  /** The account for which the group was opened. Offline, that may be the browser's previous user. */
+  #account: string | undefined;
   /** Called when the group stops because it was recovered. */
   onRecovered: (() => void) | null = null;
   /** Whether no other tab of the browser has had the group open at the same time, so that this one runs the member. */
@@ -88,10 +108,12 @@ export class Page {
     const code = `v${build.version}${build.fault === null ? '' : ` with a ${build.fault}`}`;
     report.tell(`${this.name} loads ${site.name} ${code}${link === null ? '' : ` by ${link.name} (${link.role})`}`);
     this.process.later(() => {
-      this.#open(link).then(
-        (group) => this.#opened(group),
-        (error: unknown) => this.#ended(error),
-      );
+      this.#open(link)
+        .then((group) => this.#identify(group))
+        .then(
+          (group) => this.#opened(group),
+          (error: unknown) => this.#ended(error),
+        );
     });
   }
 
@@ -105,12 +127,40 @@ export class Page {
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },
       waiting: ({ reason }: { readonly reason: string }) => void (this.waitsFor = reason),
     };
+    if (link?.text === null && this.site.accounts !== null) {
+      const token = (): string => this.browser.user ?? '';
+      return enterRoom(
+        { ...options, name: plan.name, token },
+        (action) => action(host),
+        () => Promise.resolve(openByAccount),
+      );
+    }
     if (link?.text === null) return enterRoom({ ...options, name: plan.name }, (action) => action(host));
     if (link !== null) return joinByInvite({ ...options, invite: link.text }, (action) => action(host));
     if (id === null) return host.create(options.machine, signalingIn(options), options);
     const record = (await host.groups()).find(({ group }) => group === id);
     if (record === undefined) throw new RaftError('NO_SUCH_GROUP', 'this browser does not have the group');
     return waitForState(await host.open(options.machine, record, options), options);
+  }
+
+  async #identify(group: SimGroup): Promise<SimGroup> {
+    const { site, browser } = this;
+    if (site.accounts === null) return group;
+    this.#account = (await this.#host?.groups())?.find((record) => record.group === group.id)?.account;
+    if (this.#account !== undefined && !browser.users.includes(this.#account)) {
+      this.#stage.report.fail('rights', `${this.name} is ${this.#account}, who has never signed in on that browser`);
+    }
+    if (this.#hasChangedHands) {
+      site.ledger.told(browser.name, this.#stage.scheduler.now);
+      delete this.#visitor.closedAfter;
+    }
+    return group;
+  }
+
+  /** Whether a sign-in may have deleted what the browser had stored for another user, or for a guest. */
+  get #hasChangedHands(): boolean {
+    const { name, users } = this.browser;
+    return users.length > (this.site.rights.hasGrantsFor(name) ? 0 : 1);
   }
 
   #opened(group: SimGroup): void {
@@ -189,6 +239,7 @@ export class Page {
     const { report, scheduler, dice } = this.#stage;
     const [code, message] = error instanceof RaftError ? [error.code, error.message] : [null, String(error)];
     if (code === 'CLOSED' && !this.#stage.pages.has(this)) return;
+    const wasOpen = this.group !== null;
     this.group = null;
     this.waitsFor = `${code}: ${message}`;
     report.tell(`${this.name} stops with ${this.waitsFor}`);
@@ -197,29 +248,36 @@ export class Page {
       this.site.ledger.told(this.browser.name, scheduler.now);
       this.onRecovered?.();
     }
-    if (code !== null && refusals.includes(code)) this.isRefused = true;
-    else if (code !== null && reasonsToReload.includes(code)) {
+    const hasUser = this.browser.user !== null;
+    const signsInAgain =
+      hasUser && ((code === 'REMOVED' && wasOpen) || (code === 'NOT_ALLOWED' && this.#hasChangedHands));
+    if (code !== null && refusals.includes(code) && !signsInAgain) this.isRefused = true;
+    else if (signsInAgain || (code !== null && reasonsToReload.includes(code))) {
       this.process.after(dice.duration(10, 1500), () => this.#stage.reload(this));
     } else report.fail(code === 'ROOM_CONFLICT' ? 'one-name' : 'crash', `${this.name} stopped with ${this.waitsFor}`);
   }
 
   /** Without the right to read, a browser must not receive writes. */
   #checkVisible(state: State): void {
-    const { ledger, rights, name } = this.site;
+    const { ledger, name } = this.site;
     const last = idsIn(state).at(-1);
     if (last === undefined) return;
-    if (rights.ceiling(this.browser.name, ledger.proposedAt(last) - removalGraceMs) !== 'none') return;
+    if (this.site.ceilingOf(this.browser, ledger.proposedAt(last) - removalGraceMs) !== 'none') return;
     this.#stage.report.fail('rights', `${this.name} sees write ${last} to ${name} without the right to read it`);
   }
 
   /** Checks a right that the group has just confirmed, in a call that started at `since`. */
   checkRole(role: ModelRole, since: number, what: string): void {
-    const { rights, ledger, name } = this.site;
+    const { accounts, ledger, name } = this.site;
     if (this.group === null || !ledger.isCurrent(idsIn(this.group.state))) {
       // A generation that the server has left behind cannot know of later restrictions.
       if (!this.isKept) return;
     }
-    const ceiling = rights.ceiling(this.browser.name, since);
+    const user = this.group?.me?.id;
+    const ceiling =
+      user !== undefined && user === this.#account
+        ? (accounts?.ceiling(user, since) ?? 'none')
+        : this.site.ceilingOf(this.browser, since);
     if (ranks[role] <= ranks[ceiling]) return;
     this.#stage.report.fail('rights', `${this.name} ${what} in ${name}, but its role is at most ${ceiling}`);
   }
@@ -259,14 +317,9 @@ export class Page {
     const acknowledgement: Acknowledgement = { at, storedAt: null, isCopied: false, mayBeLost };
     if (!this.isKept || mayBeLost) return acknowledgement;
     site.visitedAt = at;
-    scheduler.director.after(storedWithinMs, () => {
-      if (server.healthySince > at - storedWithinMs || acknowledgement.mayBeLost) return;
-      acknowledgement.storedAt = scheduler.now;
+    expectStored(this.#stage, acknowledgement, () => {
       site.kept ??= acknowledgement;
       site.isIndependent = !server.isNearLimit(site.bytes);
-    });
-    scheduler.director.after(copiedWithinMs, () => {
-      acknowledgement.isCopied = acknowledgement.storedAt !== null && server.healthySince <= at;
     });
     return acknowledgement;
   }
@@ -292,7 +345,7 @@ export class Page {
       const write = site.ledger.propose(this.browser.name, scheduler.now);
       report.tell(`${this.name} proposes write ${write.id} to ${site.name}`);
       try {
-        const proposed = group.propose(commandOf(this.build.version, write.id, file));
+        const proposed = group.propose(commandOf(this.build.version, write.id, file, this.#account));
         if (site.plan.hasOutbox) this.#expectDelivery(write, group);
         await proposed.catch(() => proposed.settled);
       } catch (error) {
@@ -314,10 +367,14 @@ export class Page {
 
   /** A command that is still pending after a moment is in the outbox, and must arrive even if the tab ends. */
   #expectDelivery(write: Write, group: SimGroup): void {
-    const { ledger, deployed, mayBeClosedByName } = this.site;
+    const { ledger, deployed, mayRejectWriters } = this.site;
     const { outboxEpoch } = ledger;
     const mayBeRejected =
-      deployed !== 1 || this.build.fault !== null || mayBeClosedByName || group.me?.role === 'reader';
+      deployed !== 1 ||
+      this.build.fault !== null ||
+      mayRejectWriters ||
+      this.#hasChangedHands ||
+      group.me?.role === 'reader';
     if (mayBeRejected || !this.#isOnlyTab || !ledger.isCurrent(idsIn(group.state))) return;
     this.process.after(queuedWithinMs, () => {
       write.isQueued = write.outcome === 'unknown' && group.pending.length > 0 && ledger.outboxEpoch === outboxEpoch;

@@ -21,6 +21,8 @@ export interface GroupPlan {
   readonly hasFeed: boolean;
   /** Whether the backend creates and owns it. Otherwise a page does. */
   readonly isCreatedByBackend: boolean;
+  /** Whether the application's users open it with their accounts. Guests still follow invites. */
+  readonly hasAccounts?: true;
 }
 
 export interface ServerPlan {
@@ -52,6 +54,9 @@ export interface Plan {
 
 /** Seeds from here on have names and a backend. Those below run `flotilla serve` at its root address. */
 export const firstBackendSeed = 4_000_000_000;
+
+/** Seeds from here on also have accounts. */
+export const firstAccountSeed = 4_100_000_000;
 
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
@@ -103,6 +108,13 @@ export function withBackend(plan: Plan, dice: Dice): Plan {
     ...(dice.chance(0.15) && { maxFeedBytes: 600 }),
   };
   return { ...plan, groups, server, hasBackend: true };
+}
+
+/** Keeps one group, which the backend owns. Its pages cannot register it again, so the server never gives it up. */
+export function withAccounts(plan: Plan): Plan {
+  const settings = { accessControlFrom: 1, isRoom: false, isCreatedByBackend: true, hasAccounts: true } as const;
+  const groups = plan.groups.slice(0, 1).map((group) => ({ ...group, ...settings, serverName: 'team' }));
+  return { ...plan, groups, server: { ...plan.server, forgetAfterMs: null, maxGroupBytes: noSizeLimit } };
 }
 
 /** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its name. */

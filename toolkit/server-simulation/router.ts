@@ -6,20 +6,29 @@ import type { NameRegistry } from '../../src/server/name-registry.ts';
 import type { NamedServer } from '../../src/server/named-server.ts';
 import { routeOf } from '../../src/server/names.ts';
 import { type PageResponse, refusal } from '../../src/server/page-requests.ts';
-import type { Visitor } from '../../src/server/visitor-access.ts';
+import { type Authorize, VisitorAccess } from '../../src/server/visitor-access.ts';
 import type { Report } from './report.ts';
-import type { SimProcess } from './world/scheduler.ts';
+import type { SimProcess, SimRequest } from './world/scheduler.ts';
 import type { SimSocket, TakeSocket } from './world/web-socket.ts';
 
-/** The simulated server has no `authorize`. */
-const anonymous: Visitor = { owner: null };
+export interface AccountHooks {
+  readonly authorize: Authorize;
+  /** Reports a successful `POST /join` to the model. */
+  readonly signedIn: (user: string, askedAt: number) => void;
+}
 
 export class SimRouter {
   readonly #names: NameRegistry;
   readonly #report: Report;
+  readonly #process: SimProcess;
+  readonly #access: VisitorAccess;
+  readonly #accounts: AccountHooks | undefined;
   readonly #connections = new Set<Connection>();
 
-  constructor(process: SimProcess, names: NameRegistry, report: Report) {
+  constructor(process: SimProcess, names: NameRegistry, report: Report, accounts: AccountHooks | undefined) {
+    this.#process = process;
+    this.#accounts = accounts;
+    this.#access = new VisitorAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null });
     this.#names = names;
     this.#report = report;
     process.every(1000, () => {
@@ -58,13 +67,18 @@ export class SimRouter {
   }
 
   /** Answers a page's HTTP request. */
-  async request({ pathname }: URL, body: Uint8Array): Promise<PageResponse> {
-    const route = routeOf(pathname);
-    if (route?.kind !== 'keep') return { status: 404 };
-    return this.#names.call(route.name, 'keep', { visitor: anonymous, body }).catch((error: unknown) => {
+  async request({ url, headers, body }: SimRequest): Promise<PageResponse> {
+    const route = routeOf(url.pathname);
+    if (route?.kind !== 'keep' && route?.kind !== 'join') return { status: 404 };
+    const askedAt = this.#process.trueNow;
+    const visitor = await this.#access.identify(() => new Request(url, { headers }), route.name);
+    if (visitor === null) return refusal(401, 'token', 'the token is wrong');
+    const response = await this.#names.call(route.name, route.kind, { visitor, body }).catch((error: unknown) => {
       this.#report.tell(`the server fails a request: ${String(error)}`);
       return refusal(503, 'unavailable', 'this server cannot open its data at the moment');
     });
+    if (response.status === 200 && visitor.account) this.#accounts?.signedIn(visitor.account.user, askedAt);
+    return response;
   }
 
   close(): void {

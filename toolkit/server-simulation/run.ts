@@ -1,5 +1,6 @@
 /** One run: founds the groups, then alternates between random steps and checkpoints. */
 import { createHash } from 'node:crypto';
+import { installAuthorize } from './authorize.ts';
 import { createInBackend, readInBackend } from './backend-requests.ts';
 import { checkpoint } from './checkpoint.ts';
 import { watchDiagnoses } from './diagnosis.ts';
@@ -9,6 +10,7 @@ import type { Scenario } from './scenarios.ts';
 import type { Site } from './site.ts';
 import { Stage } from './stage.ts';
 import { shareLink } from './steps/access-steps.ts';
+import { openAs } from './steps/account-steps.ts';
 import { Workload } from './workload.ts';
 import { Dice } from './world/dice.ts';
 import { useGlobals } from './world/globals.ts';
@@ -67,16 +69,28 @@ async function foundInBackend(stage: Stage, site: Site): Promise<void> {
   site.entrance = { link: links.entrance, made: { at: 0, storedAt: -1, isCopied: true, mayBeLost: false } };
 }
 
+/** Two users arrive. The group learns of accounts with the first sign-in, which may meet the first faults. */
+async function admitUsers(stage: Stage, site: Site): Promise<void> {
+  const { accounts, rights } = site;
+  if (accounts === null) return;
+  rights.addLink({ text: null, role: 'none', isSingleUse: false, until: Infinity, knownAt: stage.scheduler.now });
+  await openAs(stage, site, accounts.register('editor'));
+  await openAs(stage, site, accounts.register(stage.dice.pick(['editor', 'owner'])));
+  await stage.scheduler.sleep(stage.dice.duration(50, 5000));
+}
+
 async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
   const { report, plan, server, sites, focus } = stage;
   report.tell(`focus: ${focus ?? 'none'}`);
   report.tell(`server: ${JSON.stringify(plan.server)}`);
   for (const group of plan.groups) report.tell(`group: ${JSON.stringify(group)}`);
   if (plan.hasBackend) installOnOpen(stage);
+  installAuthorize(stage);
   await server.heal(false);
   watchDiagnoses(stage);
   for (const site of sites) {
     await (site.plan.isCreatedByBackend ? foundInBackend : found)(stage, site);
+    await admitUsers(stage, site);
     if (scenario !== null) return scenario(stage, site);
   }
   const workload = new Workload(stage);

@@ -17,7 +17,7 @@ import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { watchClaims } from './claims.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
-import { SimRouter } from './router.ts';
+import { type AccountHooks, SimRouter } from './router.ts';
 import type { LevelDisk } from './world/level-disk.ts';
 import type { MemoryFiles } from './world/memory-files.ts';
 import type { SimProcess } from './world/scheduler.ts';
@@ -56,6 +56,7 @@ export interface ServerProcessInit {
   readonly plan: ServerPlan;
   readonly report: Report;
   readonly onOpen: OnOpen | undefined;
+  readonly accounts: AccountHooks | undefined;
 }
 
 const openDatabase = ({ process, disk }: ServerProcessInit): Promise<LevelDatabase> =>
@@ -137,7 +138,7 @@ export class ServerProcess {
     const operations = new Operations({ ...platform, owners: names }, () => sweep.recount());
     this.names = names;
     this.#parts = { backend, feeds, sweep, operations };
-    this.router = new SimRouter(process, names, report);
+    this.router = new SimRouter(process, names, report, this.#init.accounts);
     this.servingSince = process.trueNow;
     if (onOpen !== undefined) process.later(() => void names.resume());
   }

@@ -5,11 +5,12 @@ import type { PageResponse } from '../../src/server/page-requests.ts';
 import type { ServerPlan } from './plan.ts';
 import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
+import type { AccountHooks } from './router.ts';
 import { type OnOpen, restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
 import { LevelDisk } from './world/level-disk.ts';
 import { MemoryFiles } from './world/memory-files.ts';
 import type { Network } from './world/network.ts';
-import { Computer, SimProcess } from './world/scheduler.ts';
+import { Computer, SimProcess, type SimRequest } from './world/scheduler.ts';
 import { SimSocket } from './world/web-socket.ts';
 
 const backupWithinMs = 900;
@@ -34,6 +35,7 @@ export class SimServer {
   isBusy = false;
   /** The application's code in the server. Set it before the first start. */
   onOpen: OnOpen | undefined;
+  accounts: AccountHooks | undefined;
   /** How many faults it has had. */
   faults = 0;
   /** Whether an offline restore has the data directory open. */
@@ -130,8 +132,8 @@ export class SimServer {
   }
 
   #initOf(process: SimProcess): ServerProcessInit {
-    const { disk, files, onOpen } = this;
-    return { process, disk, files, onOpen, plan: this.#plan, report: this.#report };
+    const { disk, files, onOpen, accounts } = this;
+    return { process, disk, files, onOpen, accounts, plan: this.#plan, report: this.#report };
   }
 
   /** The address of a name, as applications were given it. */
@@ -193,8 +195,8 @@ export class SimServer {
     return socket;
   }
 
-  /** `POST /keep`, the only request that pages make. */
-  fetch(tab: SimProcess, url: URL, body: Uint8Array, signal: AbortSignal | null): Promise<Response> {
+  /** `POST /keep` or `POST /join`. */
+  fetch(tab: SimProcess, request: SimRequest, signal: AbortSignal | null): Promise<Response> {
     return new Promise((resolve, reject) => {
       const { run } = this;
       const unreachable = (): void => reject(new TypeError('fetch failed'));
@@ -206,7 +208,7 @@ export class SimServer {
       const forget = run.process.atExit(() => back.send(unreachable));
       signal?.addEventListener('abort', unreachable);
       this.#network.pipe(tab, run.process).send(() => {
-        void Promise.resolve(run.router?.request(url, body) ?? null).then((response) => {
+        void Promise.resolve(run.router?.request(request) ?? null).then((response) => {
           forget();
           back.send(response === null ? unreachable : () => resolve(responseOf(response)));
         });

@@ -2,9 +2,10 @@
 import type { GroupId } from '../../src/ids.ts';
 import type { Version } from './application.ts';
 import type { Browser } from './browser.ts';
+import { Accounts } from './model/accounts.ts';
 import { type Acknowledgement, Ledger, type Write } from './model/ledger.ts';
 import { MirrorTable } from './model/mirror-table.ts';
-import { type Link, Rights } from './model/rights.ts';
+import { highest, type Link, type ModelRole, Rights } from './model/rights.ts';
 import type { GroupPlan } from './plan.ts';
 import type { Report } from './report.ts';
 
@@ -24,6 +25,7 @@ export class Site {
   readonly name: string;
   readonly ledger: Ledger;
   readonly rights: Rights = new Rights();
+  readonly accounts: Accounts | null;
   readonly visitors: Map<Browser, Visitor> = new Map();
   id: GroupId | null = null;
   /** What a page loads now. */
@@ -63,7 +65,24 @@ export class Site {
     this.plan = plan;
     this.name = plan.name;
     this.ledger = new Ledger(plan.name, report);
+    this.accounts = plan.hasAccounts ? new Accounts() : null;
     this.table = plan.hasFeed ? new MirrorTable(plan.name, report) : null;
+  }
+
+  /** The link that stands for `openRoom`, if pages can call that. */
+  get nameLink(): Link | null {
+    return this.rights.links.find(({ text }) => text === null) ?? null;
+  }
+
+  /** Whether a browser that came by name may have lost its right to write. */
+  get mayRejectWriters(): boolean {
+    return this.mayBeClosedByName || this.accounts?.hasRestrictions === true;
+  }
+
+  /** The highest role that a browser can have had since `asOf`, as a guest or as any of its users. */
+  ceilingOf({ name, users }: Browser, asOf: number): ModelRole {
+    const ofUsers = users.map((user) => this.accounts?.ceiling(user, asOf) ?? 'none');
+    return highest([this.rights.ceiling(name, asOf), ...ofUsers]);
   }
 
   /**
@@ -73,6 +92,7 @@ export class Site {
   rollBack(dataTime: number, survives: (change: Acknowledgement) => boolean): void {
     this.ledger.rollBack(dataTime);
     this.rights.rollBack(survives);
+    this.accounts?.rollBack(survives);
     const admissions = [...this.visitors.values()].map(({ admission }) => admission);
     for (const each of [this.upgrade, this.entrance?.made ?? null, ...admissions]) {
       if (each !== null && (each.storedAt ?? Infinity) > dataTime) each.mayBeLost = true;

@@ -8,9 +8,11 @@ import { Page, type PageContext } from './page.ts';
 import {
   drawClockError,
   drawPlan,
+  firstAccountSeed,
   firstBackendSeed,
   hourMs,
   type Plan,
+  withAccounts,
   withBackend,
   withPossibleCreators,
 } from './plan.ts';
@@ -41,7 +43,8 @@ export class Stage implements PageContext {
     this.focus = focusOf(seed);
     const drawn = drawPlan(this.dice);
     const plan = seed < firstBackendSeed ? drawn : withBackend(drawn, new Dice(seed, 3));
-    this.plan = withPossibleCreators(this.focus === null ? plan : withFocus(plan, focuses[this.focus]));
+    const focused = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
+    this.plan = withPossibleCreators(seed < firstAccountSeed ? focused : withAccounts(focused));
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
     this.server = new SimServer(network, this.plan.server, this.report);
@@ -58,6 +61,12 @@ export class Stage implements PageContext {
     this.report.tell(`${name} has a latency of ${browser.computer.latencyMs} ms${hasWebRtc ? '' : ', and no WebRTC'}`);
     if (plan.isFirstClockWrong && browsers.length === 1) this.setWrongClock(browser);
     return browser;
+  }
+
+  signIn(browser: Browser, user: string): void {
+    this.report.tell(`${user} signs in on ${browser.name}`);
+    browser.users.push(user);
+    if (browser.tabsOpened > 0) for (const site of this.sites) site.ledger.excuseOutboxes();
   }
 
   /** @param browser null for the server */
@@ -86,6 +95,9 @@ export class Stage implements PageContext {
   }
 
   open(site: Site, browser: Browser, link: Link | null, build?: Build): Page {
+    if (site.accounts !== null && link?.text === null && browser.user === null) {
+      this.signIn(browser, this.dice.pick(site.accounts.users) ?? site.accounts.register('editor'));
+    }
     const page = new Page(this, site, browser, link, build);
     this.pages.add(page);
     return page;
@@ -124,7 +136,7 @@ export class Stage implements PageContext {
   /** Opens the address that the browser used last. A name is only used where it cannot found a second group. */
   reopen(site: Site, browser: Browser): Page {
     const { link = null, admission = null } = site.visitors.get(browser) ?? {};
-    const mayFoundRoom = link?.text === null && site.kept === null && admission === null;
+    const mayFoundRoom = site.accounts === null && link?.text === null && site.kept === null && admission === null;
     return this.open(site, browser, mayFoundRoom ? null : link);
   }
 }

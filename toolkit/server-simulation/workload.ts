@@ -2,7 +2,7 @@
 import { focuses } from './focus.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
-import { stepNamed, steps, stepsWithBackend } from './steps/all.ts';
+import { stepNamed, steps, stepsWithAccounts, stepsWithBackend } from './steps/all.ts';
 import type { Step } from './steps/step.ts';
 
 const maxTries = 1000;
@@ -14,7 +14,12 @@ export class Workload {
 
   constructor(stage: Stage) {
     this.#stage = stage;
-    const all = stage.plan.hasBackend ? stepsWithBackend : steps;
+    const { groups, hasBackend } = stage.plan;
+    const all = groups.some(({ hasAccounts }) => hasAccounts)
+      ? stepsWithAccounts
+      : hasBackend
+        ? stepsWithBackend
+        : steps;
     this.#kinds = all.filter(({ isInEveryRun = false }) => isInEveryRun || stage.dice.chance(0.55));
   }
 

@@ -37,6 +37,9 @@ interface Restriction {
   readonly acknowledgement: Acknowledgement;
 }
 
+export const highest = (roles: readonly ModelRole[]): ModelRole =>
+  roles.reduce((most, role) => (ranks[role] > ranks[most] ? role : most), 'none');
+
 const lower = (one: ModelRole, other: ModelRole): ModelRole => (ranks[one] < ranks[other] ? one : other);
 
 const hasOneBefore = (changes: readonly Acknowledgement[], time: number): boolean =>
@@ -100,10 +103,14 @@ export class Rights {
     return this.#grants.filter((grant) => grant.browser === browser);
   }
 
+  /** Whether the browser may have had a role at any time. */
+  hasGrantsFor(browser: string): boolean {
+    return this.#grantsOf(browser).some(({ role }) => role !== 'none');
+  }
+
   /** The highest role that the browser can have had at any time since `asOf`. */
   ceiling(browser: string, asOf: number): ModelRole {
-    const roles = this.#grantsOf(browser).map((grant) => this.#roleBy(grant, asOf));
-    return roles.reduce((most, role) => (ranks[role] > ranks[most] ? role : most), 'none');
+    return highest(this.#grantsOf(browser).map((grant) => this.#roleBy(grant, asOf)));
   }
 
   /** Records that a browser is in the group. Returns the single-use link that has now admitted two, if there is one. */

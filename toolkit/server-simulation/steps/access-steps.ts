@@ -91,7 +91,8 @@ export function changeRole(
   const candidates = [...site.visitors].flatMap(([browser, visitor]) => {
     const person = group?.people.list.find(({ devices }) => devices.includes(browser.identity.host));
     // If the backend is an owner, the group would let the last browser among the owners step down.
-    const isExcluded = browser === page.browser && (role === 'none' || site.plan.isCreatedByBackend);
+    const isSelf = browser === page.browser && (role === 'none' || site.plan.isCreatedByBackend);
+    const isExcluded = isSelf || browser.user !== null;
     return person === undefined || isExcluded ? [] : { browser, visitor, person };
   });
   const voters = stage
@@ -158,7 +159,7 @@ export async function shareLink(page: Page, stage: Stage, getter: 'invite' | 're
   if (known !== undefined) return known;
   const isFirst = plan.accessControlFrom === 1 && rights.links.every((link) => link.text === null);
   // `invite` falls back to the read-only link.
-  const role = text === readOnly ? 'reader' : isFirst ? 'editor' : rights.ceiling(page.browser.name, 0);
+  const role = text === readOnly ? 'reader' : isFirst ? 'editor' : page.site.ceilingOf(page.browser, 0);
   const link = rights.addLink({ text, role, isSingleUse: false, until: Infinity, knownAt: stage.scheduler.now });
   stage.report.tell(`the ${getter} of ${page.name} is ${link.name}`);
   return link;

@@ -1,5 +1,6 @@
 /** Every kind of step. */
 import { accessSteps } from './access-steps.ts';
+import { accountSteps } from './account-steps.ts';
 import { backendSteps } from './backend-steps.ts';
 import { buildSteps } from './build-steps.ts';
 import { deletionSteps } from './deletion-steps.ts';
@@ -13,8 +14,10 @@ export const steps: readonly Step[] = [...pageSteps, ...accessSteps, ...buildSte
 /** The steps of the runs that have a backend. */
 export const stepsWithBackend: readonly Step[] = [...steps, ...backendSteps, ...deletionSteps];
 
+export const stepsWithAccounts: readonly Step[] = [...stepsWithBackend, ...accountSteps];
+
 export function stepNamed(name: string): Step {
-  const step = stepsWithBackend.find((each) => each.name === name);
+  const step = stepsWithAccounts.find((each) => each.name === name);
   if (step === undefined) throw new Error(`there is no step "${name}"`);
   return step;
 }

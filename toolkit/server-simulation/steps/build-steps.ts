@@ -44,8 +44,11 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const page = stage.open(site, await stage.newBrowser(), link, { version: 1, fault: 'changed reducer' });
   const pages = [page, ...others];
   const { proposals } = site.ledger;
-  const hasHalted = ({ group }: Page): boolean => {
-    const outgrown = site.ledger.proposals > proposals ? group?.status().member.outgrown : null;
+  // A newcomer that starts from a snapshot has the group's state, so its first mismatch proves that its code differs.
+  const mayStartFromSnapshot = (stage.plan.server.compaction?.entries ?? Infinity) < 100;
+  const hasHalted = (each: Page): boolean => {
+    const mayHalt = site.ledger.proposals > proposals || (each === page && mayStartFromSnapshot);
+    const outgrown = mayHalt ? each.group?.status().member.outgrown : null;
     return outgrown?.code === 'DIVERGED' && outgrown.message.includes('reload the page');
   };
   const agrees = (each: Page): boolean => {

@@ -73,7 +73,7 @@ function expectRescue({ server, scheduler, report }: Stage, page: Page): void {
   const [lostAt, { ledger }] = [scheduler.now, site];
   const ids = group === null ? [] : idsIn(group.state);
   const [rollbacks, faults] = [ledger.rollbacks + 1, server.faults];
-  const isWriter = (): boolean => site.rights.ceiling(browser.name, lostAt) !== 'reader' && !site.mayBeClosedByName;
+  const isWriter = (): boolean => site.rights.ceiling(browser.name, lostAt) !== 'reader' && !site.mayRejectWriters;
   if (!page.isKept || group?.me?.role === 'reader' || !ledger.isCurrent(ids) || server.healthySince > lostAt) return;
   page.onRecovered = () => {
     if (ledger.rollbacks > rollbacks || server.faults > faults || page.undisturbedSince > lostAt || !isWriter()) return;

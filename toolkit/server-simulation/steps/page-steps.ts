@@ -23,7 +23,7 @@ function withAnyPage(action: (page: Page, stage: Stage) => void): Step['take'] {
   };
 }
 
-function makeRoom(stage: Stage, site: Site): void {
+export function makeRoom(stage: Stage, site: Site): void {
   const pages = stage.pagesOf(site);
   for (const page of pages) if (page.isRefused) stage.close(page, 'leaves');
   const page = stage.dice.pick(stage.pagesOf(site));

@@ -6,7 +6,7 @@ import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { installCrypto } from './crypto.ts';
 import type { Dice } from './dice.ts';
-import type { Environment, Scheduler, SimProcess } from './scheduler.ts';
+import type { Environment, Scheduler, SimProcess, SimRequest } from './scheduler.ts';
 
 let active: { readonly scheduler: Scheduler; readonly dice: Dice } | null = null;
 
@@ -73,8 +73,8 @@ function install(): void {
     clearTimeout: clear,
     clearInterval: clear,
     queueMicrotask: (action: () => void) => current().defer(action),
-    fetch: (url: URL | string, { body, signal = null }: RequestInit) =>
-      environment().fetch(new URL(url), body as Uint8Array, signal),
+    fetch: (url: URL | string, { headers, body, signal = null }: RequestInit) =>
+      environment().fetch({ url: new URL(url), headers, body } as SimRequest, signal),
     BroadcastChannel: function openChannel(name: string) {
       return environment().openChannel(name);
     },

@@ -52,9 +52,16 @@ export class Scheduler {
   }
 }
 
+/** A page's `POST`. */
+export interface SimRequest {
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+}
+
 /** The web APIs that differ from process to process. */
 export interface Environment {
-  readonly fetch: (url: URL, body: Uint8Array, signal: AbortSignal | null) => Promise<Response>;
+  readonly fetch: (request: SimRequest, signal: AbortSignal | null) => Promise<Response>;
   readonly openChannel: (name: string) => Pick<BroadcastChannel, 'postMessage' | 'close'>;
   readonly session: Map<string, string>;
 }

@@ -1,0 +1,21 @@
+/** The application's `authorize`. A token is its user's id, and a visitor without one is a guest. */
+import { acknowledgeInServer } from './backend-requests.ts';
+import type { Stage } from './stage.ts';
+
+export function installAuthorize(stage: Stage): void {
+  const { server, sites, report } = stage;
+  const [site] = sites;
+  const accounts = site?.accounts ?? null;
+  if (site === undefined || accounts === null) return;
+  server.accounts = {
+    authorize({ headers }) {
+      const user = headers.get('authorization')?.replace('Bearer ', '');
+      return user === undefined || { user, role: accounts.authorizedRole(user) };
+    },
+    signedIn(user, askedAt) {
+      report.tell(`the server has signed in ${user}`);
+      report.count('sign-in');
+      if (accounts.signedIn(user, askedAt, acknowledgeInServer(stage, site))) report.count('role set by authorize');
+    },
+  };
+}

@@ -1,0 +1,135 @@
+/** What the application's users do, and what its backend does to them. */
+import { RaftError } from '../../../src/errors.ts';
+import type { People } from '../../../src/group/people.ts';
+import { acknowledgeInServer, handle } from '../backend-requests.ts';
+import type { AccountChange, AccountRole, Accounts } from '../model/accounts.ts';
+import type { Site } from '../site.ts';
+import type { Stage } from '../stage.ts';
+import { makeRoom } from './page-steps.ts';
+import type { Step } from './step.ts';
+
+const someRole = ({ dice }: Stage): AccountRole => dice.pick(['reader', 'editor', 'editor', 'owner']);
+
+/** Opens the group in a new browser, as a user who may have other browsers. */
+export async function openAs(stage: Stage, site: Site, user: string): Promise<void> {
+  const browser = await stage.newBrowser();
+  stage.signIn(browser, user);
+  stage.open(site, browser, site.nameLink);
+}
+
+/** Applies an action to a user, who in most cases has the group open. */
+function withUser(action: (stage: Stage, site: Site, accounts: Accounts, user: string) => unknown): Step['take'] {
+  return async (stage, site) => {
+    const { accounts } = site;
+    const present = stage.pagesOf(site).flatMap(({ browser }) => browser.user ?? []);
+    const user = stage.dice.pick(present.length > 0 && stage.dice.chance(0.8) ? present : (accounts?.users ?? []));
+    return accounts !== null && user !== undefined && (await action(stage, site, accounts, user)) !== false;
+  };
+}
+
+/** Starts a call of the backend. `authorize` does not learn of it. */
+function manage(
+  stage: Stage,
+  site: Site,
+  [outcome, what]: readonly [string, string],
+  start: (now: number) => AccountChange,
+  call: (people: People) => Promise<unknown>,
+): boolean {
+  const { scheduler, report, server } = stage;
+  if (server.serving === null) return false;
+  void handle(stage, site, async ({ people }) => {
+    report.tell(`the backend tries to ${what}`);
+    site.ledger.excuseOutboxes();
+    const change = start(scheduler.now);
+    await call(people).catch((error: unknown) => {
+      if (error instanceof RaftError && error.outcome === 'not-done') change.settle(scheduler.now);
+      throw error;
+    });
+    change.settle(scheduler.now);
+    change.acknowledge(acknowledgeInServer(stage, site));
+    report.tell(`the backend: ${what}: done`);
+    report.count(outcome);
+  });
+  return true;
+}
+
+function setRole(stage: Stage, site: Site, accounts: Accounts, user: string, role: AccountRole): boolean {
+  const start = (now: number): AccountChange => accounts.setRole(user, role, now);
+  return manage(stage, site, ['role of an account set', `make ${user} ${role}`], start, (people) =>
+    people.setRole(user, role),
+  );
+}
+
+function remove(stage: Stage, site: Site, accounts: Accounts, user: string): boolean {
+  const start = (now: number): AccountChange => accounts.remove(user, now);
+  return manage(stage, site, ['account removed', `remove ${user}`], start, (people) => people.remove(user));
+}
+
+function readmit(stage: Stage, site: Site): boolean {
+  const { accounts } = site;
+  const user = stage.dice.pick(accounts?.users.filter((each) => accounts.mayBeRemoved(each)) ?? []);
+  if (accounts === null || user === undefined) return false;
+  const start = (now: number): AccountChange => accounts.readmit(user, now);
+  return manage(stage, site, ['account readmitted', `readmit ${user}`], start, (people) => people.readmit(user));
+}
+
+/** Another user signs in on a browser, mostly while it has unsent commands. Its other tabs stay open. */
+async function switchUser(stage: Stage, site: Site, accounts: Accounts, user: string): Promise<boolean> {
+  const { dice, scheduler, report } = stage;
+  const page = dice.pick(stage.pagesOf(site).filter(({ browser }) => browser.user !== user));
+  if (page === undefined) return false;
+  const { browser } = page;
+  if (dice.chance(0.7)) {
+    const durationMs = dice.duration(300, 8000);
+    report.tell(`${browser.name} is offline for ${durationMs} ms`);
+    browser.computer.offlineUntil = Math.max(browser.computer.offlineUntil, scheduler.now + durationMs);
+    void page.write();
+    await scheduler.sleep(dice.duration(20, durationMs));
+  }
+  if ((page.group?.pending.length ?? 0) > 0) report.count('user switched with pending commands');
+  if (dice.chance(0.5)) stage.close(page);
+  accounts.hasRestrictions = true;
+  stage.signIn(browser, user);
+  stage.open(site, browser, site.nameLink);
+  return true;
+}
+
+function reloadAccounts(stage: Stage, site: Site): boolean {
+  const pages = stage.pagesOf(site).filter(({ browser }) => browser.user !== null);
+  for (const page of pages) stage.reload(page);
+  return pages.length > 0;
+}
+
+export const accountSteps: readonly Step[] = [
+  {
+    name: 'sign in on a new browser',
+    weight: 5,
+    isInEveryRun: true,
+    take: withUser((stage, site, accounts, user) => {
+      makeRoom(stage, site);
+      return openAs(stage, site, stage.dice.chance(0.6) ? user : accounts.register(someRole(stage)));
+    }),
+  },
+  { name: 'switch the user', weight: 6, isInEveryRun: true, take: withUser(switchUser) },
+  {
+    name: 'set the role of an account',
+    weight: 5,
+    take: withUser((stage, ...rest) => setRole(stage, ...rest, someRole(stage))),
+  },
+  { name: 'demote an account', weight: 1, take: withUser((...all) => setRole(...all, 'reader')) },
+  { name: 'remove an account', weight: 5, take: withUser(remove) },
+  { name: 'readmit an account', weight: 5, isInEveryRun: true, take: readmit },
+  {
+    name: 'authorize another role',
+    weight: 3,
+    take: withUser((stage, site, accounts, user) => {
+      const role = someRole(stage);
+      if (role === accounts.authorizedRole(user)) return false;
+      stage.report.tell(`authorize now returns ${role} for ${user}`);
+      site.ledger.excuseOutboxes();
+      accounts.authorizeAs(user, role, stage.scheduler.now);
+      return true;
+    }),
+  },
+  { name: 'reload the accounts', weight: 2, take: reloadAccounts },
+];
