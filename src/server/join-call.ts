@@ -61,7 +61,7 @@ export async function join(deps: ServerDeps, name: string, { visitor, body }: Pa
   const [id] = index.hasBackendGroup ? ((await index.all()).find(([, { owner }]) => owner === backendOwner) ?? []) : [];
   if (id === undefined) return ordinaryRoom;
   let response = ordinaryRoom;
-  await groups.whileLoaded(id, async () => {
+  await groups.whileLoaded(id, 'request', async () => {
     response = await admit(deps, id, { ...account, user }, request).catch((error: unknown) => {
       if (!(error instanceof RaftError)) throw error;
       if (error.code === 'NOT_ALLOWED') return refusal(403, 'not-allowed', error.message);
@@ -108,7 +108,7 @@ async function admit(
  * @throws RaftError NOT_ALLOWED, TIMEOUT
  */
 export function enableAccounts(deps: ServerDeps, id: GroupId): Promise<void> {
-  return deps.groups.whileLoaded(id, async () => switchToAccounts(deps, await load(deps, id)));
+  return deps.groups.whileLoaded(id, 'request', async () => switchToAccounts(deps, await load(deps, id)));
 }
 
 async function load({ groups, host }: ServerDeps, id: GroupId): Promise<CurrentGroup> {

@@ -12,6 +12,12 @@ const measureMs = 10_000;
 /** How long after startup automatic recoveries wait, so that open tabs with newer data than a backup can reconnect. */
 const reconnectMs = 12_000;
 
+/**
+ * Why a group must stay loaded. A `request` counts as a visit, so it starts the automatic recovery of a restored group:
+ * a new account cannot reach the group's topic until it is admitted. An operator's `recovery` replaces that recovery.
+ */
+export type Pin = 'request' | 'recovery';
+
 export class GroupUpkeep {
   readonly #context: HostingContext;
   readonly #startedAt: number;
@@ -21,20 +27,17 @@ export class GroupUpkeep {
     this.#startedAt = context.deps.clock.now();
   }
 
-  /**
-   * Maintains a loaded group. Call it about once per second.
-   * @param isPinned whether an operation needs the group to stay loaded
-   */
-  tick(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, isPinned: boolean): void {
+  /** Maintains a loaded group. Call it about once per second. */
+  tick(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, pin: Pin | null): void {
     const { clock, settings } = this.#context.deps;
-    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && !isPinned;
+    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && pin === null;
     this.#context.inBackground(hosted.feeds.save());
     if (isIdle) void this.#unloadIdle(slot, hosted, status);
-    else this.#maintain(slot, hosted, status, isPinned);
+    else this.#maintain(slot, hosted, status, pin);
     if (slot.hasJoined) this.#context.inBackground(this.saveCheckpoint(slot, hosted));
   }
 
-  #maintain(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, isPinned: boolean): void {
+  #maintain(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, pin: Pin | null): void {
     const { id } = slot;
     const { clock, settings, recoverLost } = this.#context.deps;
     const now = clock.now();
@@ -48,7 +51,8 @@ export class GroupUpkeep {
       slot.hasJoined = true;
       this.#context.inBackground(this.#markComplete(slot));
     }
-    const isLost = slot.isVisited && !isPinned && hosted.awaitsLostMember(status, slot.entry);
+    const isNeeded = pin === null ? slot.isVisited : pin === 'request';
+    const isLost = isNeeded && hosted.awaitsLostMember(status, slot.entry);
     const isDue = now >= Math.max(slot.recoverAt, this.#startedAt + reconnectMs);
     if (isLost && hosted.catchUp(slot.visitors) && isDue) {
       slot.recoverAt = now + retryMs;

@@ -8,7 +8,7 @@ import type { GroupId } from '../../ids.ts';
 import type { AnyGroup } from '../always-on.ts';
 import { type GroupInvite, GroupLoader } from './group-loader.ts';
 import { GroupSlot, noEntry, retryMs } from './group-slot.ts';
-import { GroupUpkeep } from './group-upkeep.ts';
+import { GroupUpkeep, type Pin } from './group-upkeep.ts';
 import type { GroupProblem, HostedGroup, ProblemCause } from './hosted-group.ts';
 import { HostingContext, type HostingDeps } from './hosting-context.ts';
 
@@ -20,8 +20,8 @@ export class HostedGroups {
   readonly #upkeep: GroupUpkeep;
   readonly #slots = new Map<GroupId, GroupSlot>();
   readonly #stopTicking: () => void;
-  /** The groups that must stay loaded without visitors, with the number of active `whileLoaded` calls for each. */
-  readonly #pins = new Map<GroupId, number>();
+  /** The groups that must stay loaded without visitors, once for each active `whileLoaded` call. */
+  readonly #pins = new Set<{ readonly id: GroupId; readonly pin: Pin }>();
   /** The groups whose index entry could not be refreshed. The next tick tries again. */
   readonly #unrefreshed = new Set<GroupId>();
   /** Why the database currently cannot store data, or null if it can. */
@@ -167,14 +167,10 @@ export class HostedGroups {
   }
 
   /** Keeps a group from being unloaded for idleness while `action` runs. */
-  async whileLoaded(id: GroupId, action: () => Promise<void>): Promise<void> {
-    const count = (change: 1 | -1): void => {
-      const pins = (this.#pins.get(id) ?? 0) + change;
-      if (pins === 0) this.#pins.delete(id);
-      else this.#pins.set(id, pins);
-    };
-    count(1);
-    await action().finally(() => count(-1));
+  async whileLoaded(id: GroupId, pin: Pin, action: () => Promise<void>): Promise<void> {
+    const held = { id, pin };
+    this.#pins.add(held);
+    await action().finally(() => this.#pins.delete(held));
   }
 
   /** Refreshes a group's index entry and manifest. Call it when its rooms, secrets or generation have changed. */
@@ -199,6 +195,8 @@ export class HostedGroups {
     const now = clock.now();
     this.storageProblem = database.problem;
     for (const id of [...this.#unrefreshed]) this.recordChanged(id);
+    const pins = new Map<GroupId, Pin>();
+    for (const { id, pin } of this.#pins) if (pins.get(id) !== 'recovery') pins.set(id, pin);
     for (const [id, slot] of [...this.#slots]) {
       const { state } = slot;
       if (slot.isVisited) slot.visitedAt = now;
@@ -207,7 +205,7 @@ export class HostedGroups {
       const status = state.hosted.group.status();
       // All groups share the database.
       this.storageProblem ??= status.storageProblem ?? null;
-      this.#upkeep.tick(slot, state.hosted, status, this.#pins.has(id));
+      this.#upkeep.tick(slot, state.hosted, status, pins.get(id) ?? null);
     }
     settings.advise('data', this.storageProblem);
   }

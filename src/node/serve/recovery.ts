@@ -38,7 +38,7 @@ export async function recoverGroup(deps: ServerDeps, id: string): Promise<string
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
   const writers = new Set<NodeId>();
   const warnings: string[] = [];
-  await groups.whileLoaded(id, async () => {
+  await groups.whileLoaded(id, 'recovery', async () => {
     const { isClone } = await awaitCatchUp(deps, id, writers);
     if (!isClone && (await database.group(id))?.isCopy !== true) return;
     // A cloned store cannot catch up, so replace its member first.
