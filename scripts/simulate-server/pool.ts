@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { ServerMutant } from '../../toolkit/server-simulation/mutants.ts';
+import type { ServerMutant } from '../../toolkit/server-simulation/server-mutant.ts';
 import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 import { bundleServerWorker } from './bundle.ts';
 

@@ -249,11 +249,7 @@ export const focusCycle: readonly (FocusName | null)[] = [
 ];
 
 /** The same for the seeds from `firstBackendSeed` on. */
-export const backendFocusCycle: readonly (FocusName | null)[] = [
-  ...focusCycle,
-  ...backendFocusNames,
-  ...backendFocusNames,
-];
+const backendFocusCycle: readonly (FocusName | null)[] = [...focusCycle, ...backendFocusNames, ...backendFocusNames];
 
 /** The ranges of seeds, in ascending order, each with its cycle. */
 export const seedRanges: readonly { readonly first: number; readonly cycle: readonly (FocusName | null)[] }[] = [

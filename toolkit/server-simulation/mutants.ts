@@ -1,23 +1,6 @@
 /** Faults that the server once had, as changes to its source. The simulation must find each of them. */
-import type { FocusName } from './focus.ts';
-import type { Invariant } from './report.ts';
-
-export interface Edit {
-  /** From the root of the repository. */
-  readonly file: string;
-  /** Code that occurs in the file exactly once. Comments and messages change too often to serve as anchors. */
-  readonly right: string;
-  readonly wrong: string;
-}
-
-export interface ServerMutant {
-  readonly name: string;
-  readonly bug: string;
-  readonly breaks: readonly Invariant[];
-  /** Of the seeds that are most likely to find it. */
-  readonly focus: FocusName | null;
-  readonly edits: readonly Edit[];
-}
+import { accountMutants } from './account-mutants.ts';
+import type { ServerMutant } from './server-mutant.ts';
 
 export const serverMutants: readonly ServerMutant[] = [
   {
@@ -285,4 +268,5 @@ export const serverMutants: readonly ServerMutant[] = [
       },
     ],
   },
+  ...accountMutants,
 ];

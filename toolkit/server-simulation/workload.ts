@@ -2,7 +2,7 @@
 import { focuses } from './focus.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
-import { stepNamed, steps, stepsWithAccounts, stepsWithBackend } from './steps/all.ts';
+import { stepNamed, stepsOf } from './steps/all.ts';
 import type { Step } from './steps/step.ts';
 
 const maxTries = 1000;
@@ -14,13 +14,7 @@ export class Workload {
 
   constructor(stage: Stage) {
     this.#stage = stage;
-    const { groups, hasBackend } = stage.plan;
-    const all = groups.some(({ hasAccounts }) => hasAccounts)
-      ? stepsWithAccounts
-      : hasBackend
-        ? stepsWithBackend
-        : steps;
-    this.#kinds = all.filter(({ isInEveryRun = false }) => isInEveryRun || stage.dice.chance(0.55));
+    this.#kinds = stepsOf(stage.plan).filter(({ isInEveryRun = false }) => isInEveryRun || stage.dice.chance(0.55));
   }
 
   /** With a focus, a round ends with one of its sequences, so that the checkpoint meets what that has left behind. */

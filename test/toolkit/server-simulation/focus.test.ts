@@ -1,15 +1,14 @@
 import { expect, test } from 'vitest';
-import { backendFocusCycle, focusCycle, focuses, focusOf } from '../../../toolkit/server-simulation/focus.ts';
-import { firstBackendSeed } from '../../../toolkit/server-simulation/plan.ts';
-import { stepsWithBackend } from '../../../toolkit/server-simulation/steps/all.ts';
+import { focusCycle, focuses, focusOf, seedRanges } from '../../../toolkit/server-simulation/focus.ts';
+import { allSteps } from '../../../toolkit/server-simulation/steps/all.ts';
 
 test('every step named in a simulation focus exists', () => {
   const names = Object.values(focuses).flatMap(({ sequences }) => sequences.flat());
-  expect(names.filter((name) => !stepsWithBackend.some((step) => step.name === name))).toEqual([]);
+  expect(names.filter((name) => !allSteps.some((step) => step.name === name))).toEqual([]);
 });
 
-test('a cycle of consecutive seeds covers every simulation focus, and includes unfocused runs', () => {
-  const drawn = backendFocusCycle.map((_, i) => focusOf(firstBackendSeed + i));
+test('the first seeds of the ranges cover every simulation focus, and include unfocused runs', () => {
+  const drawn = seedRanges.flatMap(({ first, cycle }) => cycle.map((_, i) => focusOf(first + i)));
   expect(new Set(drawn)).toEqual(new Set([...Object.keys(focuses), null]));
 });
 

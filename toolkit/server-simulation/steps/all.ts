@@ -1,4 +1,5 @@
 /** Every kind of step. */
+import type { Plan } from '../plan.ts';
 import { accessSteps } from './access-steps.ts';
 import { accountSteps } from './account-steps.ts';
 import { backendSteps } from './backend-steps.ts';
@@ -14,10 +15,16 @@ export const steps: readonly Step[] = [...pageSteps, ...accessSteps, ...buildSte
 /** The steps of the runs that have a backend. */
 export const stepsWithBackend: readonly Step[] = [...steps, ...backendSteps, ...deletionSteps];
 
-export const stepsWithAccounts: readonly Step[] = [...stepsWithBackend, ...accountSteps];
+export const allSteps: readonly Step[] = [...stepsWithBackend, ...accountSteps];
+
+/** The kinds of steps that are possible in a run. */
+export function stepsOf({ groups, hasBackend }: Plan): readonly Step[] {
+  const withAccounts = groups.some(({ hasAccounts }) => hasAccounts) ? accountSteps : [];
+  return [...(hasBackend ? stepsWithBackend : steps), ...withAccounts];
+}
 
 export function stepNamed(name: string): Step {
-  const step = stepsWithAccounts.find((each) => each.name === name);
+  const step = allSteps.find((each) => each.name === name);
   if (step === undefined) throw new Error(`there is no step "${name}"`);
   return step;
 }

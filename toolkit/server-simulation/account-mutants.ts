@@ -1,0 +1,45 @@
+/** Bugs in the handling of accounts. */
+import type { ServerMutant } from './server-mutant.ts';
+
+const table = 'src/features/access-control/people-table.ts';
+
+export const accountMutants: readonly ServerMutant[] = [
+  {
+    name: 'removed-account-returns',
+    bug: 'a removed user signs in again, because `authorize` still accepts them',
+    breaks: ['rights'],
+    focus: 'stale authorize',
+    edits: [{ file: table, right: 'removedAt: before.removedAt ?? at.index', wrong: 'removedAt: null' }],
+  },
+  {
+    name: 'stale-role-wins',
+    bug: 'each sign-in replaces the role from `setRole` with that from `authorize`',
+    breaks: ['rights'],
+    focus: 'stale authorize',
+    edits: [
+      { file: table, right: 'isChanged ? authorizedRole : (before.role ?? authorizedRole)', wrong: 'authorizedRole' },
+      { file: table, right: 'return owner !== id ||', wrong: 'return true ||' },
+    ],
+  },
+  {
+    name: 'previous-user-signs',
+    bug: "a browser sends the previous user's commands as the next user",
+    breaks: ['rights'],
+    focus: 'shared browser',
+    edits: [
+      { file: 'src/features/server/account-room.ts', right: 'stored.account === user', wrong: 'true' },
+      {
+        file: 'src/features/access-control/signed-commands.ts',
+        right: 'table.accountOf(device) !== (account ?? null)',
+        wrong: 'false',
+      },
+    ],
+  },
+  {
+    name: 'sign-in-blocks-recovery',
+    bug: 'a restored group is not recovered while users try to sign in',
+    breaks: ['liveness'],
+    focus: 'restored accounts',
+    edits: [{ file: 'src/node/serve/group-upkeep.ts', right: "pin === 'request'", wrong: 'false' }],
+  },
+];
