@@ -79,7 +79,10 @@ export class Table {
   }
 
   /** Consumes the feed in the background. Returns a function that stops it. */
-  follow(server: Mounted, options: Partial<ChangesOptions<number, string, number>> = {}): () => Promise<void> {
+  follow(
+    server: Pick<Mounted, 'flotilla'>,
+    options: Partial<ChangesOptions<number, string, number>> = {},
+  ): () => Promise<void> {
     const stopped = new AbortController();
     const end = this.consume(server, Infinity, { ...options, signal: stopped.signal }).catch((error: unknown) => error);
     onTestFinished(() => stopped.abort());
