@@ -18,7 +18,8 @@ export interface FlotillaServer extends AsyncDisposable {
    */
   address(name?: string): string;
   /**
-   * Handles the requests and WebSockets below `url` on an HTTP server, ahead of its other listeners.
+   * Handles the requests and WebSockets below `url` on an HTTP server, ahead of its other listeners. On PostgreSQL,
+   * the other processes forward to the port of the first server that is attached.
    * @param http a `node:http` or `node:https` server, such as the result of Express's `listen` or Hono's `serve`
    */
   attach(http: Server): void;

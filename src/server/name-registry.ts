@@ -103,10 +103,10 @@ export class NameRegistry implements OwnerCaller {
     return [...this.#names.values()].flatMap((state) => (state.kind === 'open' ? state.server : []));
   }
 
-  /** Publishes the address at which the other processes of a shared store reach this one. */
-  setAddress(address: string): void {
-    this.#hasAddress = true;
-    this.store.cluster?.setAddress(address);
+  /** Publishes the address at which the other processes of a shared store reach this one; null if they cannot. */
+  setAddress(address: string | null): void {
+    this.#hasAddress = address !== null;
+    if (address !== null) this.store.cluster?.setAddress(address);
   }
 
   /**

@@ -203,15 +203,19 @@ export class NodeServer implements FlotillaServer {
     this.#url.follow(http);
     if (cluster === undefined || this.#published !== null) return;
     this.#published = http;
+    let address: string | null = null;
     const publish = (): void => {
-      const address = this.#closing === null ? processAddressOf(http, this.#url.prefix, cluster) : null;
-      if (address !== null) this.names.setAddress(address);
-      else if (typeof http.address() === 'string') {
-        this.warn('address', 'other processes cannot reach this one, which listens on a Unix socket: set `address`');
-      }
+      // The address stays the same while the server listens, even if the route to the database changes.
+      address = http.listening ? (address ?? processAddressOf(http, this.#url.prefix, cluster)) : null;
+      this.names.setAddress(address);
+      if (address !== null || !http.listening) return;
+      this.warn('address', 'other processes cannot reach this one, which listens on a Unix socket: set `address`');
     };
+    if (this.#closing !== null) return;
     http.on('listening', publish);
     this.onClose(() => http.off('listening', publish));
+    // No event reports that a server has stopped listening. It emits `close` only after its last connection.
+    this.onClose(cluster.onHeartbeat(publish));
     publish();
   }
 

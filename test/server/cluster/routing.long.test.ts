@@ -1,6 +1,7 @@
 /** Several processes of one server on PostgreSQL, all within the test's process. */
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -11,7 +12,7 @@ import { signalingOf } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openRoom } from '../../../src/node/index.ts';
 import { backupFolderOf } from '../../../src/server/backup-layout.ts';
-import type { ServerOptions } from '../../../src/server/index.ts';
+import { postgres, type ServerOptions } from '../../../src/server/index.ts';
 import { NodeServer } from '../../../src/server/node-server.ts';
 import { temporaryFolder } from '../../node/serve/fixture.ts';
 import { visitor } from '../../node/server-process.ts';
@@ -19,7 +20,7 @@ import { released } from '../../released/released-code.ts';
 import { notesBy } from '../../released/server-groups.ts';
 import { certificateOfOne } from '../../signaling-server/certificates.ts';
 import { board, newBrowser, withAccounts } from '../account-fixture.ts';
-import { usePostgres } from '../postgres/fixture.ts';
+import { poolFor, usePostgres } from '../postgres/fixture.ts';
 import { counter, name } from './application.ts';
 import { Deployment, type LocalProcess, metricOf, type Reachable, Relay } from './fixture.ts';
 
@@ -91,7 +92,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
           .toString('latin1')
           .split(/(?=POST \/sync\/peer )/),
       )
-      .filter((request) => !/content-length: 0\r/.test(request));
+      .filter((request) => !request.includes('content-length: 0\r'));
     expect(new Set(requests.map((request) => request.split(' ', 1)[0]))).toEqual(new Set(['POST', 'GET']));
     for (const request of requests) {
       for (const to of [owner, other]) expect(await statusFor(to, Buffer.from(request, 'latin1'))).toBe('403');
@@ -162,8 +163,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
       .at(-1);
     await owner.flotilla.close();
     await other.flotilla.restore({ path: join(folder, file ?? '') });
-    await using restored = await other.flotilla.open({ ...ofCounter, timeoutMs: 30_000 });
-    expect(restored.state).toBe(1);
+    expect(await other.flotilla.groups()).toMatchObject([{ name, id }]);
   });
 
   test('H4 a call that is not idempotent is not repeated after its response was lost', async () => {
@@ -194,6 +194,41 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect(await group.propose('delegated')).toBe(2);
     (await worker.flotilla.open({ name: 'new', machine: counter })).close();
     expect([owns(worker), owns(worker, 'new'), owns(web, 'new')]).toEqual([false, false, true]);
+  });
+
+  test('H7 a process whose HTTP server has stopped listening leaves its names to the others', async () => {
+    const deployment = await Deployment.open(database());
+    const http = createHttpServer();
+    const [draining, other] = [await deployment.start({}, undefined, http), await deployment.start()];
+    await using group = await draining.flotilla.open(ofCounter);
+    http.close();
+    expect(await greeting(other, '/g/board')).toBe('welcome');
+    expect(await group.propose('during the shutdown')).toBe(1);
+  });
+
+  test('H5 a replaced owner does not conclude from its memory that a name is empty, and changes no file', async () => {
+    const deployment = await Deployment.open(database());
+    const link = await Relay.open(database().port);
+    const pool = poolFor(database().url().replace(`:${database().port}/`, `:${link.port}/`));
+    const owner = await deployment.start({ store: postgres(pool, { schema: deployment.schema }) });
+    const other = await deployment.start();
+    const page = new NodeSocket(owner.at('/sync/g/board'));
+    await once(page, 'message');
+    const [received, isClosed] = [[] as string[], once(page, 'close')];
+    page.on('message', (data: Buffer) => received.push(data.toString()));
+    const { files } = internals(owner).names.find(name)?.core.deps ?? expect.fail();
+    link.setCut(true);
+    await using created = await other.flotilla.open({ ...ofCounter, timeoutMs: 30_000 });
+    const opening = owner.flotilla.open({ ...ofCounter, create: false, timeoutMs: 30_000 });
+    page.send(JSON.stringify({ type: 'join', topic: 'a'.repeat(22), founding: 'ask' }));
+    page.ping();
+    await once(page, 'pong');
+    link.setCut(false);
+    await using opened = await opening;
+    expect(opened.id).toBe(created.id);
+    await isClosed;
+    expect(received.filter((text) => text.includes('"joined"'))).toEqual([]);
+    await expect(files.write(join(temporaryFolder(), 'backup'), [])).rejects.toMatchObject({ name: 'RaftError' });
   });
 
   test('a wrong address is logged with its remedy, and costs the owner no name', async () => {
