@@ -5,6 +5,7 @@
  */
 import { rmSync } from 'node:fs';
 import { commandLine } from './shared/command-line.ts';
+import { hasPostgres } from './shared/postgres.ts';
 import { readReport, results, runStep, type Step } from './steps.ts';
 
 const help = `Usage: npm test
@@ -137,4 +138,5 @@ const others: Step[] = [
 
 rmSync(results, { recursive: true, force: true });
 const lines = [await runStep(browserTests), ...(await Promise.all(others.map(runStep)))];
+if (!hasPostgres) lines.push('skipped: the tests on PostgreSQL, which is not installed (apt-get install postgresql)');
 console.log(`\n${lines.join('\n')}`);

@@ -36,6 +36,7 @@ const guides = [
   'testing',
   'change-feed',
   'accounts',
+  'postgresql',
 ].map((name) => `guides/${name}`);
 const internals = ['decisions', 'rules', 'wire-format', 'simulation'].map((name) => `internals/${name}`);
 

@@ -19,6 +19,17 @@ const catalogPrefix = 'catalog ';
 /** The prefix of the notes `active NAME`. See `Claim.markActive`. */
 const activePrefix = 'active ';
 
+/** Returns the name that a key of the directory marks as active, or null. */
+export const activeNameOf = (key: string): string | null =>
+  key.startsWith(noteKey(activePrefix)) ? key.slice(noteKey(activePrefix).length) : null;
+
+/** Returns the name that a key of the directory belongs to, and the key within it. Null for the store's own notes. */
+export function locateKey(key: string): { readonly name: string; readonly key: string } | null {
+  if (key.startsWith(noteKey(catalogPrefix)) || activeNameOf(key) !== null) return null;
+  const [prefix = '', name = ''] = /^names!([^!]+)!/.exec(key) ?? [];
+  return { name, key: key.slice(prefix.length) };
+}
+
 const ownerIn = (entry: Uint8Array): string | null => (JSON.parse(new TextDecoder().decode(entry)) as IndexEntry).owner;
 
 export class DirectoryStore implements NameStore {

@@ -27,6 +27,7 @@ import {
   singleKey,
 } from './leveldb-records.ts';
 import { type Level, LevelConnection, type Operation } from './leveldb-connection.ts';
+import { moveIn } from './moved-marker.ts';
 import { corruptGroupError, RecordDatabase } from './record-storage.ts';
 import { formatVersion, decodeRecord, encodeRecord, versionOf } from './record-format.ts';
 import { encodeGroup, readGroup } from './leveldb-group-record.ts';
@@ -300,7 +301,8 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
 
 /**
  * Verifies the marker that identifies a Flotilla database, or writes it if the database is empty.
- * @throws RaftError STORAGE_CORRUPT if the database belongs to another program or was written by a newer version
+ * @throws RaftError STORAGE_CORRUPT if the database belongs to another program or was written by a newer version;
+ *   STORAGE_LOST if its data has been moved
  */
 async function checkFormat(level: Level): Promise<void> {
   const record = await level.get(formatKey);
@@ -310,6 +312,11 @@ async function checkFormat(level: Level): Promise<void> {
       throw new RaftError('STORAGE_CORRUPT', 'this is not a Flotilla database, or its format marker is missing');
     await level.put(formatKey, encodeRecord([]), { sync: true });
     return;
+  }
+  const move = moveIn(record);
+  if (move !== null) {
+    const remedy = 'start the server with --postgres, or with `store: postgres(pool)`';
+    throw new RaftError('STORAGE_LOST', `this directory has been moved to ${move.destination}: ${remedy}`);
   }
   decodeRecord("the database's format marker", record, (fields) => fields.rest());
   // Upgrade the marker, so that older code refuses a database whose records it would not understand.

@@ -85,6 +85,13 @@ export class ServerProcess {
     return server;
   }
 
+  /** Starts the server on PostgreSQL, and resolves when it is listening. */
+  static async startOn(url: string, ...args: readonly string[]): Promise<ServerProcess> {
+    const server = new ServerProcess(['--postgres', url, ...args]);
+    await server.until(({ event }) => event === 'listening');
+    return server;
+  }
+
   static begin(data: string, ...args: readonly string[]): ServerProcess {
     return new ServerProcess(['--data', data, ...args]);
   }

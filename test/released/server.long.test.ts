@@ -2,11 +2,13 @@
  * Today's `flotilla serve` opens the data directory and the backups of release 3c4d2b2, and serves old and new pages.
  * README.md in this folder describes the groups.
  */
+import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { freePort } from '../../scripts/shared/free-port.ts';
+import { hasPostgres, TemporaryPostgres } from '../../scripts/shared/postgres.ts';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
@@ -17,7 +19,7 @@ import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { freshDirectory, runToEnd, ServerProcess } from '../node/server-process.ts';
 import { extract } from './archives.ts';
-import { type Build, released } from './released-code.ts';
+import { type Build, released, releasedCli } from './released-code.ts';
 import { made, notesBy, type SignedNote, signedNotesBy, teamNotes } from './server-groups.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
@@ -47,11 +49,15 @@ class Deployment {
     return join(this.#directory, ...names);
   }
 
-  async serve(): Promise<ServerProcess> {
+  /** @param postgres the URL of a database to use instead of the data directory */
+  async serve(postgres?: string): Promise<ServerProcess> {
     this.#port = await freePort();
     const [url = ''] = made.address.split('#');
     const listening = ['--host', '127.0.0.1', '--port', String(this.#port), '--url', url];
-    return ServerProcess.start(this.path('data'), ...listening, '--backup', this.path('backups'));
+    const args = [...listening, '--backup', this.path('backups')];
+    return postgres === undefined
+      ? ServerProcess.start(this.path('data'), ...args)
+      : ServerProcess.startOn(postgres, ...args);
   }
 
   /** Returns the path of a group's backup file from the release. Call it before a server adds files. */
@@ -140,6 +146,20 @@ describe('the data directory of release 3c4d2b2', () => {
     expect(room.id).toBe(made.groups.room);
     expect(await room.propose('bread')).toBe(2);
     expect(room.state).toEqual(['soup', 'bread']);
+  });
+
+  test.skipIf(!hasPostgres)('moves to PostgreSQL with its address and invites, and never starts again', async () => {
+    const cluster = await TemporaryPostgres.create();
+    onTestFinished(() => cluster.remove());
+    const deployment = new Deployment();
+    await deployment.command('--move-to', cluster.url());
+    expect((await deployment.serve(cluster.url())).address).toBe(made.address);
+    await expectPlainGroup(deployment);
+    await expectRights(deployment, teamNotes);
+
+    const args = [releasedCli, 'serve', '--port', '0', '--data', deployment.path('data')];
+    const refused = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: patiently.timeout });
+    expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('255') as string });
   });
 
   test('keeps roles, removals and revoked invites', async () => {

@@ -1,4 +1,4 @@
-/** `flotilla serve --list`, `--delete`, `--recover` and `--restore`. */
+/** `flotilla serve --list`, `--delete`, `--recover`, `--restore` and `--move-to`. */
 import { writeLines } from '../../../signaling-server/operations/output.ts';
 import { RaftError } from '../../errors.ts';
 import { failure } from '../../node/command-line.ts';
@@ -8,48 +8,88 @@ import type { ServerSettings } from '../../node/serve/server-settings.ts';
 import { requirePackages } from '../../optional-package.ts';
 import { LevelDatabase } from '../../storage/leveldb.ts';
 import { backedUpNames, locateBackupFolder } from '../backup-layout.ts';
+import { OwnerRouter } from '../cluster/owner-router.ts';
 import { DirectoryStore } from '../directory-store.ts';
+import { HttpPeerTransport } from '../http/peer-transport.ts';
 import { NameRegistry } from '../name-registry.ts';
 import { nodePlatform } from '../node-platform.ts';
 import { Operations } from '../operations.ts';
+import { moveDirectory } from '../postgres/move-directory.ts';
+import { openPostgres } from '../postgres/open-postgres.ts';
+import type { PostgresOption } from '../postgres/postgres-option.ts';
+import { describeEvent, type ServerLog } from '../problem-log.ts';
 import { type AdminRequest, runAdminRequest } from './admin-requests.ts';
 import { sendAdminRequest } from './admin-socket.ts';
 
 type Settings = Omit<ServerSettings, 'advise'>;
 
+const warn: ServerLog = (event) => writeLines(process.stderr, describeEvent(event));
+
 /**
  * Sends an admin request to the running server, prints the report and returns the exit status. If no server is running,
- * it lists, deletes, or restores a backup folder in the data directory itself.
+ * it lists, deletes, or restores a backup folder in the store itself.
+ * @param postgres null for the data directory
  */
-export async function runAdminCommand(request: AdminRequest, settings: Settings): Promise<number> {
-  const result = (await sendAdminRequest(settings.data, request)) ?? (await runOffline(request, settings));
+export async function runAdminCommand(
+  request: AdminRequest,
+  settings: Settings,
+  postgres: PostgresOption | null,
+): Promise<number> {
+  const sent = postgres === null ? await sendAdminRequest(settings.data, request) : null;
+  const result = sent ?? (await runOnStore(request, settings, postgres));
   writeLines(process.stdout, ...result.report.split('\n'));
   return result.isComplete ? 0 : failure;
 }
 
-async function runOffline(request: AdminRequest, given: Settings): Promise<RestoreResult> {
+/** `--move-to`. Prints the report and returns the exit status. */
+export async function runMove(directory: string, postgres: PostgresOption): Promise<number> {
+  const report = await moveDirectory(directory, postgres, { clock: nodePlatform().clock, log: warn });
+  writeLines(process.stdout, ...report.split('\n'));
+  return 0;
+}
+
+/** Acts as a short-lived process of the server. On PostgreSQL, it forwards its calls to the processes that run. */
+async function runOnStore(
+  request: AdminRequest,
+  given: Settings,
+  postgres: PostgresOption | null,
+): Promise<RestoreResult> {
   const { clock, files } = nodePlatform();
-  const folder = 'restore' in request ? request.restore : null;
-  if ('recover' in request || (folder !== null && (await files.list(folder)) === null)) {
-    throw new RaftError(
-      'INVALID_ARGUMENT',
-      `no server is running with the data directory ${given.data}: start it first`,
-    );
-  }
-  // Validate the folder first, so that a wrong path does not create a data directory with a new key.
+  const path = 'restore' in request ? request.restore : null;
+  const folder = path !== null && (await files.list(path).catch(() => null)) !== null ? path : null;
+  const needsServer = 'recover' in request || path !== folder;
+  const noServer = (store: string): RaftError =>
+    new RaftError('INVALID_ARGUMENT', `no server is running with ${store}: start it first`);
+  if (needsServer && postgres === null) throw noServer(`the data directory ${given.data}`);
+  // Validate the folder first, so that a wrong path does not create a store with a new key.
   if (folder !== null && (await backedUpNames(files, folder)).length === 0) {
     await checkBackupFolder(new BackupFolder(files, folder));
   }
-  await requirePackages('a server', { 'classic-level': () => import('classic-level') });
   // The command does not know the server's schedule, so it deletes no old backups and no expired groups.
   const never = Number.POSITIVE_INFINITY;
   const backups = 'delete' in request ? given.backups && { ...given.backups, everyMs: never, kept: never } : null;
   const settings = { ...given, backups, forgetAfterMs: null };
-  const store = await DirectoryStore.open(await LevelDatabase.open(given.data, { mustExist: folder === null }));
-  const owners = await NameRegistry.open({
+  const mustExist = folder === null;
+  const store = await (postgres === null
+    ? openDirectory(given.data, mustExist)
+    : openPostgres(postgres, { clock, log: warn, mustExist }));
+  const names = await NameRegistry.open({
     ...{ clock, files, store, settings, log: () => undefined, url: () => '' },
     ...(folder !== null && { restoreFrom: locateBackupFolder(folder).root }),
   });
-  const operations = new Operations({ clock, files, store, owners, settings });
-  return runAdminRequest(operations, request).finally(() => owners.close());
+  const transport = new HttpPeerTransport();
+  const owners = new OwnerRouter({ names, clock, transport, warn: () => undefined });
+  try {
+    if (needsServer && names.delegates.length === 0) throw noServer('this database');
+    return await runAdminRequest(new Operations({ clock, files, store, owners, settings }), request);
+  } finally {
+    owners.close();
+    transport.close();
+    await names.close();
+  }
+}
+
+async function openDirectory(directory: string, mustExist: boolean): Promise<DirectoryStore> {
+  await requirePackages('a server', { 'classic-level': () => import('classic-level') });
+  return DirectoryStore.open(await LevelDatabase.open(directory, { mustExist }));
 }

@@ -154,6 +154,11 @@ async function openStore(
 async function run(options: ServeOptions, hasData: boolean): Promise<number> {
   const request = adminRequestIn(options);
   const postgres = await postgresIn(options);
+  if (postgres !== null && options.moveTo !== undefined) {
+    if (request !== null) throw new RaftError('INVALID_ARGUMENT', 'run --move-to by itself, without another operation');
+    const { runMove } = await import('./admin-command.ts');
+    return runMove(resolve(options.data), postgres);
+  }
   if (postgres !== null && hasData) {
     const remedy = 'pass only one, or move the directory with --move-to';
     throw new RaftError(
@@ -164,7 +169,7 @@ async function run(options: ServeOptions, hasData: boolean): Promise<number> {
   const settings = { ...settingsIn(options), ...(postgres && { suggest: suggestFor(postgres) }) };
   if (request !== null) {
     const { runAdminCommand } = await import('./admin-command.ts');
-    return runAdminCommand(request, settings);
+    return runAdminCommand(request, settings, postgres);
   }
   const ending = endSignal();
   // Ignore errors on stdout: a closed log pipe must not interrupt the leadership transfer at shutdown.
@@ -220,9 +225,13 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
   if (url !== undefined && allowedOrigins === null && tokenFile === undefined) {
     advise('access', 'any website can store groups here: restrict that with --allowed-origins, or use --token-file');
   }
-  const secrets = [options.data, options.backup, tokenFile, options.tlsCert, options.tlsKey].filter(
-    (path) => path !== undefined,
-  );
+  const secrets = [
+    options.postgres === undefined ? options.data : undefined,
+    options.backup,
+    tokenFile,
+    options.tlsCert,
+    options.tlsKey,
+  ].filter((path) => path !== undefined);
   return {
     url,
     files: files === undefined ? undefined : await openSite(files, secrets, (problem) => advise('files', problem)),

@@ -27,6 +27,8 @@ export interface LeasedStoreInit {
 
 /** How long `close` waits for the database. Otherwise the names become free when the lease expires. */
 const leaveMs = 1000;
+/** How long `open` retries the first heartbeat, whose own time limit is short. */
+const firstBeatMs = 5000;
 
 export class LeasedStore implements NameStore {
   readonly hasPermanentRoot = false;
@@ -97,7 +99,7 @@ export class LeasedStore implements NameStore {
   static async open(init: LeasedStoreInit): Promise<LeasedStore> {
     const store = new LeasedStore(init);
     try {
-      await store.#heartbeat.start();
+      await store.#retries.run(() => store.#heartbeat.start(), { timeoutMs: firstBeatMs });
     } catch (error) {
       await init.tables.close();
       throw error;

@@ -29,7 +29,8 @@ export class Retries {
     const attempt = async (resolve: (result: Result) => void): Promise<void> => {
       for (let delayMs = firstDelayMs; this.#pending.has(fail); delayMs = Math.min(2 * delayMs, maxDelayMs)) {
         try {
-          return resolve(await step());
+          resolve(await step());
+          return;
         } catch (error) {
           if (!(error instanceof Unanswered) || !this.#pending.has(fail)) throw error;
           problem = error.message;

@@ -38,12 +38,15 @@ const asText = { getTypeParser: () => String };
 /** Silence is counted in ticks, so that a pause of this process does not count as one of the database. */
 const tickMs = 250;
 /** How long a connection waits for the database to confirm its end. */
-const endMs = 500;
+const endMs = 300;
 
 /** The SQLSTATEs of a lost connection, a conflict, a lack of resources, a shutdown, a lock timeout and a standby. */
 const transientCodes = /^(08|40|53|57|58|55P03|25006)/;
 
-export const codeOf = (error: unknown): string => String((error as { readonly code?: string } | null)?.code ?? '');
+export function codeOf(error: unknown): string {
+  const code = (error as { readonly code?: unknown } | null)?.code;
+  return typeof code === 'string' ? code : '';
+}
 
 /** Errors from the database have a severity. Any other is about the connection. */
 const isTransient = (error: unknown): boolean =>
@@ -136,7 +139,7 @@ export class Connection {
     try {
       return await new Promise<Result>((resolve, reject) => {
         this.#interrupt = (cause) => reject(unanswered(cause));
-        action().then(resolve, (error: Error) => (breaks(error) ? this.destroy(error) : reject(error)));
+        action().then(resolve, (error: unknown) => (breaks(error) ? this.destroy(error) : reject(error as Error)));
       });
     } finally {
       this.#interrupt = null;

@@ -50,13 +50,14 @@ export class Connections {
 
   /**
    * Runs a statement in a transaction of its own, and leaves no state in the session, so it passes through poolers.
+   * @param workMs how long the statement itself may take, in addition to the usual limit
    * @throws Unanswered, or the database's error
    */
-  async query(text: string, values?: readonly unknown[]): Promise<readonly Row[]> {
+  async query(text: string, values?: readonly unknown[], workMs = 0): Promise<readonly Row[]> {
     if (this.#running < this.#limits.size) this.#running++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
-      return await this.#run(text, values);
+      return await this.#run(text, values, workMs);
     } finally {
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
@@ -64,7 +65,7 @@ export class Connections {
     }
   }
 
-  async #run(text: string, values: readonly unknown[] | undefined): Promise<readonly Row[]> {
+  async #run(text: string, values: readonly unknown[] | undefined, workMs: number): Promise<readonly Row[]> {
     if (this.#isClosed) throw new Unanswered('the store is closed');
     this.#idle = this.#idle.filter(({ connection }) => !connection.isBroken);
     const connection = this.#idle.pop()?.connection ?? new Connection(this.#pool, this.#clock);
@@ -72,7 +73,7 @@ export class Connections {
     const bytes = values?.reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0) ?? 0;
     this.#busy.add(connection);
     try {
-      const rows = await connection.query(text, values, silentMs + bytes / bytesPerMs);
+      const rows = await connection.query(text, values, silentMs + workMs + bytes / bytesPerMs);
       this.#silentMs.delete(text);
       this.localHost = connection.localHost;
       return rows;

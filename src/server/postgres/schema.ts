@@ -32,7 +32,7 @@ export async function prepareSchema(sql: Connections, schema: string): Promise<v
     ];
     const failure = await sql.query(statements.join(';')).then(
       () => null,
-      (error: Error) => error,
+      (error: unknown) => error as Error,
     );
     const before = version;
     version = await schemaVersion(sql, schema);
