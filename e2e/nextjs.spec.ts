@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright/test';
 import { WebSocket } from 'ws';
+import { Balancer } from '../scripts/shared/balancer.ts';
 import { freePort } from '../scripts/shared/free-port.ts';
+import { hasPostgres, TemporaryPostgres } from '../scripts/shared/postgres.ts';
 import { expect, test } from './fixtures.ts';
 import { buildExample, button, createBoard, expectHistory, signIn, startExample } from './nextjs.ts';
 
@@ -144,3 +146,61 @@ test('the Next.js example signs users in, renders on the server and mirrors each
     await server.stop('SIGKILL');
   }
 });
+
+test('on two processes over PostgreSQL, killing the owner under writes loses and repeats no command @long', async ({
+  browser,
+}) => {
+  test.skip(!hasPostgres, 'PostgreSQL is not installed');
+  await using database = await TemporaryPostgres.create();
+  const ports = [await freePort(), await freePort()];
+  const balancer = await Balancer.open(ports, '/sync/healthz');
+  const settings = { URL: `http://127.0.0.1:${balancer.port}`, DATABASE_URL: database.url() };
+  const servers = await Promise.all(ports.map((port) => startExample(folder, { ...settings, PORT: String(port) })));
+  try {
+    await Promise.all(ports.map((port) => balancer.check(port)));
+    const ann = await signIn(browser, `${settings.URL}/`, 'Ann');
+    const board = await createBoard(ann, 'Sprint 13');
+    const bob = await signIn(browser, board, 'Bob');
+    await expect(bob.getByRole('status')).toHaveText('Live');
+
+    const played: Record<string, string[]> = { Ann: [], Bob: [] };
+    const counts = (): number[] => Object.values(played).map(({ length }) => length);
+    const writing = { isOver: false };
+    const writers = Object.entries({ Ann: ann, Bob: bob }).map(async ([name, page]) => {
+      for (let turn = 0; !writing.isOver; turn++) {
+        const card = ['1', '2', '3', '5', '8', '13', '21'][turn % 7] ?? '';
+        await play(page, card);
+        played[name]?.push(card);
+      }
+    });
+    await expect.poll(() => Math.min(...counts())).toBeGreaterThan(5);
+    const [owner] = await database.query<{ address: string }>(
+      `SELECT address FROM flotilla.flotilla_names n JOIN flotilla.flotilla_processes p ON p.id = n.process
+       WHERE name <> ''`,
+    );
+    await (servers[ports.indexOf(Number(new URL(owner?.address ?? '').port))] ?? noOwner()).stop('SIGKILL');
+    const beforeFailover = Math.max(...counts());
+    await expect.poll(() => Math.min(...counts())).toBeGreaterThan(beforeFailover + 5);
+    writing.isOver = true;
+    await Promise.all(writers);
+
+    const mirrored = async (): Promise<unknown> => {
+      const rows = await database.query<{ name: string; cards: string[] }>(
+        `SELECT name, array_agg(command ->> 'card' ORDER BY c.id) AS cards
+         FROM commands c LEFT JOIN users u ON u.id = user_id GROUP BY name`,
+      );
+      return Object.fromEntries(rows.map(({ name, cards }) => [name, cards]));
+    };
+    await expect.poll(mirrored).toEqual(played);
+    const plain = await signIn(browser, board, 'Bob', false);
+    await expect(button(plain, played['Bob']?.at(-1) ?? '')).toHaveAttribute('aria-pressed', 'true');
+  } finally {
+    await Promise.all(browser.contexts().map((context) => context.close()));
+    await Promise.all(servers.map((server) => server.stop('SIGKILL')));
+    balancer.close();
+  }
+});
+
+function noOwner(): never {
+  throw new Error('neither process owns the board');
+}

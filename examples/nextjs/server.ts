@@ -1,7 +1,7 @@
 /** The custom server: Next.js and Flotilla on one port. Node runs this file; Next.js does not bundle it. */
 import { mkdirSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
-import { createServer, type FlotillaServer } from 'flotilla/server';
+import { createServer, type FlotillaServer, postgres } from 'flotilla/server';
 import next from 'next';
 import { openDatabase } from './lib/database';
 import { roleOf } from './lib/members';
@@ -15,13 +15,14 @@ const data = process.env.DATA_DIRECTORY ?? 'data';
 const secret = process.env.JWT_SECRET ?? (dev ? 'a secret for development, and only for that' : '');
 if (secret.length < 32) throw new Error('Set JWT_SECRET to 32 or more random characters: openssl rand -base64 32');
 
-mkdirSync(data, { recursive: true });
+if (process.env.DATABASE_URL === undefined) mkdirSync(data, { recursive: true });
 const sessions = new Sessions(secret, origin);
 const database = await openDatabase(process.env.DATABASE_URL, `${data}/sql`);
 
 const flotilla: FlotillaServer = await createServer({
   url: `${origin}/sync`,
-  store: { directory: `${data}/flotilla` },
+  // With PostgreSQL, any number of processes can run behind a load balancer.
+  store: database.pool ? postgres(database.pool) : { directory: `${data}/flotilla` },
   allowedOrigins: [origin],
   async authorize(request, board) {
     const user = await sessions.userOf(request.headers);

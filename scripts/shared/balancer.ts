@@ -16,16 +16,18 @@ export class Balancer {
   readonly #unhealthy = new Set<number>();
   readonly #sockets = new Set<Socket>();
   readonly #checks: NodeJS.Timeout;
+  readonly #healthPath: string;
   #turn = 0;
 
-  private constructor(targets: readonly number[]) {
+  private constructor(targets: readonly number[], healthPath: string) {
+    this.#healthPath = healthPath;
     this.#targets = targets;
     this.#checks = setInterval(() => targets.forEach((port) => void this.check(port)), checkMs);
   }
 
   /** Listens on a free port, and forwards connections to the given ports. */
-  static async open(targets: readonly number[]): Promise<Balancer> {
-    const balancer = new Balancer(targets);
+  static async open(targets: readonly number[], healthPath = '/healthz'): Promise<Balancer> {
+    const balancer = new Balancer(targets, healthPath);
     await once(balancer.#server.listen(0, host), 'listening');
     return balancer;
   }
@@ -34,10 +36,10 @@ export class Balancer {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Requests `/healthz` of a server, and takes the server into or out of the rotation. */
+  /** Requests the health page of a server, and takes the server into or out of the rotation. */
   async check(port: number): Promise<void> {
     const isHealthy = await new Promise<boolean>((resolve) => {
-      const options = { host, port, path: '/healthz', agent: false, signal: AbortSignal.timeout(checkMs) };
+      const options = { host, port, path: this.#healthPath, agent: false, signal: AbortSignal.timeout(checkMs) };
       get(options, (response) => resolve(response.resume().statusCode === 200)).on('error', () => resolve(false));
     });
     if (isHealthy) this.#unhealthy.delete(port);

@@ -6,6 +6,8 @@ export interface Sql {
 }
 
 export interface Database extends Sql {
+  /** Absent with PGlite. */
+  readonly pool?: pg.Pool;
   transaction(work: (sql: Sql) => Promise<void>): Promise<void>;
   close(): Promise<void>;
 }
@@ -26,6 +28,7 @@ function connect(connectionString: string): Database {
   pool.on('connect', (client) => client.on('error', () => undefined));
   pool.on('error', (error) => console.warn(`PostgreSQL: ${error.message}`));
   return {
+    pool,
     query: (text, values) => pool.query(text, values),
     async transaction(work) {
       const client = await pool.connect();
