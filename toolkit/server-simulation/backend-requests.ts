@@ -4,7 +4,7 @@ import { commandOf, idsIn, machineOf } from './application.ts';
 import type { Acknowledgement } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
 import { expectStored, type SimGroup } from './page.ts';
-import { exited } from './server-process.ts';
+import { exited, type ServerProcess } from './server-process.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
 
@@ -13,7 +13,7 @@ const author = 'the backend';
 /** The errors that a fault, a deployment or an operator explains. */
 const expected: readonly RaftErrorCode[] = [
   ...(['TIMEOUT', 'CLOSED', 'RECOVERED', 'UPGRADE_REQUIRED', 'NOT_ALLOWED'] as const),
-  ...(['NO_SUCH_GROUP', 'STORAGE_LOST', 'STORAGE_FAILED'] as const),
+  ...(['NO_SUCH_GROUP', 'STORAGE_LOST', 'STORAGE_FAILED', 'VERSION_NOT_IN_FORCE'] as const),
 ];
 
 /** Records that the server has confirmed a change of rights just now. */
@@ -29,6 +29,7 @@ export async function handle<Result>(
   { server, scheduler, report }: Stage,
   site: Site,
   handler: (group: SimGroup) => Promise<Result>,
+  at: ServerProcess | null = server.serving,
 ): Promise<Result | null> {
   const { plan, ledger, deployed } = site;
   const machine = machineOf(plan, { version: deployed, fault: null }, report);
@@ -36,7 +37,7 @@ export async function handle<Result>(
   const byName = plan.isCreatedByBackend && (site.id === null || site.kept !== null);
   if (!byName && site.id === null) return null;
   if (byName) site.opensByName++;
-  const result = await server.serving?.request(async (backend) => {
+  const result = await at?.request(async (backend) => {
     const startedAt = scheduler.now;
     const group = await backend.open({
       name: plan.serverName,
@@ -62,38 +63,48 @@ export async function handle<Result>(
 }
 
 /** Resolves with the ids of a linearizable read. */
-export function readInBackend(stage: Stage, site: Site): Promise<readonly number[] | null> {
-  return handle(stage, site, async (group) => {
-    const startedAt = stage.scheduler.now;
-    const { value: ids } = await group.read(idsIn);
-    site.ledger.checkRead(author, startedAt, ids, false);
-    stage.report.count('backend read');
-    return ids;
-  });
+export function readInBackend(stage: Stage, site: Site, at?: ServerProcess | null): Promise<readonly number[] | null> {
+  return handle(
+    stage,
+    site,
+    async (group) => {
+      const startedAt = stage.scheduler.now;
+      const { value: ids } = await group.read(idsIn);
+      site.ledger.checkRead(author, startedAt, ids, false);
+      stage.report.count('backend read');
+      return ids;
+    },
+    at,
+  );
 }
 
 /** Resolves with true once the write is acknowledged. */
-export function writeInBackend(stage: Stage, site: Site): Promise<boolean | null> {
+export function writeInBackend(stage: Stage, site: Site, at?: ServerProcess | null): Promise<boolean | null> {
   const { scheduler, report } = stage;
   const { ledger, plan, deployed } = site;
-  return handle(stage, site, async (group) => {
-    const write = ledger.propose(author, scheduler.now);
-    const isGuest = !plan.isCreatedByBackend && plan.accessControlFrom === 1;
-    report.tell(`${author} proposes write ${write.id} to ${site.name}`);
-    try {
-      await group.propose(commandOf(deployed, write.id, ''));
-    } catch (error) {
-      if (error instanceof RaftError) write.outcome = error.outcome;
-      if (error instanceof RaftError && error.code === 'NOT_ALLOWED') report.count('backend write refused');
-      throw error;
-    }
-    const mayBeLost = !ledger.isCurrent(idsIn(group.state));
-    ledger.acknowledge(write, { at: scheduler.now, storedAt: null, isCopied: false, mayBeLost });
-    report.tell(`${author}: write ${write.id} is acknowledged`);
-    report.count('backend write acknowledged');
-    if (isGuest) report.fail('rights', `${author} made write ${write.id} to ${site.name} without a role`);
-    return true;
-  });
+  return handle(
+    stage,
+    site,
+    async (group) => {
+      const write = ledger.propose(author, scheduler.now);
+      const isGuest = !plan.isCreatedByBackend && plan.accessControlFrom === 1;
+      report.tell(`${author} proposes write ${write.id} to ${site.name}`);
+      try {
+        await group.propose(commandOf(deployed, write.id, ''));
+      } catch (error) {
+        if (error instanceof RaftError) write.outcome = error.outcome;
+        if (error instanceof RaftError && error.code === 'NOT_ALLOWED') report.count('backend write refused');
+        throw error;
+      }
+      const mayBeLost = !ledger.isCurrent(idsIn(group.state));
+      ledger.acknowledge(write, { at: scheduler.now, storedAt: null, isCopied: false, mayBeLost });
+      report.tell(`${author}: write ${write.id} is acknowledged`);
+      report.count('backend write acknowledged');
+      if (isGuest) report.fail('rights', `${author} made write ${write.id} to ${site.name} without a role`);
+      return true;
+    },
+    at,
+  );
 }
 
 /** Creates the group, or opens the one that an earlier attempt has left. Resolves with the links that it hands out. */

@@ -1,8 +1,8 @@
-/** Records the claims of a store, and checks that a name has one owner at a time. */
+/** Records the claims of a store, and checks that a process claims a name once at a time. */
 import type { NameStore } from '../../src/server/name-store.ts';
 import type { Report } from './report.ts';
 
-export function watchClaims(store: NameStore, report: Report): NameStore {
+export function watchClaims(store: NameStore, report: Report, who: string): NameStore {
   const claim = store.claim.bind(store);
   const owned = new Set<string>();
   store.claim = async (name, options) => {
@@ -10,12 +10,13 @@ export function watchClaims(store: NameStore, report: Report): NameStore {
     if ('process' in claimed) return claimed;
     if (owned.has(name)) report.fail('durability', `the name "${name}" is claimed twice`);
     owned.add(name);
-    if (name === '') return claimed;
-    report.tell(`the server claims the name ${name}`);
+    if (name === '' && store.hasPermanentRoot) return claimed;
+    report.tell(`${who} claims the name ${name}`);
     report.count('name claimed');
+    claimed.lost.addEventListener('abort', () => report.count('claim lost'));
     const release: typeof claimed.release = async (how) => {
       await claimed.release(how).finally(() => owned.delete(name));
-      report.tell(`the server ${how === 'keep' ? 'releases' : 'discards'} the name ${name}`);
+      report.tell(`${who} ${how === 'keep' ? 'releases' : 'discards'} the name ${name}`);
       report.count(how === 'keep' ? 'name released' : 'name discarded');
     };
     return { ...claimed, release };

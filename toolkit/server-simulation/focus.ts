@@ -3,7 +3,7 @@
  * settings under which a part of the system matters, and sequences of steps that put stress on it.
  */
 import type { GroupPlan, Plan, ServerPlan } from './plan.ts';
-import { dayMs, firstAccountSeed, firstBackendSeed, smallGroupBytes } from './plan.ts';
+import { dayMs, firstAccountSeed, firstBackendSeed, firstClusterSeed, smallGroupBytes } from './plan.ts';
 
 export interface Focus {
   readonly server?: Partial<ServerPlan>;
@@ -25,13 +25,17 @@ export type FocusName =
   | 'builds'
   | 'outbox'
   | BackendFocusName
-  | AccountFocusName;
+  | AccountFocusName
+  | ClusterFocusName;
 
 const backendFocusNames = ['idle names', 'deletion', 'feed', 'backend'] as const;
 type BackendFocusName = (typeof backendFocusNames)[number];
 
 const accountFocusNames = ['shared browser', 'stale authorize', 'restored accounts'] as const;
 type AccountFocusName = (typeof accountFocusNames)[number];
+
+const clusterFocusNames = ['split brain', 'failover', 'database'] as const;
+type ClusterFocusName = (typeof clusterFocusNames)[number];
 
 export const focuses: Readonly<Record<FocusName, Focus>> = {
   loading: {
@@ -229,6 +233,29 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
       ['settle', 'demote an account', 'SIGTERM', 'wait', 'close all tabs', 'wait', 'recover a group', 'come back'],
     ],
   },
+  'split brain': {
+    group: { isRoom: false, isCreatedByBackend: true },
+    sequences: [
+      ['founder returns', 'newcomer', 'settle', 'split the brain', 'write', 'read everywhere'],
+      ['founder returns', 'keep writing', 'freeze a process', 'write in the backend', 'wait', 'read everywhere'],
+    ],
+  },
+  failover: {
+    group: { hasFeed: true },
+    sequences: [
+      ['founder returns', 'settle', 'write', 'settle', 'fail over'],
+      ['founder returns', 'keep writing', 'rolling deploy', 'write in the backend', 'read everywhere'],
+      ['founder returns', 'settle', 'stall the table', 'keep writing', 'wait', 'close all tabs', 'kill a process'],
+    ],
+  },
+  database: {
+    server: { closeAfterMs: 1000 },
+    sequences: [
+      ['flaky database', 'founder returns', 'keep writing', 'stop a process', 'write in the backend', 'newcomer'],
+      ['founder returns', 'keep writing', 'restart the database', 'kill a process', 'write in the backend', 'wait'],
+      ['unload', 'flaky database', 'write in the backend', 'newcomer', 'restore a group', 'freeze a process', 'write'],
+    ],
+  },
 };
 
 /** Seeds take these in turn, so every batch of this size has each focus. Null: all steps are random. */
@@ -259,6 +286,7 @@ export const seedRanges: readonly { readonly first: number; readonly cycle: read
     first: firstAccountSeed,
     cycle: [...accountFocusNames, null, 'outbox', ...accountFocusNames, null, 'lost disk', null],
   },
+  { first: firstClusterSeed, cycle: [...clusterFocusNames, null, null] },
 ];
 
 export function focusOf(seed: number): FocusName | null {

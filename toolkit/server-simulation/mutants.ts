@@ -1,5 +1,6 @@
 /** Faults that the server once had, as changes to its source. The simulation must find each of them. */
 import { accountMutants } from './account-mutants.ts';
+import { clusterMutants } from './cluster/mutants.ts';
 import type { ServerMutant } from './server-mutant.ts';
 
 export const serverMutants: readonly ServerMutant[] = [
@@ -269,4 +270,5 @@ export const serverMutants: readonly ServerMutant[] = [
     ],
   },
   ...accountMutants,
+  ...clusterMutants,
 ];

@@ -33,6 +33,8 @@ export interface ServerPlan {
   readonly backupsKept: number;
   /** Whether the server keeps its vote across SIGTERM. */
   readonly keepsVote: boolean;
+  /** The number of processes that share a database. Omitted for one process on a directory. */
+  readonly processes?: number;
   readonly maxFeedBytes?: number;
   readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
 }
@@ -57,6 +59,9 @@ export const firstBackendSeed = 4_000_000_000;
 
 /** Seeds from here on also have accounts. */
 export const firstAccountSeed = 4_100_000_000;
+
+/** Seeds from here on have several server processes, and a third of them have accounts. */
+export const firstClusterSeed = 4_200_000_000;
 
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
@@ -115,6 +120,13 @@ export function withAccounts(plan: Plan): Plan {
   const settings = { accessControlFrom: 1, isRoom: false, isCreatedByBackend: true, hasAccounts: true } as const;
   const groups = plan.groups.slice(0, 1).map((group) => ({ ...group, ...settings, serverName: 'team' }));
   return { ...plan, groups, server: { ...plan.server, forgetAfterMs: null, maxGroupBytes: noSizeLimit } };
+}
+
+/** Expiry and the size limit do not depend on the store, and their checks assume a single process. */
+export function withCluster(plan: Plan, dice: Dice): Plan {
+  const limits = { forgetAfterMs: null, maxGroupBytes: noSizeLimit, keepsVote: true };
+  const server = { ...plan.server, ...limits, processes: dice.between(2, 3) };
+  return { ...(dice.chance(1 / 3) ? withAccounts(plan) : plan), server, rounds: 1 };
 }
 
 /** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its name. */

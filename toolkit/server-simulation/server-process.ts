@@ -1,12 +1,14 @@
-/** One run of a server: the real `NameRegistry` on a `DirectoryStore`, with a simulated router in place of HTTP. */
+/** One run of a server: the real `NameRegistry` on a directory or a shared store, with a simulated router in place of HTTP. */
 import type { AnyGroup } from '../../src/node/always-on.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import type { Readiness, ServerCore } from '../../src/node/serve/server-core.ts';
 import type { ServerSettings } from '../../src/node/serve/server-settings.ts';
 import { Backend, type OpenScope, type ScopeStorage } from '../../src/server/backend/backend.ts';
-import { connectLocally } from '../../src/server/backend/local-socket.ts';
+import { connectLocally, connectToOwner } from '../../src/server/backend/local-socket.ts';
+import { OwnerRouter } from '../../src/server/cluster/owner-router.ts';
 import { DirectoryStore } from '../../src/server/directory-store.ts';
 import { ChangeFeeds } from '../../src/server/feed/change-feeds.ts';
+import { LeasedStore } from '../../src/server/leases/leased-store.ts';
 import { NameRegistry, type NameRegistryInit } from '../../src/server/name-registry.ts';
 import type { NameStore } from '../../src/server/name-store.ts';
 import { NameSweep } from '../../src/server/name-sweep.ts';
@@ -15,6 +17,8 @@ import { Operations } from '../../src/server/operations.ts';
 import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/problem-log.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { watchClaims } from './claims.ts';
+import type { SimDatabase } from './cluster/database.ts';
+import type { PeerNetwork } from './cluster/peer-network.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
 import { type AccountHooks, SimRouter } from './router.ts';
@@ -40,6 +44,7 @@ export interface ServerApi {
 }
 
 interface ServerParts {
+  readonly owners: OwnerRouter;
   readonly backend: Backend;
   readonly feeds: ChangeFeeds;
   readonly sweep: NameSweep;
@@ -51,7 +56,14 @@ export type OnOpen = (api: ServerApi, name: string, signal: AbortSignal) => unkn
 /** What a server process gets from its computer and from the run. */
 export interface ServerProcessInit {
   readonly process: SimProcess;
+  /** For the story. */
+  readonly name: string;
+  /** Where other processes reach it. */
+  readonly address: string;
+  readonly peers: PeerNetwork;
   readonly disk: LevelDisk;
+  /** Replaces `disk`. */
+  readonly database: SimDatabase | null;
   readonly files: MemoryFiles;
   readonly plan: ServerPlan;
   readonly report: Report;
@@ -62,8 +74,12 @@ export interface ServerProcessInit {
 const openDatabase = ({ process, disk }: ServerProcessInit): Promise<LevelDatabase> =>
   LevelDatabase.openWith(() => Promise.resolve(disk.open(process)), 'data');
 
-const openStore = async (init: ServerProcessInit): Promise<NameStore> =>
-  watchClaims(await DirectoryStore.open(await openDatabase(init)), init.report);
+async function openStore(init: ServerProcessInit, log: ServerLog): Promise<NameStore> {
+  const { process, database } = init;
+  if (database === null) return DirectoryStore.open(await openDatabase(init));
+  const randomId = (): string => crypto.randomUUID();
+  return LeasedStore.open({ tables: database.connect(process), clock: process, randomId, address: null, log });
+}
 
 const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'advise'> => ({
   ...plan,
@@ -73,8 +89,8 @@ const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'a
 });
 
 /** What the registry, the sweep and the operations are opened with. */
-const platformOf = async (init: ServerProcessInit): Promise<Omit<NameRegistryInit, 'log'>> => ({
-  store: await openStore(init),
+const platformOf = async (init: ServerProcessInit, log: ServerLog): Promise<Omit<NameRegistryInit, 'log'>> => ({
+  store: watchClaims(await openStore(init, log), init.report, init.name),
   clock: init.process,
   files: init.files.open(init.process),
   settings: settingsOf(init),
@@ -85,7 +101,7 @@ const platformOf = async (init: ServerProcessInit): Promise<Omit<NameRegistryIni
 export async function restoreOffline(init: ServerProcessInit): Promise<RestoreResult> {
   const { folder } = init.files;
   const platform = {
-    ...(await platformOf(init)),
+    ...(await platformOf(init, () => undefined)),
     settings: { ...settingsOf(init), backups: null, forgetAfterMs: null },
   };
   const owners = await NameRegistry.open({ ...platform, log: () => undefined, restoreFrom: folder });
@@ -110,7 +126,7 @@ export class ServerProcess {
     this.#init = init;
     process.later(() => {
       this.#start().catch((error: unknown) => {
-        report.tell(`the server cannot start: ${String(error)}`);
+        report.tell(`${init.name} cannot start: ${String(error)}`);
         process.exit();
       });
     });
@@ -118,9 +134,9 @@ export class ServerProcess {
 
   /** Assembles the server as `NodeServer.open` does. */
   async #start(): Promise<void> {
-    const { process, report, plan, onOpen } = this.#init;
-    const platform = await platformOf(this.#init);
+    const { process, report, plan, onOpen, peers, accounts, address } = this.#init;
     const log: ServerLog = (event) => this.#log(event);
+    const platform = await platformOf(this.#init, log);
     const scopes = new SynchronousScopes();
     const runOnOpen = (name: string, signal: AbortSignal): unknown => {
       const scope = { name, signal };
@@ -128,17 +144,23 @@ export class ServerProcess {
       return backend.runInScope(scope, () => onOpen?.({ process, backend, feeds: { changes } }, name, signal));
     };
     const names = await NameRegistry.open({ ...platform, log, onOpen: onOpen && runOnOpen });
+    const owners = new OwnerRouter({ names, clock: process, transport: peers, warn: problemLog(log, '') });
+    const router = new SimRouter({ process, names, owners, peers, report, accounts });
     const backend: Backend = new Backend({
-      ...{ clock: process, owner: names, scopes, lingerMs: Math.min(lingerMs, plan.closeAfterMs) },
-      connect: (name, isPassive) => connectLocally(names, process, name, isPassive),
+      ...{ clock: process, owner: owners, scopes, lingerMs: Math.min(lingerMs, plan.closeAfterMs) },
+      connect: (name, isPassive) =>
+        isPassive
+          ? connectLocally(names, process, name, true)
+          : connectToOwner(owners, process, name, (target, pair) => router.forwardBackend(target, pair)),
       address: (name) => this.address(name),
     });
-    const feeds: ChangeFeeds = new ChangeFeeds({ names, backend, clock: process });
-    const sweep = new NameSweep({ ...platform, owners: names, advise: problemLog(log, '') });
-    const operations = new Operations({ ...platform, owners: names }, () => sweep.recount());
+    const feeds: ChangeFeeds = new ChangeFeeds({ names: owners, backend, clock: process });
+    const sweep = new NameSweep({ ...platform, owners, advise: problemLog(log, '') });
+    const operations = new Operations({ ...platform, owners }, () => sweep.recount());
     this.names = names;
-    this.#parts = { backend, feeds, sweep, operations };
-    this.router = new SimRouter(process, names, report, this.#init.accounts);
+    this.#parts = { owners, backend, feeds, sweep, operations };
+    this.router = router;
+    names.setAddress(address);
     this.servingSince = process.trueNow;
     if (onOpen !== undefined) process.later(() => void names.resume());
   }
@@ -149,7 +171,18 @@ export class ServerProcess {
     const key = name === '' || subject.startsWith('group ') ? subject : `${name}: ${subject}`;
     if (problem === null) this.advice.delete(key);
     else this.advice.set(key, problem);
-    this.#init.report.tell(`server log: ${describeEvent(event)}`);
+    this.#init.report.tell(`${this.#init.database === null ? 'server' : this.#init.name} log: ${describeEvent(event)}`);
+  }
+
+  get isServing(): boolean {
+    return this.process.isAlive && this.names !== null && !this.isClosing;
+  }
+
+  /** Whether `/healthz` responds with 200. */
+  get isHealthy(): boolean {
+    const { isStalled, computer, trueNow } = this.process;
+    const problem = this.names?.store.cluster?.problem ?? null;
+    return this.isServing && !isStalled && computer.offlineUntil <= trueNow && problem === null;
   }
 
   /** What applications pass as `server`. */
@@ -198,6 +231,7 @@ export class ServerProcess {
       this.#parts?.feeds.close();
       const closingGroups = names?.closeGroups();
       this.#parts?.backend.close();
+      this.#parts?.owners.close();
       await closingGroups;
       router?.close();
       await names?.close();

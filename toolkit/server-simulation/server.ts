@@ -1,7 +1,11 @@
-/** The server's computer: its disks, which outlive the process, and the faults that the workload causes there. */
+/** The server's computers and its storage, which outlives the processes, and the faults that the workload causes there. */
+import type { AnyGroup } from '../../src/node/always-on.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import { pathOfName } from '../../src/server/names.ts';
 import type { PageResponse } from '../../src/server/page-requests.ts';
+import { Balancer, type ServerMachine } from './cluster/balancer.ts';
+import { SimDatabase } from './cluster/database.ts';
+import { type FindPeer, PeerNetwork } from './cluster/peer-network.ts';
 import type { ServerPlan } from './plan.ts';
 import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
@@ -21,14 +25,16 @@ const responseOf = ({ status, json }: PageResponse): Response =>
 
 export class SimServer {
   readonly computer: Computer = new Computer();
+  /** The first has `computer`. There are several only with `database`. */
+  readonly machines: readonly [ServerMachine, ...ServerMachine[]];
+  /** Replaces `disk` if several processes share it. */
+  readonly database: SimDatabase | null;
   disk: LevelDisk;
   readonly files: MemoryFiles;
   /** What the server had stored at this time must be in a backup, since it has run for a whole interval afterwards. */
   backedUpUntil = -1;
   /** Whether it has run for long enough to copy its keys to the backup folder. */
   hasBackedUpKeys = false;
-  /** The process that runs now, or ran last. */
-  run: ServerProcess | null = null;
   /** What applications were given at the first start. */
   address = '';
   /** Whether the operator is in the middle of a procedure. */
@@ -42,6 +48,7 @@ export class SimServer {
   #isLocked = false;
   readonly #network: Network;
   readonly #report: Report;
+  readonly #balancer: Balancer | null;
   #plan: ServerPlan;
   /** When the last fault ends or ended. */
   #troubledUntil = 0;
@@ -50,6 +57,17 @@ export class SimServer {
     this.#network = network;
     this.#plan = plan;
     this.#report = report;
+    const { processes } = plan;
+    const machine = (i: number, computer: Computer): ServerMachine => ({
+      name: processes === undefined ? 'the server' : `process ${i}`,
+      address: `http://process-${i}.example.org`,
+      computer,
+      run: null,
+    });
+    const others = Array.from({ length: (processes ?? 1) - 1 }, (_, i) => machine(i + 2, new Computer()));
+    this.machines = [machine(1, this.computer), ...others];
+    this.database = processes === undefined ? null : new SimDatabase(network, report);
+    this.#balancer = processes === undefined ? null : new Balancer(network, this.machines);
     this.disk = new LevelDisk(network.dice);
     this.files = new MemoryFiles(network.dice);
     network.scheduler.director.every(1000, () => this.#expectBackups());
@@ -78,25 +96,49 @@ export class SimServer {
     this.disk = new LevelDisk(this.#network.dice);
   }
 
-  /** The process, if it serves pages. */
+  /** The process of the first machine that runs now, or ran last. */
+  get run(): ServerProcess | null {
+    return this.machines[0].run;
+  }
+
+  get #allServing(): readonly ServerProcess[] {
+    return this.machines.flatMap(({ run }) => (run?.isServing === true ? run : []));
+  }
+
+  /** A process that serves pages. Several take turns. */
   get serving(): ServerProcess | null {
-    const { run } = this;
-    return run?.process.isAlive === true && run.names !== null && !run.isClosing ? run : null;
+    const all = this.#allServing;
+    return all[Math.floor(this.#network.scheduler.now / 10) % all.length] ?? null;
+  }
+
+  /** The machine whose process the shared database has as the owner of a name. */
+  ownerOf(name: string): ServerMachine | null {
+    const id = this.database?.tables.claimantOf(name) ?? null;
+    return this.machines.find(({ run }) => run?.names?.store.cluster?.process === id) ?? null;
+  }
+
+  /** The groups that are loaded, except by a previous owner of their name. */
+  get groups(): readonly AnyGroup[] {
+    return this.#allServing.flatMap((run) =>
+      (run.names?.servers ?? [])
+        .filter(({ name }) => this.database === null || this.ownerOf(name)?.run === run)
+        .flatMap(({ core }) => core.groups),
+    );
   }
 
   /** Since when it has served without any fault; in the future while there is one. */
   get healthySince(): number {
-    const { serving } = this;
-    return serving === null ? Infinity : Math.max(serving.servingSince, this.#troubledUntil);
+    return Math.max(Math.min(...this.#allServing.map(({ servingSince }) => servingSince)), this.#troubledUntil);
   }
 
   get isReady(): boolean {
-    return this.serving?.readiness.every(({ status }) => status === 'ok') === true;
+    const all = this.#allServing;
+    return all.length > 0 && all.every(({ readiness }) => readiness.every(({ status }) => status === 'ok'));
   }
 
-  /** The unsettled lines of its log. */
+  /** The unsettled lines of its logs. */
   get advice(): ReadonlyMap<string, string> {
-    return this.run?.advice ?? new Map();
+    return new Map(this.machines.flatMap(({ run }) => [...(run?.advice ?? [])]));
   }
 
   /** For how long the running process has known that the disk is full. */
@@ -109,7 +151,7 @@ export class SimServer {
   }
 
   describe(): string {
-    return this.serving?.describe() ?? 'nothing, because it is down';
+    return this.#allServing.map((run) => run.describe()).join(' and ') || 'nothing, because it is down';
   }
 
   /** Whether a group with files of this size may exceed `--max-group-mb`: the log and two snapshots can hold each. */
@@ -123,17 +165,30 @@ export class SimServer {
     this.#troubledUntil = Math.max(this.#troubledUntil, this.#network.scheduler.now + durationMs);
   }
 
-  /** Starts the process, unless it runs. */
+  /** Starts the processes that do not run. */
   start(): void {
-    if (this.run?.process.isAlive === true || this.#isLocked) return;
-    const process = new SimProcess(this.#network.scheduler, this.computer);
-    this.#report.tell('the server starts');
-    this.run = new ServerProcess(this.#initOf(process));
+    for (const machine of this.machines) this.startOn(machine);
   }
 
-  #initOf(process: SimProcess): ServerProcessInit {
-    const { disk, files, onOpen, accounts } = this;
-    return { process, disk, files, onOpen, accounts, plan: this.#plan, report: this.#report };
+  startOn(machine: ServerMachine): void {
+    if (machine.run?.process.isAlive === true || this.#isLocked) return;
+    const process = new SimProcess(this.#network.scheduler, machine.computer);
+    this.#report.tell(`${machine.name} starts`);
+    machine.run = new ServerProcess(this.#initOf(process, machine));
+  }
+
+  #initOf(process: SimProcess, { name, address }: ServerMachine): ServerProcessInit {
+    const { disk, database, files, onOpen, accounts } = this;
+    const find: FindPeer = (wanted) => {
+      const run = this.machines.find((machine) => machine.address === wanted)?.run;
+      return run?.process.isAlive === true && run.router !== null ? { process: run.process, router: run.router } : null;
+    };
+    return {
+      ...{ process, name, address, disk, database, files, onOpen, accounts },
+      peers: new PeerNetwork(this.#network, process, find),
+      plan: this.#plan,
+      report: this.#report,
+    };
   }
 
   /** The address of a name, as applications were given it. */
@@ -147,7 +202,7 @@ export class SimServer {
     this.#isLocked = true;
     const process = new SimProcess(this.#network.scheduler, this.computer);
     const result = await new Promise<RestoreResult | Error>((resolve) => {
-      process.later(() => void restoreOffline(this.#initOf(process)).then(resolve, resolve));
+      process.later(() => void restoreOffline(this.#initOf(process, this.machines[0])).then(resolve, resolve));
     });
     await this.#network.scheduler.sleep(1);
     process.exit();
@@ -165,7 +220,9 @@ export class SimServer {
    * @param raisesLimit restarts it with a larger `--max-group-mb`, as its log advises
    */
   async heal(raisesLimit: boolean): Promise<void> {
+    const { scheduler } = this.#network;
     this.disk.repair();
+    if (this.database !== null) await scheduler.sleep(Math.max(0, this.#troubledUntil - scheduler.now));
     if (raisesLimit) {
       this.#report.tell('the operator raises --max-group-mb');
       this.#plan = { ...this.#plan, maxGroupBytes: noSizeLimit };
@@ -180,7 +237,7 @@ export class SimServer {
     const { scheduler } = this.#network;
     const isUp = (): boolean => {
       this.start();
-      return this.serving?.process.isStalled === false;
+      return this.machines.every(({ run }) => run?.isServing === true && !run.process.isStalled);
     };
     if (!(await scheduler.until(isUp, 60_000))) this.#report.fail('liveness', 'the server does not start');
     const address = this.serving?.address('') ?? '';
@@ -190,7 +247,7 @@ export class SimServer {
 
   dial(tab: SimProcess, url: URL): SimSocket {
     const socket = new SimSocket(tab);
-    const { run } = this;
+    const run = this.#balancer?.pick() ?? this.run;
     if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(url, upgrade));
     return socket;
   }
@@ -198,7 +255,7 @@ export class SimServer {
   /** `POST /keep` or `POST /join`. */
   fetch(tab: SimProcess, request: SimRequest, signal: AbortSignal | null): Promise<Response> {
     return new Promise((resolve, reject) => {
-      const { run } = this;
+      const run = this.#balancer?.pick() ?? this.run;
       const unreachable = (): void => reject(new TypeError('fetch failed'));
       if (run?.process.isAlive !== true) {
         tab.after(5, unreachable);

@@ -10,10 +10,12 @@ import {
   drawPlan,
   firstAccountSeed,
   firstBackendSeed,
+  firstClusterSeed,
   hourMs,
   type Plan,
   withAccounts,
   withBackend,
+  withCluster,
   withPossibleCreators,
 } from './plan.ts';
 import { Report } from './report.ts';
@@ -44,7 +46,8 @@ export class Stage implements PageContext {
     const drawn = drawPlan(this.dice);
     const plan = seed < firstBackendSeed ? drawn : withBackend(drawn, new Dice(seed, 3));
     const focused = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
-    this.plan = withPossibleCreators(seed < firstAccountSeed ? focused : withAccounts(focused));
+    if (seed >= firstClusterSeed) this.plan = withPossibleCreators(withCluster(focused, new Dice(seed, 4)));
+    else this.plan = withPossibleCreators(seed < firstAccountSeed ? focused : withAccounts(focused));
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
     this.server = new SimServer(network, this.plan.server, this.report);

@@ -25,7 +25,7 @@ function contradiction({ server, scheduler }: Stage, page: Page, cause: Cause): 
   const isInformed = page.group?.status().server !== undefined;
   if (kind === 'server-unreachable' && isInformed) return 'the server is healthy';
   if (kind === 'not-admitted' && isInformed) {
-    const hosted = server.serving.groups.find(({ id }) => id === page.site.id);
+    const hosted = server.groups.find(({ id }) => id === page.site.id);
     return hosted?.status().quorum.reached === false ? null : 'the server is healthy and does not lack a quorum';
   }
   return kind === 'loading' ? 'no download takes this long' : null;

@@ -4,6 +4,7 @@ import { accessSteps } from './access-steps.ts';
 import { accountSteps } from './account-steps.ts';
 import { backendSteps } from './backend-steps.ts';
 import { buildSteps } from './build-steps.ts';
+import { clusterSteps } from './cluster-steps.ts';
 import { deletionSteps } from './deletion-steps.ts';
 import { operatorSteps } from './operator-steps.ts';
 import { pageSteps } from './page-steps.ts';
@@ -15,12 +16,20 @@ export const steps: readonly Step[] = [...pageSteps, ...accessSteps, ...buildSte
 /** The steps of the runs that have a backend. */
 export const stepsWithBackend: readonly Step[] = [...steps, ...backendSteps, ...deletionSteps];
 
-export const allSteps: readonly Step[] = [...stepsWithBackend, ...accountSteps];
+export const allSteps: readonly Step[] = [...stepsWithBackend, ...accountSteps, ...clusterSteps];
+
+/** The steps that need a single process on a directory. */
+const directorySteps: ReadonlySet<string> = new Set([
+  ...['crash', 'power loss', 'SIGTERM', 'stall', 'full disk', 'slow disk', 'read errors'],
+  ...['days pass', 'release the names', 'lose the disk'],
+]);
 
 /** The kinds of steps that are possible in a run. */
-export function stepsOf({ groups, hasBackend }: Plan): readonly Step[] {
-  const withAccounts = groups.some(({ hasAccounts }) => hasAccounts) ? accountSteps : [];
-  return [...(hasBackend ? stepsWithBackend : steps), ...withAccounts];
+export function stepsOf({ groups, hasBackend, server }: Plan): readonly Step[] {
+  const kinds = [...(hasBackend ? stepsWithBackend : steps)];
+  if (groups.some(({ hasAccounts }) => hasAccounts)) kinds.push(...accountSteps);
+  if (server.processes === undefined) return kinds;
+  return [...kinds.filter(({ name }) => !directorySteps.has(name)), ...clusterSteps];
 }
 
 export function stepNamed(name: string): Step {

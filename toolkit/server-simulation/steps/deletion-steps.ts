@@ -23,7 +23,7 @@ async function deleteGroup({ server, scheduler, report }: Stage, site: Site, id:
 
 /** Checks for a while that the server neither loads nor lists the group, whatever its pages do. */
 async function watchAbsence({ server, scheduler, report, dice }: Stage, site: Site): Promise<void> {
-  const isLoaded = (): boolean => server.serving?.groups.some(({ id }) => id === site.id) === true;
+  const isLoaded = (): boolean => server.groups.some(({ id }) => id === site.id);
   const wasLoaded = await scheduler.until(isLoaded, dice.duration(1000, 15_000));
   const listed = await server.serving?.command((operations) => operations.groups());
   if (wasLoaded || (listed !== undefined && !(listed instanceof Error) && listed.some(({ id }) => id === site.id))) {
@@ -64,7 +64,7 @@ async function deleteAndUndo(stage: Stage, site: Site, id: GroupId): Promise<voi
   report.count('group deleted');
   await watchAbsence(stage, site);
   const promised = /--restore (\S+)/.exec(printed ?? '')?.[1];
-  if (promised !== undefined && server.hasBackedUpKeys && dice.chance(0.3)) {
+  if (promised !== undefined && server.database === null && server.hasBackedUpKeys && dice.chance(0.3)) {
     await loseDisk(stage);
     await watchAbsence(stage, site);
     report.count('deletion outlasted the disk');

@@ -53,7 +53,7 @@ export async function unload(stage: Stage): Promise<boolean> {
   const { server, scheduler, report, plan } = stage;
   for (const page of stage.pages) stage.close(page);
   const limitMs = plan.server.closeAfterMs + 20_000;
-  const isUnloaded = await scheduler.until(() => server.serving?.groups.length === 0, limitMs);
+  const isUnloaded = await scheduler.until(() => server.serving !== null && server.groups.length === 0, limitMs);
   if (isUnloaded) report.count('group unloaded');
   return isUnloaded;
 }

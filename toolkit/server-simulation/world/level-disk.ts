@@ -3,6 +3,16 @@ import type { Level, LevelRange, Operation } from '../../../src/storage/leveldb-
 import type { Dice } from './dice.ts';
 import type { SimProcess } from './scheduler.ts';
 
+/** Returns the keys in a range, in order. */
+export function keysIn(records: ReadonlyMap<string, unknown>, range: LevelRange = {}): string[] {
+  const { gte = '', lt, lte, reverse = false, limit = -1 } = range;
+  const isInRange = (key: string): boolean =>
+    key >= gte && (lt === undefined || key < lt) && (lte === undefined || key <= lte);
+  const keys = [...records.keys()].filter(isInRange).sort();
+  if (reverse) keys.reverse();
+  return limit < 0 ? keys : keys.slice(0, limit);
+}
+
 export class LevelDisk {
   readonly #dice: Dice;
   readonly #records = new Map<string, Uint8Array>();
@@ -57,14 +67,6 @@ export class LevelDisk {
     return this.#records.get(key)?.slice();
   }
 
-  #keys({ gte = '', lt, lte, reverse = false, limit = -1 }: LevelRange = {}): string[] {
-    const isInRange = (key: string): boolean =>
-      key >= gte && (lt === undefined || key < lt) && (lte === undefined || key <= lte);
-    const keys = [...this.#records.keys()].filter(isInRange).sort();
-    if (reverse) keys.reverse();
-    return limit < 0 ? keys : keys.slice(0, limit);
-  }
-
   open(process: SimProcess): Level {
     const wait = (mostMs: number): Promise<void> => process.pause(this.#dice.fraction() * mostMs * this.slowness);
     // Like LevelDB, a read sees the state at the moment of the call.
@@ -86,14 +88,14 @@ export class LevelDisk {
     };
     const entry = (key: string): [string, Uint8Array] => [key, this.#get(key) ?? new Uint8Array(0)];
     const size = (gte: string, lt: string): number =>
-      this.#keys({ gte, lt }).reduce((sum, key) => sum + (this.#records.get(key)?.byteLength ?? 0), 0);
+      keysIn(this.#records, { gte, lt }).reduce((sum, key) => sum + (this.#records.get(key)?.byteLength ?? 0), 0);
     return {
       get: (key) => read(() => this.#get(key)),
       getMany: (keys) => read(() => keys.map((key) => this.#get(key))),
       put: (key, value, options) => batch([{ type: 'put', key, value }], options),
       batch,
-      iterator: (range) => ({ all: () => read(() => this.#keys(range).map(entry)) }),
-      keys: (range) => ({ all: () => read(() => this.#keys(range)) }),
+      iterator: (range) => ({ all: () => read(() => keysIn(this.#records, range).map(entry)) }),
+      keys: (range) => ({ all: () => read(() => keysIn(this.#records, range)) }),
       approximateSize: (start, end) => read(() => size(start, end)),
       close: () => Promise.resolve(),
     };

@@ -20,6 +20,8 @@ export class SimSocket extends EventEmitter {
   onclose: Listener | null = null;
   readonly #process: SimProcess;
   readonly #forget: () => void;
+  /** The socket to which this one copies its bytes. */
+  #spliced: SimSocket | null = null;
   #peer: { readonly socket: SimSocket; readonly pipe: Pipe } | null = null;
 
   constructor(process: SimProcess) {
@@ -80,7 +82,22 @@ export class SimSocket extends EventEmitter {
   }
 
   ping(): void {
-    this.#toPeer((peer) => peer.#toPeer(() => this.emit('pong')));
+    this.#ping(() => this.emit('pong'));
+  }
+
+  #ping(answered: () => void): void {
+    this.#toPeer((peer) => {
+      const answer = (): void => peer.#toPeer(answered);
+      if (peer.#spliced === null) answer();
+      else peer.#spliced.#ping(answer);
+    });
+  }
+
+  /** Forwards everything that arrives here to another socket of this process. */
+  spliceTo(other: SimSocket): void {
+    this.#spliced = other;
+    this.onmessage = ({ data }) => other.send(data as string | Uint8Array);
+    this.onclose = ({ reason }) => other.close(undefined, reason);
   }
 
   close(code = 1000, reason = ''): void {
