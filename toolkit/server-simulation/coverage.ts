@@ -1,6 +1,8 @@
 /** Checks that a batch of runs has exercised what it claims to. */
-import { firstBackendSeed } from './plan.ts';
+import { firstAccountSeed, firstBackendSeed, firstClusterSeed } from './plan.ts';
 import type { RunResult } from './report.ts';
+import { accountSteps } from './steps/account-steps.ts';
+import { clusterSteps } from './steps/cluster-steps.ts';
 import { steps, stepsWithBackend } from './steps/all.ts';
 
 /** A batch of this size takes every kind of step, and has each outcome of `inEveryBatch`. */
@@ -10,6 +12,9 @@ export const seedsForRareOutcomes = 2000;
 
 /** So many seeds with a backend take each of their own steps, and have each outcome of `inEveryBackendBatch`. */
 export const seedsForBackendCoverage = 60;
+
+/** The same for the seeds with accounts, and for those with several processes. */
+const seedsForRangeCoverage = 40;
 
 /** Outcomes that every run without a violation has. */
 const inEveryRun = ['write acknowledged', 'read', 'reunion'];
@@ -59,6 +64,30 @@ const inEveryBackendBatch = [
   'deletion undone',
 ];
 
+const inEveryAccountBatch = [
+  ...accountSteps.map(({ name }) => name),
+  'account removed',
+  'account readmitted',
+  'role of an account set',
+  'user switched with pending commands',
+  'page stopped with NOT_ALLOWED',
+  'group restored',
+  'server restored',
+];
+
+const inEveryClusterBatch = [
+  ...clusterSteps.map(({ name }) => name),
+  'call forwarded',
+  'signaling socket forwarded',
+  'backend socket forwarded',
+  'claim lost',
+  'answer lost',
+  'statement delayed',
+  'write beside the previous owner',
+  'table complete',
+  'sign-in',
+];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered', 'dropped write'];
 
@@ -74,11 +103,13 @@ export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, 
 export function coverageGaps(results: readonly RunResult[]): readonly string[] {
   const totals = totalCounts(results);
   const passed = results.filter(({ violation }) => violation === null);
-  const withBackend = passed.filter(({ seed }) => seed >= firstBackendSeed);
+  const count = (first: number, end: number): number => passed.filter(({ seed }) => seed >= first && seed < end).length;
   const expected = [
-    ...(withBackend.length >= seedsForBackendCoverage ? inEveryBackendBatch : []),
-    ...(passed.length >= seedsForCoverage ? inEveryBatch : []),
-    ...(passed.length >= seedsForRareOutcomes ? rareOutcomes : []),
+    ...(count(firstBackendSeed, firstAccountSeed) >= seedsForBackendCoverage ? inEveryBackendBatch : []),
+    ...(count(firstAccountSeed, firstClusterSeed) >= seedsForRangeCoverage ? inEveryAccountBatch : []),
+    ...(count(firstClusterSeed, Infinity) >= seedsForRangeCoverage ? inEveryClusterBatch : []),
+    ...(count(0, firstAccountSeed) >= seedsForCoverage ? inEveryBatch : []),
+    ...(count(0, firstAccountSeed) >= seedsForRareOutcomes ? rareOutcomes : []),
   ];
   return [
     ...passed.flatMap(({ seed, counts }) =>

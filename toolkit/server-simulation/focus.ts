@@ -244,6 +244,7 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
     group: { hasFeed: true },
     sequences: [
       ['founder returns', 'settle', 'write', 'settle', 'fail over'],
+      ['newcomer', 'settle', 'keep writing', 'fail over'],
       ['founder returns', 'keep writing', 'rolling deploy', 'write in the backend', 'read everywhere'],
       ['founder returns', 'settle', 'stall the table', 'keep writing', 'wait', 'close all tabs', 'kill a process'],
     ],

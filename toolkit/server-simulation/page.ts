@@ -251,6 +251,8 @@ export class Page {
     const hasUser = this.browser.user !== null;
     const signsInAgain =
       hasUser && ((code === 'REMOVED' && wasOpen) || (code === 'NOT_ALLOWED' && this.#hasChangedHands));
+    // A device that an account has had cannot return to an invite.
+    if (signsInAgain && code === 'NOT_ALLOWED') this.#visitor.link = this.site.nameLink;
     if (code !== null && refusals.includes(code) && !signsInAgain) this.isRefused = true;
     else if (signsInAgain || (code !== null && reasonsToReload.includes(code))) {
       this.process.after(dice.duration(10, 1500), () => this.#stage.reload(this));

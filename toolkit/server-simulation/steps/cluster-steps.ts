@@ -85,6 +85,8 @@ async function splitBrain(stage: Stage, site: Site): Promise<boolean> {
   if (dice.chance(0.5)) for (const page of stage.pagesOf(site)) void page.write();
   await scheduler.sleep(3200);
   if ((await writeInBackend(stage, site, other.run)) === true) report.count('write beside the previous owner');
+  // Only a read that starts after the acknowledgement must contain the write.
+  await scheduler.sleep(1);
   for (const page of stage.pagesOf(site)) void page.read();
   if (run.isHealthy) void readInBackend(stage, site, run);
   await scheduler.sleep(3000);
