@@ -1,4 +1,4 @@
-/** Routes simulated sockets and requests of one server process to the owners of their names, as `src/server/http` does. */
+/** Routes the simulated sockets and requests of one process to the owners of their names, like `src/server/http`. */
 import type { WebSocket } from 'ws';
 import { closeWith, Connection } from '../../signaling-server/connection.ts';
 import { defaultSignalingServerOptions } from '../../signaling-server/options.ts';
@@ -109,13 +109,12 @@ export class SimRouter {
   /** See `SocketForwarder.page`. */
   #forwardPage(target: Target, request: SocketRequest, upgrade: Upgrade): Promise<Attempt<null>> {
     return this.#forward(target, request, (owner) => {
-      let isTaken = false;
       upgrade((page) => {
-        isTaken = true;
         page.spliceTo(owner);
         owner.spliceTo(page);
       });
-      if (!isTaken) owner.terminate();
+      // The page has given up meanwhile.
+      if (owner.onmessage === null) owner.terminate();
     });
   }
 

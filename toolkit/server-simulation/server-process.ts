@@ -1,4 +1,4 @@
-/** One run of a server: the real `NameRegistry` on a directory or a shared store, with a simulated router in place of HTTP. */
+/** One server process: the real `NameRegistry` on a directory or a shared store, with a simulated router for HTTP. */
 import type { AnyGroup } from '../../src/node/always-on.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import type { Readiness, ServerCore } from '../../src/node/serve/server-core.ts';

@@ -1,4 +1,4 @@
-/** The server's computers and its storage, which outlives the processes, and the faults that the workload causes there. */
+/** The server's computers, its storage, which outlives the processes, and the faults that the workload causes there. */
 import type { AnyGroup } from '../../src/node/always-on.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import { pathOfName } from '../../src/server/names.ts';

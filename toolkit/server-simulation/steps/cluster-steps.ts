@@ -54,7 +54,7 @@ function hit(fault: Fault): Step['take'] {
   return (stage, site) => {
     const { server, dice } = stage;
     const machine = (dice.chance(0.75) ? server.ownerOf(site.plan.serverName) : null) ?? dice.pick(server.machines);
-    if (machine?.run?.process.isAlive !== true) return false;
+    if (machine.run?.process.isAlive !== true) return false;
     fault(stage, machine, machine.run, dice.chance(0.3) ? dice.duration(50, 3000) : dice.between(3000, 14_000));
     return true;
   };
