@@ -31,7 +31,7 @@ import { serverKeyOf } from '../identity/invite.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
 import { joinDeadline } from './join-deadline.ts';
-import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './node-host.ts';
+import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './open-node-host.ts';
 import { untilHosted } from './until-hosted.ts';
 import { checkReachable } from './without-webrtc.ts';
 
@@ -40,7 +40,8 @@ export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
 export { LevelDatabase, type LevelOptions } from '../storage/leveldb.ts';
 export type { RestoreAs };
-export { type NodeHostListener, type NodeHostOptions, openNodeHost } from './node-host.ts';
+export type { NodeHostListener } from './node-host.ts';
+export { type NodeHostOptions, openNodeHost } from './open-node-host.ts';
 
 export { type MetricsSource, prometheusContentType, prometheusText } from './prometheus.ts';
 

@@ -8,7 +8,7 @@ import { type Log, logTo, openDatabase, serveMetrics } from './command-line.ts';
 import { requirePackages } from '../optional-package.ts';
 import type { IceServer } from '../transport/network/connection.ts';
 import { validateIceServers } from '../transport/webrtc/ice-servers.ts';
-import { checkServers, openNodeHost } from './node-host.ts';
+import { checkServers, openNodeHost } from './open-node-host.ts';
 
 export interface MemberCommandOptions {
   readonly data: string;

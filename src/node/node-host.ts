@@ -1,57 +1,17 @@
-/**
- * Opens a host in a Node process: WebSockets from ws, WebRTC from node-datachannel if it is installed, and the database
- * that the caller passes.
- */
-import { resolve } from 'node:path';
-import {
-  validateFunction,
-  invalid,
-  object,
-  oneOf,
-  validator,
-  type Validator,
-  type Validators,
-  text,
-} from '../arguments.ts';
+/** Opens a host on a given database and transport. It imports no package of Node, so it also runs at the edge. */
 import type { Clock } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
+import { features } from '../features/index.ts';
+import type { Features } from '../host/feature-context.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
+import { serverKeyOf } from '../identity/invite.ts';
 import type { HostRun } from '../identity/signaling-seal.ts';
-import { features } from '../features/index.ts';
 import type { Database } from '../storage/database.ts';
-import { LevelDatabase } from '../storage/leveldb.ts';
-import { MemoryDatabase } from '../storage/memory.ts';
 import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
-import { socketConnect } from '../transport/socket/socket-connection.ts';
 import { plainTimers } from '../transport/timers.ts';
-import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
-import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
-import { checkConfiguration } from '../transport/network/open-connections.ts';
 import { ProcessHost } from './process-host.ts';
-import { libraryConfiguration } from './node-connection.ts';
-import { loadWebRtc, serverGroupsOnly } from './without-webrtc.ts';
-
-/** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
-export interface NodeHostOptions {
-  /**
-   * The data directory for the host's identity and logs, created if necessary. Requires `classic-level`. Without
-   * `directory` or `database`, all data is lost when the process exits.
-   */
-  readonly directory?: string;
-  /** Explicitly chooses in-memory storage: nothing is persisted. */
-  readonly storage?: 'memory';
-  /** An open database to use instead of `directory`. Only one host can use it at a time. Close it after its groups. */
-  readonly database?: Database;
-  /**
-   * STUN and TURN servers for connecting members on different networks, or a function, optionally async, that returns
-   * them. The function is called for each new connection, because TURN credentials expire. Only TURN over UDP is
-   * supported. Default: none.
-   */
-  readonly iceServers?: IceServers;
-  readonly iceTransportPolicy?: IceTransportPolicy;
-}
 
 /** Callbacks for the lifecycle events of a Node host. */
 export interface NodeHostListener {
@@ -59,33 +19,6 @@ export interface NodeHostListener {
   idle(): void;
   closed?(): void;
 }
-
-/** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
-export const validateDatabase: Validator = validator('an open database: `await LevelDatabase.open(...)`', (given) => {
-  const database = given as Database;
-  return typeof database.groups === 'function' && typeof database.storage === 'function';
-});
-
-export const nodeValidators: Validators<NodeHostOptions> = {
-  directory: text(4096),
-  storage: oneOf('memory'),
-  database: validateDatabase,
-  iceServers: validateIceServers,
-  iceTransportPolicy: oneOf('all', 'relay'),
-};
-const readOptions = object<NodeHostOptions>(nodeValidators);
-
-/**
- * Checks that at most one of `directory`, `storage` and `database` is set, and returns the options.
- * @throws RaftError INVALID_ARGUMENT
- */
-export function checkStore<Options extends NodeHostOptions>(options: Options): Options {
-  const { directory, storage, database } = options;
-  if ([directory, storage, database].filter((option) => option !== undefined).length <= 1) return options;
-  throw invalid("pass only one of `directory`, `database` and `storage: 'memory'`");
-}
-
-const readListener = object<NodeHostListener>({ idle: validateFunction, closed: validateFunction }, 'idle');
 
 /** The databases that currently have a host. A second host is refused, because it would take over their members. */
 const hosted = new WeakSet<Database>();
@@ -126,52 +59,6 @@ export class NodeClock implements Clock {
   }
 }
 
-/**
- * Opens a host in this process. Closing it does not affect the members on other hosts. Without the package
- * `node-datachannel`, the host connects only to servers, and opening a group that has only a signaling server fails
- * with NOT_SUPPORTED.
- * @throws RaftError NOT_SUPPORTED if Node lacks Ed25519 or `directory` is set without `classic-level`, INVALID_ARGUMENT
- * for invalid ICE servers, STORAGE_IN_USE if another host is using the database
- */
-export async function openNodeHost(
-  options: NodeHostOptions = {},
-  listener: NodeHostListener = { idle: () => undefined },
-): Promise<ProcessHost> {
-  const read: NodeHostOptions = checkStore(readOptions(options));
-  readListener(listener, 'listener');
-  const { iceServers = [], iceTransportPolicy = 'all' } = read;
-  const configuration: ConnectionConfiguration = { iceServers: fixedServers(iceServers), iceTransportPolicy };
-  const webRtc = await loadWebRtc();
-  const { WebSocket: NodeWebSocket } = await import('ws');
-  checkServers(configuration);
-  const open = (url: string, protocols?: string[]): WebSocket =>
-    new NodeWebSocket(url, protocols) as unknown as WebSocket;
-  const links =
-    webRtc instanceof RaftError
-      ? { connect: socketConnect({ open }), missingWebRtc: webRtc }
-      : { connect: socketConnect({ open, webRtc: withServers(webRtc, iceServers) }) };
-  const openOn = (database: Database, ownListener = listener): Promise<ProcessHost> =>
-    openHostWith(database, { ...links, openWebSocket: open, configuration }, ownListener);
-  const { directory, database } = read;
-  if (directory === undefined) return openOn(database ?? new MemoryDatabase(await makeIdentity()));
-  const path = resolve(directory);
-  await closing.get(path);
-  const opened = await LevelDatabase.open(path);
-  const closed = (): void => {
-    closing.set(path, opened.close());
-    listener.closed?.();
-  };
-  try {
-    return await openOn(opened, { idle: () => listener.idle(), closed });
-  } catch (error) {
-    await opened.close();
-    throw error;
-  }
-}
-
-/** The pending `close` of each directory's database. The next host for that directory waits for it. */
-const closing = new Map<string, Promise<void>>();
-
 /** The transport with which a host reaches signaling servers and peers. */
 export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration' | 'isHidden'> {
   /** Called once, while the host opens, with the ids under which it signals. */
@@ -204,14 +91,6 @@ export async function openHostWith(
   }
 }
 
-/**
- * Validates the ICE server configuration without making a connection.
- * @throws RaftError INVALID_ARGUMENT
- */
-export function checkServers(configuration: ConnectionConfiguration): void {
-  checkConfiguration(configuration.iceServers ?? [], () => libraryConfiguration(configuration));
-}
-
 function hostOf(
   database: Database,
   deps: HostLinks & Pick<MeshDeps, 'identity' | 'owner'>,
@@ -238,4 +117,24 @@ function hostOf(
       listener.closed?.();
     },
   });
+}
+
+export const needsWebRtc = (signaling: string | null): boolean => signaling !== null && serverKeyOf(signaling) === null;
+
+/** Returns features that refuse to store or open a group that needs WebRTC, by throwing `missing`. */
+function serverGroupsOnly(all: Features, missing: RaftError): Features {
+  return {
+    ...all,
+    // The address is known only after the stored record, the invite and the options have been compared.
+    async chooseAddress(...sources) {
+      const address = await all.chooseAddress(...sources);
+      if (needsWebRtc(address.signaling)) throw missing;
+      return address;
+    },
+    // A new group has no address to choose. The host deletes its member when this fails.
+    async load(opening) {
+      if (needsWebRtc(opening.record.signaling)) throw missing;
+      return all.load(opening);
+    },
+  };
 }

@@ -1,0 +1,129 @@
+/**
+ * Opens a host in a Node process: WebSockets from ws, WebRTC from node-datachannel if it is installed, and the database
+ * that the caller passes.
+ */
+import { resolve } from 'node:path';
+import {
+  validateFunction,
+  invalid,
+  object,
+  oneOf,
+  validator,
+  type Validator,
+  type Validators,
+  text,
+} from '../arguments.ts';
+import { RaftError } from '../errors.ts';
+import { makeIdentity } from '../identity/host-keys.ts';
+import type { Database } from '../storage/database.ts';
+import { LevelDatabase } from '../storage/leveldb.ts';
+import { MemoryDatabase } from '../storage/memory.ts';
+import { socketConnect } from '../transport/socket/socket-connection.ts';
+import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
+import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
+import { checkConfiguration } from '../transport/network/open-connections.ts';
+import { type NodeHostListener, openHostWith } from './node-host.ts';
+import type { ProcessHost } from './process-host.ts';
+import { libraryConfiguration } from './node-connection.ts';
+import { loadWebRtc } from './without-webrtc.ts';
+
+/** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
+export interface NodeHostOptions {
+  /**
+   * The data directory for the host's identity and logs, created if necessary. Requires `classic-level`. Without
+   * `directory` or `database`, all data is lost when the process exits.
+   */
+  readonly directory?: string;
+  /** Explicitly chooses in-memory storage: nothing is persisted. */
+  readonly storage?: 'memory';
+  /** An open database to use instead of `directory`. Only one host can use it at a time. Close it after its groups. */
+  readonly database?: Database;
+  /**
+   * STUN and TURN servers for connecting members on different networks, or a function, optionally async, that returns
+   * them. The function is called for each new connection, because TURN credentials expire. Only TURN over UDP is
+   * supported. Default: none.
+   */
+  readonly iceServers?: IceServers;
+  readonly iceTransportPolicy?: IceTransportPolicy;
+}
+
+/** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
+export const validateDatabase: Validator = validator('an open database: `await LevelDatabase.open(...)`', (given) => {
+  const database = given as Database;
+  return typeof database.groups === 'function' && typeof database.storage === 'function';
+});
+
+export const nodeValidators: Validators<NodeHostOptions> = {
+  directory: text(4096),
+  storage: oneOf('memory'),
+  database: validateDatabase,
+  iceServers: validateIceServers,
+  iceTransportPolicy: oneOf('all', 'relay'),
+};
+const readOptions = object<NodeHostOptions>(nodeValidators);
+
+/**
+ * Checks that at most one of `directory`, `storage` and `database` is set, and returns the options.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function checkStore<Options extends NodeHostOptions>(options: Options): Options {
+  const { directory, storage, database } = options;
+  if ([directory, storage, database].filter((option) => option !== undefined).length <= 1) return options;
+  throw invalid("pass only one of `directory`, `database` and `storage: 'memory'`");
+}
+
+const readListener = object<NodeHostListener>({ idle: validateFunction, closed: validateFunction }, 'idle');
+
+/**
+ * Opens a host in this process. Closing it does not affect the members on other hosts. Without the package
+ * `node-datachannel`, the host connects only to servers, and opening a group that has only a signaling server fails
+ * with NOT_SUPPORTED.
+ * @throws RaftError NOT_SUPPORTED if Node lacks Ed25519 or `directory` is set without `classic-level`, INVALID_ARGUMENT
+ * for invalid ICE servers, STORAGE_IN_USE if another host is using the database
+ */
+export async function openNodeHost(
+  options: NodeHostOptions = {},
+  listener: NodeHostListener = { idle: () => undefined },
+): Promise<ProcessHost> {
+  const read: NodeHostOptions = checkStore(readOptions(options));
+  readListener(listener, 'listener');
+  const { iceServers = [], iceTransportPolicy = 'all' } = read;
+  const configuration: ConnectionConfiguration = { iceServers: fixedServers(iceServers), iceTransportPolicy };
+  const webRtc = await loadWebRtc();
+  const { WebSocket: NodeWebSocket } = await import('ws');
+  checkServers(configuration);
+  const open = (url: string, protocols?: string[]): WebSocket =>
+    new NodeWebSocket(url, protocols) as unknown as WebSocket;
+  const links =
+    webRtc instanceof RaftError
+      ? { connect: socketConnect({ open }), missingWebRtc: webRtc }
+      : { connect: socketConnect({ open, webRtc: withServers(webRtc, iceServers) }) };
+  const openOn = (database: Database, ownListener = listener): Promise<ProcessHost> =>
+    openHostWith(database, { ...links, openWebSocket: open, configuration }, ownListener);
+  const { directory, database } = read;
+  if (directory === undefined) return openOn(database ?? new MemoryDatabase(await makeIdentity()));
+  const path = resolve(directory);
+  await closing.get(path);
+  const opened = await LevelDatabase.open(path);
+  const closed = (): void => {
+    closing.set(path, opened.close());
+    listener.closed?.();
+  };
+  try {
+    return await openOn(opened, { idle: () => listener.idle(), closed });
+  } catch (error) {
+    await opened.close();
+    throw error;
+  }
+}
+
+/** The pending `close` of each directory's database. The next host for that directory waits for it. */
+const closing = new Map<string, Promise<void>>();
+
+/**
+ * Validates the ICE server configuration without making a connection.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function checkServers(configuration: ConnectionConfiguration): void {
+  checkConfiguration(configuration.iceServers ?? [], () => libraryConfiguration(configuration));
+}
