@@ -26,6 +26,7 @@ const product = {
   browser: [...belowFeatures, 'features'],
   node: [...belowFeatures, 'features'],
   server: [...belowFeatures, 'features', 'node'],
+  edge: [...belowFeatures, 'features', 'node', 'server'],
   // Of `browser` only the types of its options.
   react: ['browser', 'group'],
 };
@@ -133,7 +134,7 @@ const layers = [
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
-      ...(['node', 'server', 'server-simulation'].includes(layer) ? ['^signaling-server/'] : []),
+      ...(['node', 'server', 'edge', 'server-simulation'].includes(layer) ? ['^signaling-server/'] : []),
       // The `flotilla` command includes `flotilla serve`.
       ...(layer === 'node' ? ['^src/server/command/command\\.ts$'] : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
@@ -243,7 +244,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|server/|edge/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -251,7 +252,10 @@ module.exports = {
       name: 'level-is-for-node',
       comment: 'LevelDB is chosen by the Node edge alone: everything else runs in a browser too',
       severity: 'error',
-      from: { path: '^(src|toolkit)/', pathNot: '^(src/(node/|server/|storage/level)|toolkit/server-simulation/)' },
+      from: {
+        path: '^(src|toolkit)/',
+        pathNot: '^(src/(node/|server/|edge/|storage/level)|toolkit/server-simulation/)',
+      },
       to: { path: '^src/storage/level' },
     },
     {

@@ -7,6 +7,7 @@ const { createGroup, defineMachine, openRoom, RaftError } = await import('flotil
 await import('flotilla/browser');
 await import('flotilla/core');
 await import('flotilla/devtools');
+await import('flotilla/edge');
 await import('flotilla/linearizability');
 await import('flotilla/machines');
 await import('flotilla/node');

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * The entry point of the `flotilla` command. Implements `flotilla inspect`, which examines, exports and imports stores.
- * See `member-command.ts` for `flotilla member`, and `server/command/command.ts` for `flotilla serve`.
+ * The other commands are in `member-command.ts`, `key-command.ts` and `server/command/command.ts`.
  */
 import { openAsBlob, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -10,6 +10,7 @@ import { version } from '../../signaling-server/version.ts';
 import { RaftError } from '../errors.ts';
 import { parsePort, failure, finish } from './command-line.ts';
 import { endSignal } from './end-signal.ts';
+import { addKey } from './key-command.ts';
 import type { MemberCommandOptions } from './member-command.ts';
 import { addServe } from '../server/command/command.ts';
 import { writeStore } from './store-export.ts';
@@ -178,5 +179,6 @@ program
   .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 1 if no group is left, 2 if it could not start.')
   .action(runMember);
 addServe(program);
+addKey(program);
 for (const command of [program, ...program.commands]) command.version(version, '--version', 'print the version');
 await program.parseAsync();

@@ -3,7 +3,7 @@
  * server's key, so a proxy that terminates TLS cannot read it.
  */
 import { RaftError } from '../errors.ts';
-import { openFromPage } from '../features/server/server-public-key.ts';
+import { openFromPage, type ServerKey } from '../features/server/server-public-key.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import { decodeInvite, type Invite } from '../identity/invite.ts';
 import type { ServerCore } from '../node/serve/server-core.ts';
@@ -18,14 +18,19 @@ const statuses = {
   deleted: 410,
 } as const;
 
-export async function keep(core: ServerCore, { visitor, body }: PageRequest): Promise<PageResponse> {
+/** @param key the key that the invite is encrypted to, if the name accepts more than one */
+export async function keep(
+  core: ServerCore,
+  { visitor, body }: PageRequest,
+  key: ServerKey = core.key,
+): Promise<PageResponse> {
   // A page of the backend's group registers it again only to learn whether the server still has it.
   if (visitor.account?.role === 'reader' && !core.deps.index.hasBackendGroup) {
     return refuse(403, 'read-only', 'an account with the role reader may not register groups');
   }
   let invite: Invite;
   try {
-    invite = decodeInvite(new TextDecoder().decode(await openFromPage(core.key, body)));
+    invite = decodeInvite(new TextDecoder().decode(await openFromPage(key, body)));
   } catch (error) {
     const isSealed = error instanceof RaftError && error.code === 'INVALID_INVITE';
     return invalidRequest(

@@ -36,6 +36,8 @@ const unknownTicket = 4404;
 export class SocketAcceptor {
   /** A faster implementation of the link cipher, if the server's runtime has one. */
   readonly cipher: LinkCipher | undefined;
+  /** The end of every new ticket, by which a router can reject forged tickets without asking this server. */
+  ticketSuffix = '';
   readonly #address: () => string;
   readonly #expected = new Map<string, (socket: WebSocketLike) => void>();
   /** The channels that wait for their offer, by the client's public key. Each signaling connection has at most one. */
@@ -55,7 +57,7 @@ export class SocketAcceptor {
    * @param take called with the open WebSocket when the client connects
    */
   expect(take: (socket: WebSocketLike) => void): ExpectedSocket {
-    const ticket = toBase64Url(randomBytes(ticketBytes));
+    const ticket = toBase64Url(randomBytes(ticketBytes)) + this.ticketSuffix;
     this.#expected.set(ticket, take);
     return { url: `${this.#address()}/${ticket}`, revoke: () => void this.#expected.delete(ticket) };
   }

@@ -1,28 +1,15 @@
-/** Adapts a Durable Object's storage to the `Level` interface, so that `LevelDatabase` can run on it. */
-import type { Level, LevelRange, Operation } from '../../src/storage/leveldb-connection.ts';
+/** Adapts a Durable Object's storage to the `Level` interface, on which a name's database runs. */
+import type { Level, LevelRange, Operation } from '../storage/leveldb-connection.ts';
+import type { ObjectStorage } from './workers-runtime.ts';
 
-/** The subset of the SQLite-backed `ctx.storage` that this example uses. */
-export interface ObjectStorage {
-  readonly kv: {
-    get(key: string): Uint8Array | undefined;
-    put(key: string, value: Uint8Array): void;
-    delete(key: string): boolean;
-    list(options: ListOptions): Iterable<[string, Uint8Array]>;
-  };
-  readonly sql: { readonly databaseSize: number };
-  transactionSync(change: () => void): void;
-  /** Resolves when all that was written is on disk. */
-  sync(): Promise<void>;
-}
+/**
+ * Returns bytes that have a buffer of their own. The runtime stores the whole buffer of a view, and refuses a value
+ * above 2 MB. The records themselves are smaller: a command has up to 1 MiB, and a snapshot is stored in chunks.
+ */
+const compact = (bytes: Uint8Array): Uint8Array =>
+  bytes.byteLength === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
 
-interface ListOptions {
-  readonly start: string | undefined;
-  readonly end: string | undefined;
-  readonly reverse: boolean | undefined;
-  readonly limit: number | undefined;
-}
-
-export class ObjectStore implements Level {
+export class ObjectLevel implements Level {
   readonly #storage: ObjectStorage;
   #isClosed = false;
 
@@ -48,11 +35,12 @@ export class ObjectStore implements Level {
     return this.batch([{ type: 'put', key, value }]);
   }
 
+  /** Resolves once the operations are durable, even if the caller has not asked for a sync. */
   batch(operations: readonly Operation[]): Promise<void> {
     const storage = this.#open;
     storage.transactionSync(() => {
       for (const operation of operations) {
-        if (operation.type === 'put') storage.kv.put(operation.key, operation.value);
+        if (operation.type === 'put') storage.kv.put(operation.key, compact(operation.value));
         else storage.kv.delete(operation.key);
       }
     });
@@ -68,7 +56,7 @@ export class ObjectStore implements Level {
     return { all: async () => (await this.iterator(range).all()).map(([key]) => key) };
   }
 
-  /** Attributes the whole database size to the log's key range, because an object hosts only one group. */
+  /** Returns the size of the whole database for a group's log, because the runtime cannot measure a key range. */
   approximateSize(start: string): Promise<number> {
     return Promise.resolve(start.startsWith('entries!') ? this.#open.sql.databaseSize : 0);
   }
