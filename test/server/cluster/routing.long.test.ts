@@ -68,8 +68,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect(await greeting(other, '/g/board/link/ticket')).toContain('404');
     expect(owns(other)).toBe(false);
     expect(await greeting(owner, '/g/board', { 'x-address': '192.0.2.1' })).toBe('welcome');
-    expect(await greeting(other, '/g/board', { 'x-address': '192.0.2.2' })).toBe('welcome');
     expect(await greeting(other, '/g/board', { 'x-address': '192.0.2.1' })).toBe('address-full');
+    expect(await greeting(other, '/g/board', { 'x-address': '192.0.2.2' })).toBe('welcome');
     expect(await greeting(other, '/g/board/link/ticket')).toContain('404');
     expect(asked).toEqual(['other', 'owner', 'other', 'other']);
     expect([owns(owner), owns(other)]).toEqual([true, false]);
