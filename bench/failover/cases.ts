@@ -17,10 +17,14 @@ export const failoverCases: Readonly<Record<string, readonly [about: string, (ru
   sigterm: ['the pause of writes when the owner is shut down', (run) => measurePauses(run, 'sigterm')],
   sigkill: ['the same when it is killed', (run) => measurePauses(run, 'sigkill')],
   sigstop: ['the same when it freezes', (run) => measurePauses(run, 'sigstop')],
-  'many-names': ['the same for 100 busy names, whose owner is killed', measureManyNames],
+  'many-names': [
+    'the same for 100 busy names with one page each, whose owner is killed',
+    (run) => measureManyNames(run, 'many-names', 1),
+  ],
+  'many-pages': ['the same with three pages each', (run) => measureManyNames(run, 'many-pages', 3)],
 };
 
-export const failover: Measure = async (report, rounds = 5, { rooms = 100, only } = {}) => {
+export const failover: Measure = async (report, rounds = 4, { rooms = 100, only } = {}) => {
   await compileServe();
   const database = await TemporaryPostgres.create();
   try {

@@ -1,6 +1,6 @@
 /**
  * Measures how long it takes until many busy names accept writes again, when the one process that owns them all is
- * killed. Each has three pages and one command per second. All pages run in this process and compete with the servers,
+ * killed. Each has one command per second. All pages run in this process and compete with the servers,
  * so the processor time of both sides is reported too.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,12 +14,13 @@ const roomsAtOnce = 20;
 const commandIntervalMs = 1000;
 const settleMs = 3000;
 
-export async function measureManyNames({ fleet, address, report, rooms: count }: FailoverRun): Promise<void> {
+export async function measureManyNames(run: FailoverRun, title: string, pagesPerName: number): Promise<void> {
+  const { fleet, address, report, rooms: count } = run;
   const [owner = 0, ...survivors] = fleet.ports;
   const rooms: BusyRoom[] = [];
   await forEachAtOnce(count, roomsAtOnce, async (i) => {
-    progress(`many-names: room ${i} of ${count}`);
-    rooms.push(await BusyRoom.open({ address, name: `many-${i}`, owner }));
+    progress(`${title}: room ${i} of ${count}`);
+    rooms.push(await BusyRoom.open({ address, name: `${title}-${i}`, owner }, pagesPerName));
   });
   for (const room of rooms) room.keepBusy(commandIntervalMs);
   await sleep(settleMs);
@@ -31,7 +32,7 @@ export async function measureManyNames({ fleet, address, report, rooms: count }:
   const pauses = (await Promise.all(resumed)).map((at) => at - killedAt);
   const { user, system } = process.cpuUsage(pagesBefore);
 
-  const name = 'failover.many-names';
+  const name = `failover.${title}`;
   report({ name, unit: 'ms', ...middleOf(pauses) });
   report({ name: `${name}.max`, unit: 'ms', value: Math.max(...pauses), n: pauses.length });
   report({ name: `${name}.servers.cpu`, unit: 'ms', value: serversMs() - serversBefore, n: 1 });

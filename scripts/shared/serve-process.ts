@@ -20,6 +20,8 @@ export const flotilla: string = join(compiledTo, 'cli.js');
 /** Compiles a program that runs a server, and returns the path of the result. The output is deleted on exit. */
 export async function compileProgram(source: string): Promise<string> {
   process.once('exit', () => rmSync(compiledTo, { recursive: true, force: true }));
+  // A signal would otherwise skip the `exit` listeners, and leave the servers running.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
   const options = { ssr: source, outDir: compiledTo, minify: false, emptyOutDir: false };
   await build({ configFile: false, logLevel: 'warn', build: options });
   return join(compiledTo, `${basename(source, '.ts')}.js`);
