@@ -193,7 +193,7 @@ test('on two processes over PostgreSQL, killing the owner under writes loses and
     };
     await expect.poll(mirrored).toEqual(played);
     const plain = await signIn(browser, board, 'Bob', false);
-    await expect(button(plain, played['Bob']?.at(-1) ?? '')).toHaveAttribute('aria-pressed', 'true');
+    await expect(button(plain, played.Bob?.at(-1) ?? '')).toHaveAttribute('aria-pressed', 'true');
   } finally {
     await Promise.all(browser.contexts().map((context) => context.close()));
     await Promise.all(servers.map((server) => server.stop('SIGKILL')));
