@@ -78,6 +78,9 @@ export interface NewInviteOptions extends CallOptions {
   readonly label?: string;
 }
 
+/** An id from `People.list`, or the application's user id of an account. */
+export type UserId = PersonId | (string & NonNullable<unknown>);
+
 /**
  * Manages the users of an access-controlled group. Each change is applied at most once, and its promise resolves when
  * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, whose message gives the reason, or any
@@ -92,16 +95,16 @@ export interface People {
    * @param person an id from `list`, or the application's user id of an account, even one that has not joined yet
    * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
-  setRole(person: string, role: Role, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  setRole(person: UserId, role: Role, options?: CallOptions): Promise<readonly EndedInvite[]>;
   /**
    * Removes a user and all their devices. Owners can remove other users, which revokes every invite that is not used
    * up, because the user may know it. Any user can remove themselves, which leaves the group and revokes nothing.
    * An account that an owner has removed, even before it joined, is refused on every browser until `readmit`.
    * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
-  remove(person: string, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  remove(person: UserId, options?: CallOptions): Promise<readonly EndedInvite[]>;
   /** Lets a removed account join again, with the role that it had. Only the application's backend may call it. */
-  readmit(person: string, options?: CallOptions): Promise<void>;
+  readmit(person: UserId, options?: CallOptions): Promise<void>;
   /**
    * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. This
    * revokes every invite that is not used up; only a call by an owner creates replacements.

@@ -1,9 +1,10 @@
 /** A Node host's database in a LevelDB directory. Opened by `node/open-node-host.ts`. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { HostIdentity } from '../identity/host-keys.ts';
 import { optionalPackage } from '../optional-package.ts';
 import { BaseLevelDatabase } from './leveldb-base.ts';
-import type { Level } from './leveldb-connection.ts';
+import type { Level, LevelConnection } from './leveldb-connection.ts';
 
 /** The mode of a new database directory: accessible only to its owner, because it contains the host's private key. */
 const privateMode = 0o700;
@@ -21,6 +22,10 @@ export interface LevelOptions {
 
 /** A Node host's persistent data in LevelDB: its identity and the stores of all its groups. */
 export class LevelDatabase extends BaseLevelDatabase {
+  private constructor(connection: LevelConnection, identity: HostIdentity, durability: 'strict' | 'relaxed') {
+    super(connection, identity, durability);
+  }
+
   /**
    * Opens a database. Unless `mustExist` is set, a missing database is created with a new host identity. The database
    * contains the host's private key, so a new directory is made readable only by its owner.
