@@ -82,7 +82,7 @@ export interface EdgeBackend {
   address(name: string): string;
   /**
    * Opens the group of a name, and creates it if the name has none. Its state includes every command that was
-   * acknowledged before the call. Each call replicates the group anew. Close the group before the request ends.
+   * acknowledged before the call. Each call starts its own replica. Close the group before the request ends.
    * @throws RaftError NO_SUCH_GROUP, WRONG_MACHINE, UPGRADE_REQUIRED, TIMEOUT, ABORTED, INVALID_ARGUMENT
    */
   open<State, Command, Result>(

@@ -37,8 +37,8 @@ export class ObjectClient implements OwnerCaller {
     this.#init = init;
   }
 
-  async call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
-    return (await this.#send(name, { kind: 'call', call: kind }, argument)) as CallResult<Kind>;
+  call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
+    return this.#send(name, { kind: 'call', call: kind }, argument);
   }
 
   /** Opens a WebSocket to the object of a name. Resolves to null for an unknown link ticket. */

@@ -8,6 +8,7 @@ import type { GroupId } from '../ids.ts';
 import { entryPrefix, type IndexEntry } from '../node/serve/group-index.ts';
 import { storedServerKey, storeServerKey } from '../node/serve/server-keys.ts';
 import type { CatalogEntry, Claim, NameStore } from '../server/name-store.ts';
+import type { LevelDatabase } from '../storage/leveldb.ts';
 import { BaseLevelDatabase } from '../storage/leveldb-base.ts';
 import { noteKey } from '../storage/leveldb-records.ts';
 import { ObjectLevel } from './object-level.ts';
@@ -44,7 +45,7 @@ export function activeNameIn(storage: ObjectStorage): ActiveName | null {
 export class ObjectStore implements NameStore {
   readonly hasPermanentRoot = false;
   readonly #init: ObjectStoreInit;
-  #database: BaseLevelDatabase | null = null;
+  #database: LevelDatabase | null = null;
   /** True from the start of a claim until the end of its release. No other store may use the storage meanwhile. */
   isClaimed = false;
   /** Whether the current claim has marked the name as active, rather than one that ended with a crash. */
@@ -73,7 +74,8 @@ export class ObjectStore implements NameStore {
   async #open(): Promise<Claim> {
     const { storage, key, name } = this.#init;
     const open = (): Promise<ObjectLevel> => Promise.resolve(new ObjectLevel(storage));
-    const database = await BaseLevelDatabase.openWith(open, `of the name ${name}`);
+    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- the subclass adds only a static method
+    const database: LevelDatabase = await BaseLevelDatabase.openWith(open, `of the name ${name}`);
     const ownKey = (await storedServerKey(database)) ?? (await adoptReleasedKey(database));
     // An address with the object's own key may be in use before the name has a group.
     const isDisposable = (ownKey ?? key).publicKey === key.publicKey;
@@ -94,7 +96,7 @@ export class ObjectStore implements NameStore {
     };
   }
 
-  async #markActive(database: BaseLevelDatabase, isActive: boolean): Promise<void> {
+  async #markActive(database: LevelDatabase, isActive: boolean): Promise<void> {
     const { storage, clock, name, url, alarmMs } = this.#init;
     const note: ActiveName = { name, url: url() };
     this.isActive = isActive;
@@ -126,7 +128,7 @@ export class ObjectStore implements NameStore {
   }
 }
 
-async function adoptReleasedKey(database: BaseLevelDatabase): Promise<ServerKey | null> {
+async function adoptReleasedKey(database: LevelDatabase): Promise<ServerKey | null> {
   const note = await database.note(releasedKeyNote);
   return note === null ? null : storeServerKey(database, JSON.parse(note) as ServerKey);
 }

@@ -15,7 +15,7 @@ type AuthorizeResult = Account | boolean | null | undefined;
  * and request, before anything is loaded or stored.
  * @param request the page's request, without its body. The page's token is in the `Authorization: Bearer` header. It
  *   has cookies only if the page's origin is the server's own, or is listed in `allowedOrigins`.
- * @param incoming the same request as Node received it, for session middleware; undefined at the edge
+ * @param incoming the same request as Node received it, for session middleware
  */
 export type Authorize = (
   request: Request,

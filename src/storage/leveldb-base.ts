@@ -42,7 +42,8 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
   /** The unfinished `updateGroup` calls, oldest first. A host does not await the one that sets `usedAt`. */
   readonly #updates = new Map<Promise<void>, { readonly group: GroupId; readonly change: GroupChange }>();
 
-  protected constructor(connection: LevelConnection, { host, keys }: HostIdentity, durability: 'strict' | 'relaxed') {
+  /** @internal */
+  constructor(connection: LevelConnection, { host, keys }: HostIdentity, durability: 'strict' | 'relaxed') {
     super();
     this.#connection = connection;
     this.host = host;
