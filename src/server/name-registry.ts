@@ -106,7 +106,7 @@ export class NameRegistry implements OwnerCaller {
   /** Publishes the address at which the other processes of a shared store reach this one; null if they cannot. */
   setAddress(address: string | null): void {
     this.#hasAddress = address !== null;
-    if (address !== null) this.store.cluster?.setAddress(address);
+    this.store.cluster?.setAddress(address);
   }
 
   /**

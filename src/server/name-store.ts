@@ -44,8 +44,8 @@ export interface Cluster {
   readonly configuredAddress: string | null;
   /** Why this process cannot serve, because it has not renewed its lease for 10 s; otherwise null. */
   readonly problem: string | null;
-  /** Publishes the address at which other processes reach this one. Later claims wait until it is stored. */
-  setAddress(address: string): void;
+  /** Publishes the address at which other processes reach this one, or withdraws it. Later claims wait for that. */
+  setAddress(address: string | null): void;
   /** Returns the IP address from which this process connects to the database; null for a Unix socket. */
   localHost(): string | null;
   /** Returns the other process that owns a name, or null if none does. Claims nothing. */

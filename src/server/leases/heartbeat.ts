@@ -68,7 +68,7 @@ export class Heartbeat {
     await this.#beating;
   }
 
-  setAddress(address: string): void {
+  setAddress(address: string | null): void {
     if (address === this.#address) return;
     this.#address = address;
     this.#beat();

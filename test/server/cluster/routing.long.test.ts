@@ -204,6 +204,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
     http.close();
     expect(await greeting(other, '/g/board')).toBe('welcome');
     expect(await group.propose('during the shutdown')).toBe(1);
+    const published = `SELECT address FROM "${deployment.schema}".flotilla_processes WHERE address IS NOT NULL`;
+    await expect.poll(() => database().query(published), { timeout: 30_000 }).toHaveLength(1);
   });
 
   test('H5 a replaced owner does not conclude from its memory that a name is empty, and changes no file', async () => {
