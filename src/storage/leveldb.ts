@@ -22,10 +22,6 @@ export interface LevelOptions {
 
 /** A Node host's persistent data in LevelDB: its identity and the stores of all its groups. */
 export class LevelDatabase extends BaseLevelDatabase {
-  private constructor(...parts: ConstructorParameters<typeof BaseLevelDatabase>) {
-    super(...parts);
-  }
-
   private constructor(connection: LevelConnection, identity: HostIdentity, durability: 'strict' | 'relaxed') {
     super(connection, identity, durability);
   }
