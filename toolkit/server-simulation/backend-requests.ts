@@ -62,12 +62,21 @@ export async function handle<Result>(
   return null;
 }
 
-/** Resolves with the ids of a linearizable read. */
-export function readInBackend(stage: Stage, site: Site, at?: ServerProcess | null): Promise<readonly number[] | null> {
+/**
+ * Resolves with the ids of a linearizable read.
+ * @param due delays the read, after the group has been opened
+ */
+export function readInBackend(
+  stage: Stage,
+  site: Site,
+  at?: ServerProcess | null,
+  due?: Promise<void>,
+): Promise<readonly number[] | null> {
   return handle(
     stage,
     site,
     async (group) => {
+      if (due !== undefined) await due;
       const startedAt = stage.scheduler.now;
       const { value: ids } = await group.read(idsIn);
       site.ledger.checkRead(author, startedAt, ids, false);

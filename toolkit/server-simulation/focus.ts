@@ -234,8 +234,10 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
     ],
   },
   'split brain': {
+    server: { backupEveryMs: dayMs },
     group: { isRoom: false, isCreatedByBackend: true },
     sequences: [
+      ['close all tabs', 'wait', 'read in the backend', 'split the brain', 'founder returns'],
       ['founder returns', 'newcomer', 'settle', 'split the brain', 'write', 'read everywhere'],
       ['founder returns', 'keep writing', 'freeze a process', 'write in the backend', 'wait', 'read everywhere'],
     ],

@@ -81,14 +81,18 @@ async function splitBrain(stage: Stage, site: Site): Promise<boolean> {
   const other = dice.pick(server.machines.filter((machine) => machine !== owner && machine.run?.isHealthy === true));
   if (owner?.run?.isHealthy !== true || other === undefined) return false;
   const { run } = owner;
+  let startReading = (): void => undefined;
+  // A handle that is open already can read without any write, behind which the read would wait.
+  void readInBackend(stage, site, run, new Promise((resolve) => (startReading = resolve)));
+  await scheduler.sleep(1500);
   cutOff(stage, owner, run, dice.between(6000, 9000));
-  if (dice.chance(0.5)) for (const page of stage.pagesOf(site)) void page.write();
+  if (dice.chance(0.4)) for (const page of stage.pagesOf(site)) void page.write();
   await scheduler.sleep(3200);
   if ((await writeInBackend(stage, site, other.run)) === true) report.count('write beside the previous owner');
   // Only a read that starts after the acknowledgement must contain the write.
   await scheduler.sleep(1);
   for (const page of stage.pagesOf(site)) void page.read();
-  if (run.isHealthy) void readInBackend(stage, site, run);
+  run.process.later(startReading);
   await scheduler.sleep(3000);
   return true;
 }
