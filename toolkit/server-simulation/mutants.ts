@@ -227,7 +227,13 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'the release of an idle name deletes its database',
     breaks: ['durability', 'liveness', 'one-name'],
     focus: 'idle names',
-    edits: [{ file: 'src/server/named-server.ts', right: "isEmpty ? 'discard' : 'keep'", wrong: "'discard'" }],
+    edits: [
+      {
+        file: 'src/server/named-server.ts',
+        right: "isEmpty && !this.#claim.lost.aborted ? 'discard' : 'keep'",
+        wrong: "'discard'",
+      },
+    ],
   },
   {
     name: 'idle-names-not-swept',
