@@ -4,11 +4,21 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { onTestFailed, onTestFinished } from 'vitest';
 import { generateKey } from '../../src/edge/index.ts';
 import { edgeTools } from './runtime.ts';
 
 const tools = edgeTools();
+const testWorker = 'test/edge/test-worker.ts';
+const withMirror = {
+  durable_objects: {
+    bindings: [
+      { name: 'GROUPS', class_name: 'GroupObject' },
+      { name: 'MIRROR', class_name: 'Mirror' },
+    ],
+  },
+  migrations: [{ tag: 'v1', new_sqlite_classes: ['GroupObject', 'Mirror'] }],
+};
 const bundles = new Map<string, string>();
 
 /** Bundles a Worker from the sources, as wrangler does: only Node's own modules stay external. */
@@ -40,15 +50,17 @@ export class Workerd {
   readonly #folder = mkdtempSync(join(tmpdir(), 'flotilla-edge-'));
   #process: ChildProcess | null = null;
 
-  static async start({ entry = 'test/edge/test-worker.ts', vars, config, prepare }: WorkerInit = {}): Promise<Workerd> {
+  static async start({ entry = testWorker, vars, config, prepare }: WorkerInit = {}): Promise<Workerd> {
     const workerd = new Workerd();
     const folder = workerd.#folder;
+    onTestFailed(() => void process.stderr.write(workerd.log));
     onTestFinished(async () => {
       await workerd.kill();
       rmSync(folder, { recursive: true, force: true });
     });
     const example = JSON.parse(readFileSync('examples/edge/wrangler.json', 'utf8')) as object;
-    const own = { main: 'worker.js', no_bundle: true, vars: { FLOTILLA_KEY: await generateKey(), ...vars } };
+    const all = { FLOTILLA_KEY: await generateKey(), REFUSED_TOKEN: 'nobody', ...vars };
+    const own = { main: 'worker.js', no_bundle: true, vars: all, ...(entry === testWorker && withMirror) };
     writeFileSync(join(folder, 'worker.js'), bundleOf(entry));
     writeFileSync(join(folder, 'wrangler.json'), JSON.stringify({ ...example, ...own, ...config }));
     prepare?.(join(folder, 'data'));
@@ -82,9 +94,14 @@ export class Workerd {
     return `http://127.0.0.1:${this.port}${path}`;
   }
 
-  /** Returns the address of a name for pages. */
-  async address(name: string): Promise<string> {
-    return (await fetch(this.at(`/g/${name}`))).text();
+  /** Returns the address for pages, given the path of a name. */
+  async address(path: string): Promise<string> {
+    return (await fetch(this.at(path))).text();
+  }
+
+  /** Runs an action of `test-worker.ts`. */
+  async act<Result>(...path: readonly string[]): Promise<Result> {
+    return (await fetch(this.at(`/${path.join('/')}`))).json() as Promise<Result>;
   }
 
   /** The database files of the objects that have been addressed. */
