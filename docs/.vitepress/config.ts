@@ -37,6 +37,7 @@ const guides = [
   'change-feed',
   'accounts',
   'postgresql',
+  'edge',
 ].map((name) => `guides/${name}`);
 const internals = ['decisions', 'rules', 'wire-format', 'simulation'].map((name) => `internals/${name}`);
 

@@ -20,7 +20,7 @@ const validateRequest = validator('a Request', (given) => given === undefined ||
 
 /**
  * Creates a server for a Worker. Call it in the Worker's main module, export `GroupObject`, and pass the requests below
- * `/g/` to `fetch`. The Worker needs the flag `nodejs_compat`, a binding for the class, and the secret `FLOTILLA_KEY`.
+ * `/g/` to `fetch`. The Worker needs Node.js compatibility, a binding for the class, and the secret `FLOTILLA_KEY`.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function edgeServer<Env = unknown>(options: EdgeOptions<Env> = {}): EdgeServer<Env> {
