@@ -224,8 +224,9 @@ export class SnapshotCopier {
     if (transfer.snapshot?.id !== snapshot.id) {
       // After an unusable snapshot the transfer times out. One that is ahead of this member is usable next time.
       transfer.isResponsive ||= snapshot.index > this.#init.raft.appliedIndex;
-      if (!this.#isUsable(snapshot)) return;
-      transfer.snapshot = snapshot;
+      const usable = this.#isUsable(snapshot) && this.#withConfiguration(snapshot);
+      if (!usable) return;
+      transfer.snapshot = usable;
       transfer.offset = 0;
     }
     if (offset !== transfer.offset || data.byteLength === 0 || offset + data.byteLength > snapshot.bytes) return;
@@ -236,6 +237,20 @@ export class SnapshotCopier {
   #isUsable({ index, term }: Snapshot): boolean {
     const { raft } = this.#init;
     return index > this.#oldest && index <= raft.appliedIndex && raft.entryAt(index)?.term === term;
+  }
+
+  /**
+   * Adds the configuration that a source lacks if it has joined after a recovery, because a generation's first
+   * configuration is not in the log. Returns null if the configuration has changed since the snapshot.
+   */
+  #withConfiguration(snapshot: Snapshot): Snapshot | null {
+    const { raft } = this.#init;
+    const { configuration } = raft;
+    if (snapshot.configuration.voters.length > 0 || configuration.voters.length === 0) return snapshot;
+    for (let index = snapshot.index + 1; raft.entryAt(index); index++) {
+      if (raft.entryAt(index)?.kind === 'configuration') return null;
+    }
+    return { ...snapshot, configuration };
   }
 
   /** Stages a chunk, then requests the next chunk or finishes. The store verifies the checksum after the last chunk. */
