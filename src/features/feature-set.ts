@@ -72,8 +72,14 @@ function createFeatures(
       accessControl: accessControl?.people ?? null,
       invite: () => access?.newestLink(false) ?? encodeInvite(record),
       readOnlyInvite: () => access?.newestLink(true) ?? encodeInvite({ ...record, access: credentials.readOnlyAccess }),
-      setFindable: async (isFindable) => rooms?.setOpen(isFindable),
-      recover: () => generations.forceRecover(),
+      async setFindable(isFindable) {
+        await server?.wakeServer?.();
+        return rooms?.setOpen(isFindable);
+      },
+      async recover() {
+        await server?.wakeServer?.();
+        return generations.forceRecover();
+      },
       loadUpgrade: code.upgrade,
     },
   };

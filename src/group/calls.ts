@@ -52,6 +52,8 @@ interface WaitingCondition {
 }
 
 export class Calls {
+  /** Called when a call starts. */
+  onCall?: () => void;
   readonly #clock: Clock;
   readonly #replica: () => SomeReplica<'refusal'>;
   readonly #waiting = new Set<WaitingCall>();
@@ -63,6 +65,11 @@ export class Calls {
   constructor(clock: Clock, replica: () => SomeReplica<'refusal'>) {
     this.#clock = clock;
     this.#replica = replica;
+  }
+
+  /** The number of calls that have not completed. */
+  get size(): number {
+    return this.#waiting.size;
   }
 
   /**
@@ -93,6 +100,7 @@ export class Calls {
     };
     signal?.addEventListener('abort', onAbort);
     this.#add(waiting);
+    this.onCall?.();
     return end;
   }
 

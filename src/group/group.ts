@@ -28,7 +28,7 @@ import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Propos
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
 import type { Invites, Me, People } from './people.ts';
-import { groupStatus, type GroupStatus, signalingStatus, type WaitingListener, whyWaiting } from './status.ts';
+import { groupStatus, type GroupStatus, signalingStatus, type StatusOverride, type WaitingListener, whyWaiting } from './status.ts';
 
 /** The events of `group.on`, with the value that each listener receives. */
 export interface GroupEvents<State, Command, Result> {
@@ -76,7 +76,7 @@ const validateName = text(200);
 const validateCount = validator('a number of entries', (given) => typeof given === 'number' && given >= 0);
 
 /** The fields of `GroupStatus` that do not come from the replica. */
-export type OwnerStatus = Connectivity & Pick<GroupStatus, 'server' | 'storage'>;
+export type OwnerStatus = Connectivity & Pick<GroupStatus, 'server' | 'storage'> & StatusOverride;
 
 /** The host's side of an open group. */
 export interface GroupOwner {
@@ -140,10 +140,12 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   readonly #capabilities: Omit<GroupCapabilities<Value>, 'presence'>;
   readonly #clock: Clock;
   readonly #owner: GroupOwner;
-  readonly #calls: Calls;
+  /** @internal */
+  readonly calls: Calls;
   readonly #proposing: Proposing<Command, Result>;
   readonly #reading: Reading<State>;
-  readonly #oneTabJobs: OneTabJobs;
+  /** @internal */
+  readonly oneTabJobs: OneTabJobs;
   readonly #observables: {
     readonly state: Observable<State>;
     readonly optimistic: Observable<State>;
@@ -178,7 +180,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     this.presence = capabilities.presence;
     const replica = (): Replica<State, Command, Result> => this.#replica;
     const calls = new Calls(clock, replica);
-    this.#calls = calls;
+    this.calls = calls;
     this.#proposing = new Proposing({
       loadUpgrade: capabilities.loadUpgrade,
       replica,
@@ -190,7 +192,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     this.#proposing.adopt(this.#member.restored);
     this.members = new Members(replica, calls);
     this.#reading = new Reading(() => this.#member, calls);
-    this.#oneTabJobs = new OneTabJobs(replica, clock);
+    this.oneTabJobs = new OneTabJobs(replica, clock);
     this.#observables = {
       state: new Observable(() => this.#member.state, clock),
       optimistic: new Observable(() => this.optimistic, clock),
@@ -268,7 +270,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     try {
       const isAdmitted = (): boolean => this.#replica.hasJoined;
       await new Promise<void>((resolve, reject) => {
-        this.#calls.when(isAdmitted, (error) => (error === null ? resolve() : reject(error)));
+        this.calls.when(isAdmitted, (error) => (error === null ? resolve() : reject(error)));
       });
       // A newcomer that has applied its own admission has every command that was committed before this call. Any other
       // member may still be receiving the log or a snapshot.
@@ -330,8 +332,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     if (this.#hasStopped) return;
     this.#hasStopped = this.#member.stopped !== null;
     for (const observable of Object.values(this.#observables)) observable.changed();
-    this.#calls.checkConditions();
-    this.#oneTabJobs.reconcile();
+    this.calls.checkConditions();
+    this.oneTabJobs.reconcile();
     this.#owner.changed();
   }
 
@@ -622,7 +624,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * must see every command uses `changes` of `flotilla/server`, for which the server retains the log.
    */
   commands(options: CommandsOptions = {}): AsyncIterableIterator<CommittedCommand<Command, Result>> {
-    return iterateCommands(() => this.#member, this.#calls, options);
+    return iterateCommands(() => this.#member, this.calls, options);
   }
 
   /**
@@ -641,7 +643,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * job in this tab. A function that is registered several times runs once, until every registration is cancelled.
    */
   runInOneTab(job: OneTabJob): () => void {
-    return this.#oneTabJobs.add(validateFunction(job, 'job'));
+    const remove = this.oneTabJobs.add(validateFunction(job, 'job'));
+    this.calls.onCall?.();
+    return remove;
   }
 
   /**

@@ -54,6 +54,11 @@ export interface ServerStatus {
    * Null if the server accepted the group, or the first request is still pending.
    */
   readonly problem: string | null;
+  /**
+   * Present while an edge server hibernates or is waking up. The group counts as available, because a command or a read
+   * wakes the server. `status().member` has no leader meanwhile.
+   */
+  readonly isHibernating?: true;
 }
 
 /** The health of a group as seen from this tab. Returned by `group.status()`. */
@@ -83,8 +88,13 @@ export interface GroupStatus extends GroupFacts {
   readonly server?: ServerStatus;
 }
 
+/** Lets a feature correct the status that follows from the replica. @internal */
+export interface StatusOverride {
+  readonly override?: ((status: GroupStatus) => GroupStatus) | undefined;
+}
+
 /** The inputs to `groupStatus` that do not come from the replica. */
-interface StatusInputs extends Connectivity, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
+interface StatusInputs extends Connectivity, StatusOverride, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
   readonly quorum: Pick<QuorumStatus, 'reached' | 'since'>;
   /** The current time, in milliseconds since the Unix epoch. */
   readonly now: number;
@@ -92,7 +102,7 @@ interface StatusInputs extends Connectivity, Pick<GroupStatus, 'storage' | 'conf
 
 export function groupStatus(
   replica: CauseReplica & SomeReplica<'status'>,
-  { storage, quorum, conflicts, server, now, ...connectivity }: StatusInputs,
+  { storage, quorum, conflicts, server, now, override, ...connectivity }: StatusInputs,
 ): GroupStatus {
   const member = replica.member.status();
   const { stopped, durability, storageProblem, versionProblem } = member;
@@ -113,7 +123,7 @@ export function groupStatus(
   const others = member.members.filter(({ isSelf }) => !isSelf);
   const missing = others.filter(({ connected }) => !connected);
   const missingVoters = idsOf(missing.filter(({ kind }) => kind === 'voter'));
-  return {
+  const status: GroupStatus = {
     version,
     ...facts,
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
@@ -123,6 +133,7 @@ export function groupStatus(
     conflicts,
     ...(server && { server: { ...server, isKept: server.isKept && canServerContinueAlone(member) } }),
   };
+  return override?.(status) ?? status;
 }
 
 function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {

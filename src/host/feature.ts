@@ -51,7 +51,9 @@ export interface GroupFeature {
   /** Called after each change of the member that owns the links. */
   onMemberChanged?(): void;
   /** Returns this feature's fields of `group.status()`. Call `group.changed()` when they change. */
-  status?(): Pick<OwnerStatus, 'server' | 'awaitsServer'>;
+  status?(): Pick<OwnerStatus, 'server' | 'awaitsServer' | 'override'>;
+  /** Wakes a hibernating server, and resolves when it is connected again or has failed to wake up. */
+  wakeServer?(): Promise<void>;
   /** Called once, when the group has stopped. The links are still open. */
   close?(reason: RaftError): void;
 

@@ -8,6 +8,7 @@ import type {
   GroupListener,
   PeerLink,
   RefusalNotice,
+  SignalingControl,
   SignalingState,
 } from '../transport/transport.ts';
 import type { AnyGroup, GroupFeature, OpeningGroup } from './feature.ts';
@@ -27,6 +28,7 @@ export class GroupAttachment implements GroupListener {
   /** Leaves the group on the connector. Null while the group is not attached. */
   #leave: (() => void) | null = null;
   signaling: Connectivity = { signaling: 'connecting' };
+  declare signalingControl?: SignalingControl | null;
 
   constructor(owner: AttachmentOwner, features: readonly GroupFeature[]) {
     this.#owner = owner;

@@ -3,7 +3,7 @@
  * and how a host discovers the other hosts of its groups. Every host that is reported as connected has been
  * authenticated by its key and admitted to the group.
  */
-import type { ErrorCode, FoundingWish } from '../../signaling-server/protocol.ts';
+import type { ClientMessage, ErrorCode, FoundingWish } from '../../signaling-server/protocol.ts';
 import type { NodeId } from '../core/types.ts';
 import type { RoomGroup } from '../errors.ts';
 import type { AccessKind, AccessSecret, Credentials } from '../identity/derived-keys.ts';
@@ -317,6 +317,8 @@ export interface RefusalNotice {
 
 /** Receives the connectivity events of one group. */
 export interface GroupListener {
+  /** The group's connection to its signaling server, which the connector sets; null if it has none. @internal */
+  signalingControl?: SignalingControl | null;
   /**
    * Called when this host has admitted a remote host whose decision is still pending. Control frames may be sent
    * already: the remote host handles them after its decision, and drops them if it refuses this host.
@@ -449,3 +451,22 @@ export interface Connector {
 
 /** Creates a host's connector, which passes every incoming group frame to `received`. */
 export type ConnectorFactory = (received: FrameListener) => Connector;
+
+/** Extends the signaling protocol on one connection. @internal */
+export interface SignalingExtension {
+  /** Called with each text message from the server, before the client handles it. */
+  received(text: string): void;
+  /** Called with each message to the server. Returns true if the client must not send it. */
+  intercept(message: ClientMessage): boolean;
+}
+
+/** What a `SignalingExtension` can do with its connection. `SignalingClient` documents the members. @internal */
+export interface SignalingControl {
+  extension?: SignalingExtension;
+  timings: { readonly silentMs: number };
+  readonly isSettled: boolean;
+  sendText(text: string): void;
+  forgetPeers(): void;
+  probeNow(): void;
+  probeAgain(graceMs: number): void;
+}

@@ -1,6 +1,7 @@
 /** Creates the features of a group that has a server. `deferred-server.ts` loads this file on demand. */
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
+import { GroupHibernation } from './group-hibernation.ts';
 import { trackServerAdmission } from './server-admission.ts';
 import { ServerHosting, type ServerInvites } from './server-hosting.ts';
 import { followServerMoves } from './server-move.ts';
@@ -21,8 +22,9 @@ export function serverFeatures(
   { serverKey, mayWrite, invites }: ServerFeaturesInit,
 ): GroupFeature {
   const admission = trackServerAdmission(context);
-  const list: GroupFeature[] = [followServerMoves(context), trackServerWatermark(context), admission];
-  const hosting = mayWrite ? new ServerHosting(context, serverKey, invites) : null;
+  const hibernation = new GroupHibernation(context, () => hosting?.reconcileLink());
+  const list: GroupFeature[] = [hibernation, followServerMoves(context), trackServerWatermark(context), admission];
+  const hosting: ServerHosting | null = mayWrite ? new ServerHosting(context, serverKey, invites, hibernation) : null;
   if (hosting !== null) list.push(hosting);
   for (const feature of list) {
     for (const peer of context.attachment.connections.links) feature.onPeerConnected?.(peer);
@@ -30,7 +32,9 @@ export function serverFeatures(
     feature.onSignalingChanged?.();
   }
   return {
-    status: () => ({ ...admission.status?.(), ...hosting?.status() }),
+    status: () => ({ ...admission.status?.(), ...hosting?.status(), ...hibernation.status() }),
+    wakeServer: () => hibernation.wakeServer(),
+    onGroupChanged: () => hibernation.onGroupChanged(),
     onOptionsMerged: (options) => list.forEach((feature) => feature.onOptionsMerged?.(options)),
     onPeerConnected: (peer) => list.forEach((feature) => feature.onPeerConnected?.(peer)),
     onPeerDisconnected: (peer) => list.forEach((feature) => feature.onPeerDisconnected?.(peer)),

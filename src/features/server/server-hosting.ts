@@ -7,6 +7,7 @@ import type { ServerStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { anyVersion } from '../../machine/log-command.ts';
+import type { GroupHibernation } from './group-hibernation.ts';
 import { registerWithServer } from './server-registration.ts';
 
 /** Supplies the server's invite in an access-controlled group. */
@@ -27,6 +28,7 @@ export class ServerHosting implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #serverKey: string;
   readonly #invites: ServerInvites | null;
+  readonly #hibernation: Pick<GroupHibernation, 'isHibernating'>;
   #server: ServerStatus = { isKept: false, problem: null };
   #wasConnected = false;
   #cancelRegistration: () => void = () => undefined;
@@ -37,7 +39,8 @@ export class ServerHosting implements GroupFeature {
   #endLeaderWait: (() => void) | null = null;
 
   /** @param serverKey the public key in the server's address */
-  constructor(context: FeatureContext, serverKey: string, invites: ServerInvites | null) {
+  constructor(context: FeatureContext, serverKey: string, invites: ServerInvites | null, hibernation: Pick<GroupHibernation, 'isHibernating'>) {
+    this.#hibernation = hibernation;
     this.#context = context;
     this.#serverKey = serverKey;
     this.#invites = invites;
@@ -61,11 +64,11 @@ export class ServerHosting implements GroupFeature {
   }
 
   onPeerConnected(): void {
-    this.#reconcileLink();
+    this.reconcileLink();
   }
 
   onPeerDisconnected(): void {
-    this.#reconcileLink();
+    this.reconcileLink();
   }
 
   onDetached(): void {
@@ -91,8 +94,8 @@ export class ServerHosting implements GroupFeature {
   }
 
   /** Repeats the registration when the link to the server closes, or when it opens after a failed registration. */
-  #reconcileLink(): void {
-    if (this.#wasConnected === this.#isConnected) return;
+  reconcileLink(): void {
+    if (this.#wasConnected === this.#isConnected || this.#hibernation.isHibernating) return;
     this.#wasConnected = !this.#wasConnected;
     const isDue = !this.#wasConnected || this.#server.problem !== null;
     if (isDue && this.#context.attachment.isAttached) this.#register().catch(() => undefined);

@@ -118,6 +118,7 @@ export class Mesh implements Connector {
     this.#entries.add(entry);
     const reachesOthers = this.reach.others || serverKeyOf(entry.signalingUrl) !== null;
     const client = entry.signalingUrl === null || !reachesOthers ? null : this.#client(entry.signalingUrl);
+    listener.signalingControl = client;
     const discoveryAt = (signalingTopic: SignalingTopic): PeerDiscovery =>
       new PeerDiscovery(
         {

@@ -153,7 +153,7 @@ export class PeerDiscovery {
     const grantsBootstrapToken = founding !== null && (kind === 'server' || channels.server === undefined);
     /** The name of the server's own host, and the recipients that were contacted together with the last join. */
     let server: PeerName | undefined;
-    const contacted = new Set<PeerName>();
+    const contacted = new Set<PeerName | null>();
     channel.join(this.topic, {
       joining: (member, relaysToAll) => {
         server = member?.peer;

@@ -28,7 +28,8 @@ export interface SignalingChannelListener {
   /** Called each time this host joins or rejoins the topic. `peers` replaces all previously known peers. */
   joined(peers: readonly PeerName[]): void;
   peerJoined(peer: PeerName): void;
-  peerLeft(peer: PeerName): void;
+  /** @param peer null if all peers have left */
+  peerLeft(peer: PeerName | null): void;
   relayed(from: PeerName, data: string): void;
   /**
    * Called when the connection state changes. The state is `connected` once this host has joined the topic.

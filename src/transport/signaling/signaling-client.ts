@@ -18,7 +18,7 @@ import {
 import { serverKeyOf } from '../../identity/invite.ts';
 import type { NetworkEvent } from '../network-events.ts';
 import { Backoff, type Timers } from '../timers.ts';
-import type { ConnectionProblem, SignalingState } from '../transport.ts';
+import type { ConnectionProblem, SignalingControl, SignalingExtension, SignalingState } from '../transport.ts';
 import type { SharedSocket, SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
 
 /**
@@ -76,7 +76,8 @@ interface Topic {
   joinState: 'out' | 'asking' | 'in';
 }
 
-export class SignalingClient implements SignalingChannel {
+export class SignalingClient implements SignalingChannel, SignalingControl {
+  extension?: SignalingExtension;
   readonly #url: string;
   readonly #open: WebSocketFactory;
   readonly #timers: Timers;
@@ -101,13 +102,13 @@ export class SignalingClient implements SignalingChannel {
   /** Whether any message has arrived since the last liveness check. */
   #hasReceived = false;
   #isProbingEarly = false;
-  readonly #timings: SignalingTimings;
+  timings: SignalingTimings;
   readonly #backoff: Backoff;
   /** Cancels the one active timer: the reconnect delay, the `welcome` timeout or the next liveness check. */
   #stopTimer: () => void = () => undefined;
 
   constructor(url: string, open: WebSocketFactory, timers: Timers, pauses: SignalingTimings = defaultTimings) {
-    this.#timings = pauses;
+    this.timings = pauses;
     // Jitter prevents all clients of a failed server from reconnecting at the same time.
     this.#backoff = new Backoff(pauses.firstMs, pauses.longestMs, () => timers.random());
     this.#url = url;
@@ -118,6 +119,19 @@ export class SignalingClient implements SignalingChannel {
 
   get isConnected(): boolean {
     return this.#state === 'connected';
+  }
+
+  /** Whether the server has accepted all joins, and no topic is waiting for its group to be found or created. */
+  get isSettled(): boolean {
+    return [...this.#topics.values()].every(
+      ({ joinState, listener }) => joinState === 'in' && listener.founding?.() !== 'ask',
+    );
+  }
+
+  /** Forgets the peers of all topics, and ends the link that the connection carries. The next `welcome` rejoins. */
+  forgetPeers(): void {
+    for (const { listener } of this.#topics.values()) listener.peerLeft(null);
+    this.#endShared();
   }
 
   join(topic: string, listener: SignalingChannelListener): void {
@@ -174,7 +188,7 @@ export class SignalingClient implements SignalingChannel {
     try {
       socket = this.#open(this.#url);
     } catch {
-      this.#lost(this.#timings.longestMs, 'insecure-address');
+      this.#lost(this.timings.longestMs, 'insecure-address');
       return;
     }
     this.#adopt(socket);
@@ -183,7 +197,7 @@ export class SignalingClient implements SignalingChannel {
   #adopt(socket: WebSocket): void {
     this.#dialedAt = this.#timers.now();
     this.#socket = socket;
-    this.#stopTimer = this.#timers.after(this.#slowness * this.#timings.welcomeMs, () => {
+    this.#stopTimer = this.#timers.after(this.#slowness * this.timings.welcomeMs, () => {
       this.#slowness = Math.min(maxSlowness, 2 * this.#slowness);
       this.#abandonSocket(socket);
     });
@@ -194,7 +208,7 @@ export class SignalingClient implements SignalingChannel {
       else if (this.#state !== 'closed') this.#receive(data);
     };
     socket.onclose = ({ reason }) => {
-      if (this.#isIncompatible) this.#lost(this.#timings.longestMs, 'refused:incompatible');
+      if (this.#isIncompatible) this.#lost(this.timings.longestMs, 'refused:incompatible');
       else this.#lost(null, problemOf(reason));
     };
     // The error event carries no details, and a close event always follows.
@@ -236,7 +250,7 @@ export class SignalingClient implements SignalingChannel {
     const now = this.#timers.now();
     if (this.shared?.member.host !== host || this.shared.channel === undefined || now < this.#spareDueAt) return;
     this.#spareDueAt = now + Math.max(spareIntervalMs, 2 * (this.#welcomedAt - this.#dialedAt));
-    this.#dialSpareAfter(this.#timings.firstMs * this.#timers.random());
+    this.#dialSpareAfter(this.timings.firstMs * this.#timers.random());
   }
 
   #dropSpare(): void {
@@ -283,14 +297,14 @@ export class SignalingClient implements SignalingChannel {
     this.#stopTimer();
     this.#isProbingEarly = true;
     // Connecting took a few round trips, so that is a safe timeout on a slow network.
-    this.#watch(this.#socket, this.#probe(), Math.max(this.#timings.earlyProbeMs, this.#welcomedAt - this.#dialedAt));
+    this.#watch(this.#socket, this.#probe(), Math.max(this.timings.earlyProbeMs, this.#welcomedAt - this.#dialedAt));
   }
 
   /**
    * Schedules the next liveness check, which probes a silent server or reconnects if a probe went unanswered.
    * @param isProbed whether a response is expected before that check
    */
-  #watch(socket: WebSocket, isProbed = false, pauseMs = this.#timings.silentMs): void {
+  #watch(socket: WebSocket, isProbed = false, pauseMs = this.timings.silentMs): void {
     this.#hasReceived = false;
     this.#stopTimer = this.#timers.after(pauseMs, () => {
       if (isProbed && !this.#hasReceived) {
@@ -326,7 +340,7 @@ export class SignalingClient implements SignalingChannel {
     if (this.#state === 'closed') return;
     // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`. A short
     // one suffices if the server went away, because a rolling deploy ends several connections in quick succession.
-    const lastingMs = /^refused:(?!draining)/.test(problem ?? '') ? this.#timings.longestMs : newFailureMs;
+    const lastingMs = /^refused:(?!draining)/.test(problem ?? '') ? this.timings.longestMs : newFailureMs;
     if (this.isConnected && this.#timers.now() - this.#welcomedAt >= lastingMs) this.#backoff.reset();
     this.#setState('connecting', problem ?? undefined);
     this.#stopTimer = this.#timers.after(pauseMs ?? this.#backoff.next(), () => this.#connect());
@@ -355,10 +369,15 @@ export class SignalingClient implements SignalingChannel {
   }
 
   #send(message: ClientMessage): void {
-    this.#socket?.send(JSON.stringify(message));
+    if (!this.extension?.intercept(message)) this.sendText(JSON.stringify(message));
+  }
+
+  sendText(text: string): void {
+    if (this.isConnected) this.#socket?.send(text);
   }
 
   #receive(text: string): void {
+    this.extension?.received(text);
     const message = text.length > maxTextLength ? null : parse(text);
     switch (message?.type) {
       case 'welcome':
@@ -403,7 +422,7 @@ export class SignalingClient implements SignalingChannel {
     if (this.shared !== undefined) known.listener.peerLeft(this.shared.member.peer);
     this.#updateToken(topic, undefined);
     known.listener.stateChanged('connecting', problemOf(code));
-    this.#timers.after(this.#timings.rejoinMs * (0.5 + this.#timers.random()), () => this.#sendJoin(topic));
+    this.#timers.after(this.timings.rejoinMs * (0.5 + this.#timers.random()), () => this.#sendJoin(topic));
   }
 
   #welcomed({ protocol, peer: name, member, relaysToAll }: Extract<ServerMessage, { type: 'welcome' }>): void {

@@ -1,0 +1,87 @@
+/**
+ * A page's side of hibernation on one signaling connection, which all its groups on that server share (rules H1 to H5).
+ * It consents when they are all idle, keeps the connection quiet while the server hibernates, and wakes the server.
+ */
+import type { ClientMessage } from '../../../signaling-server/protocol.ts';
+import type { SignalingControl, SignalingExtension } from '../../transport/transport.ts';
+import { fromPage, fromServer } from './hibernation-messages.ts';
+
+/** A group that uses the connection. */
+export interface HibernatingGroup {
+  /** Returns whether the group can do without its server, and has not used it since the previous call. */
+  pollIdle(): boolean;
+  /** Called before the link to the server ends. */
+  serverHibernates(): void;
+  /** Called when this page has asked the server to wake up, and when the server has woken up. */
+  serverWakes(): void;
+}
+
+/** `SignalingTimings.silentMs` while the server hibernates. The client probes after twice this time. */
+const silentMs = 15_000;
+/** How long the connection may be silent after `wake` before a spare one is dialed, which also wakes the server. */
+const spareAfterMs = 500;
+
+export class ConnectionHibernation implements SignalingExtension {
+  readonly groups: Set<HibernatingGroup> = new Set();
+  readonly #control: SignalingControl;
+  readonly #awakeTimings: SignalingControl['timings'];
+  #state: 'awake' | 'hibernating' | 'waking' = 'awake';
+
+  private constructor(control: SignalingControl) {
+    this.#control = control;
+    this.#awakeTimings = control.timings;
+  }
+
+  static of(control: SignalingControl): ConnectionHibernation {
+    const { extension } = control;
+    return extension instanceof ConnectionHibernation
+      ? extension
+      : (control.extension = new ConnectionHibernation(control));
+  }
+
+  received(text: string): void {
+    if (text === fromServer.idle) this.#consentIfIdle();
+    else if (text === fromServer.hibernating) this.#hibernate();
+    else if (this.#state !== 'awake' && text.startsWith('{"type":"welcome"')) this.#woken();
+  }
+
+  #consentIfIdle(): void {
+    const busy = [...this.groups].filter((group) => !group.pollIdle());
+    if (busy.length === 0 && this.#control.isSettled) this.#control.sendText(fromPage.canWake);
+  }
+
+  #hibernate(): void {
+    const control = this.#control;
+    this.#state = 'hibernating';
+    control.timings = { ...this.#awakeTimings, silentMs };
+    for (const group of this.groups) group.serverHibernates();
+    control.forgetPeers();
+    // H4: work that has begun since the consent may not have reached the server.
+    if (!control.isSettled || [...this.groups].some((group) => !group.pollIdle())) this.wake();
+  }
+
+  #woken(): void {
+    this.#state = 'awake';
+    this.#control.timings = this.#awakeTimings;
+    for (const group of this.groups) group.serverWakes();
+  }
+
+  intercept(message: ClientMessage): boolean {
+    if (this.#state === 'awake') return false;
+    // The client joins its topics again after the next `welcome`, so only its liveness probe is of any use now.
+    if (message.type === 'join') this.wake();
+    else if (message.type === 'relay' && message.data === '') this.#control.sendText(fromPage.ping);
+    return true;
+  }
+
+  /** Wakes the server if it hibernates, and checks that the connection still works. */
+  wake(): void {
+    if (this.#state !== 'hibernating') return;
+    const control = this.#control;
+    this.#state = 'waking';
+    control.sendText(fromPage.wake);
+    control.probeNow();
+    control.probeAgain(spareAfterMs);
+    for (const group of this.groups) group.serverWakes();
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * One group's side of hibernation in a page: tells whether the group is idle, wakes the server when the group needs it,
+ * and reports the group as available for as long as that can be expected to work.
+ */
+import { after } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
+import { hasQuorum } from '../../group/replica.ts';
+import type { GroupStatus, StatusOverride } from '../../group/status.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+import { ConnectionHibernation, type HibernatingGroup } from './connection-hibernation.ts';
+
+type State =
+  | { readonly kind: 'awake' }
+  /** `before` is the last status with a link to the server. */
+  | { readonly kind: 'hibernating'; readonly before: GroupStatus }
+  | { readonly kind: 'waking'; readonly before: GroupStatus; readonly stopTimer: () => void };
+
+/** How long a server gets to wake up before the status shows that it is missing. */
+const wakeTimeoutMs = 3000;
+
+export class GroupHibernation implements GroupFeature, HibernatingGroup {
+  readonly #context: FeatureContext;
+  readonly #ended: () => void;
+  #connection: ConnectionHibernation | null = null;
+  #state: State = { kind: 'awake' };
+  /** Whether a call was made since the last `pollIdle`. */
+  #wasUsed = false;
+  /** This tab's presence value at the last `pollIdle`. */
+  #presence: unknown = null;
+  /** Whether a page was unreachable when the server began to hibernate. */
+  #lacksPeer = false;
+  /** The resolvers of the pending `wakeServer` calls. */
+  readonly #waiting: (() => void)[] = [];
+
+  /** @param ended called when the server has woken up, or has failed to */
+  constructor(context: FeatureContext, ended: () => void) {
+    const { group } = context;
+    this.#context = context;
+    this.#ended = ended;
+    group.calls.onCall = () => this.#used();
+    // Presence travels between pages directly, so it needs the server only to set up a missing link.
+    group.presence
+      .select(({ self }) => self)
+      .subscribe(() => {
+        if (this.#lacksPeer) this.#connection?.wake();
+      });
+  }
+
+  /** Whether the server hibernates, or is waking up in time. */
+  get isHibernating(): boolean {
+    return this.#state.kind !== 'awake';
+  }
+
+  #used(): void {
+    this.#wasUsed = true;
+    this.#connection?.wake();
+  }
+
+  wakeServer(): Promise<void> {
+    this.#used();
+    return this.isHibernating ? new Promise((resolve) => this.#waiting.push(resolve)) : Promise.resolve();
+  }
+
+  /** Whether something in this tab depends on a leader. A job of `runInOneTab` runs only while there is one. */
+  get #needsLeader(): boolean {
+    const { group, replicas } = this.#context;
+    const { member, hasJoined } = replicas.networked;
+    return group.calls.size + group.oneTabJobs.size + member.proposals.length > 0 || !hasJoined;
+  }
+
+  pollIdle(): boolean {
+    const { group, attachment } = this.#context;
+    const wasUsed = this.#wasUsed || this.#presence !== group.presence.self;
+    this.#wasUsed = false;
+    this.#presence = group.presence.self;
+    const { problem = 'peers-unreachable' } = attachment.signaling;
+    const status = this.#state.kind === 'awake' ? group.status() : this.#state.before;
+    const isHealthy = status.cause === undefined && status.server?.isKept !== false && problem === 'peers-unreachable';
+    return isHealthy && !wasUsed && !this.#needsLeader;
+  }
+
+  serverHibernates(): void {
+    const { group, attachment } = this.#context;
+    if (this.#state.kind === 'waking') this.#state.stopTimer();
+    this.#state = { kind: 'hibernating', before: group.status() };
+    this.#lacksPeer = attachment.signaling.problem === 'peers-unreachable';
+    group.changed();
+  }
+
+  serverWakes(): void {
+    if (this.#state.kind !== 'hibernating') return;
+    const stopTimer = after(this.#context.platform.clock, wakeTimeoutMs, () => this.#end());
+    this.#state = { kind: 'waking', before: this.#state.before, stopTimer };
+  }
+
+  #end(): void {
+    const state = this.#state;
+    if (state.kind === 'awake') return;
+    if (state.kind === 'waking') state.stopTimer();
+    this.#state = { kind: 'awake' };
+    for (const resolve of this.#waiting.splice(0)) resolve();
+    this.#context.platform.clock.defer(this.#ended);
+    this.#context.group.changed();
+  }
+
+  onGroupChanged(): void {
+    if (this.#state.kind === 'hibernating' && this.#needsLeader) this.#connection?.wake();
+    if (this.#state.kind !== 'waking' || !hasQuorum(this.#context.replicas.networked)) return;
+    // A replica that follows another page can still report the leader from before.
+    const { links } = this.#context.attachment.connections;
+    if ([...links].some(({ link }) => link.isServerLink === true)) this.#end();
+  }
+
+  /** Wakes the server when a link to another page has failed, because a new link needs its signaling. */
+  onPeerDisconnected({ link }: AdmittedLink): void {
+    if (link.isServerLink !== true && !link.hasLeft) this.#connection?.wake();
+  }
+
+  onSignalingChanged(): void {
+    const { signalingControl, signaling, isAttached } = this.#context.attachment;
+    if (!isAttached || !signalingControl) return;
+    this.#connection = ConnectionHibernation.of(signalingControl);
+    this.#connection.groups.add(this);
+    if (signaling.signaling !== 'connected') this.#end();
+  }
+
+  onDetached(): void {
+    this.#connection?.groups.delete(this);
+    this.#connection = null;
+    this.#end();
+  }
+
+  status(): StatusOverride {
+    const state = this.#state;
+    return { override: state.kind === 'awake' ? undefined : (status) => asAvailable(status, state.before) };
+  }
+}
+
+/** Returns the status as if the server were still connected. `member` stays the Raft status, without a leader. */
+function asAvailable(status: GroupStatus, before: GroupStatus): GroupStatus {
+  const { cause, server, link, quorum, absent, stopped, signalingProblem } = status;
+  if (stopped !== null || signalingProblem !== undefined || cause?.kind === 'offline') return status;
+  const { leader } = before.member;
+  const isPage = (id: NodeId): boolean => id !== leader;
+  const available = {
+    ...status,
+    link: { connected: [...link.connected, ...link.missing.filter((id) => !isPage(id))], missing: link.missing.filter(isPage) },
+    absent: absent.filter(({ id }) => isPage(id)),
+    copies: Math.max(status.copies, before.copies),
+    quorum: { ...before.quorum, missing: quorum.missing.filter(isPage) },
+    noLeader: null,
+    ...(server && { server: { ...server, isKept: true, isHibernating: true as const } }),
+  };
+  delete available.cause;
+  return available;
+}
