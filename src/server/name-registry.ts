@@ -26,6 +26,8 @@ import { problemLog } from './problem-log.ts';
 export interface NameRegistryInit extends Omit<NamedServerInit, 'key' | 'quota' | 'loadLimit' | 'isShared'> {
   /** Closed with the registry, or if the registry cannot be opened. */
   readonly store: NameStore;
+  /** Called when a name has been opened, before its first use. */
+  readonly opened?: ((server: NamedServer) => void) | undefined;
 }
 
 type NameState =
@@ -48,7 +50,7 @@ const shuttingDown = (): RaftError => new RaftError('CLOSED', 'this server is sh
 export class NameRegistry implements OwnerCaller {
   readonly key: ServerKey;
   readonly store: NameStore;
-  readonly #init: NamedServerInit;
+  readonly #init: NamedServerInit & Pick<NameRegistryInit, 'opened'>;
   readonly #names = new Map<string, NameState>();
   readonly #stopTicking: () => void;
   readonly #stopListening: (() => void) | undefined;
@@ -218,6 +220,7 @@ export class NameRegistry implements OwnerCaller {
         if (this.find(name) === server) problemLog(this.#init.log, name)('claim', problem);
         this.#abandon(server, lost.reason);
       };
+      this.#init.opened?.(server);
       if (lost.aborted) onLost();
       else lost.addEventListener('abort', onLost);
       return undefined;
@@ -234,10 +237,15 @@ export class NameRegistry implements OwnerCaller {
     }
   }
 
-  #release(server: NamedServer): void {
+  /** Releases a name whose pages stay connected to the runtime. See `NamedServer.hibernate`. */
+  hibernate(server: NamedServer): void {
+    if (this.find(server.name) === server) this.#release(server, 'hibernate');
+  }
+
+  #release(server: NamedServer, how: 'close' | 'hibernate' = 'close'): void {
     const { name } = server;
     const report = (error: unknown): void => this.#init.log({ name, subject: 'data', problem: messageOf(error) });
-    this.#closeWith(server, () => server.close().catch(report));
+    this.#closeWith(server, () => server[how]().catch(report));
   }
 
   /** A failed release needs no report: the claim is lost, or the outage of the database is in the log. */

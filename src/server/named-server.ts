@@ -172,7 +172,17 @@ export class NamedServer {
   get #isUnused(): boolean {
     const { index, settings } = this.core.deps;
     const afterMs = Math.min(settings.closeAfterMs, index.size === 0 ? closeEmptyAfterMs : Number.POSITIVE_INFINITY);
-    if (this.#holds.size > 0 || this.#clock.now() - this.#usedAt < afterMs) return false;
+    return this.#clock.now() - this.#usedAt >= afterMs && this.isHeldOnlyBy(0);
+  }
+
+  /** When the last visit ended, on the monotonic clock. */
+  get usedAt(): number {
+    return this.#usedAt;
+  }
+
+  /** Returns whether nothing but the caller's `holds` connections needs the name: no call, backend or lagging feed. */
+  isHeldOnlyBy(holds: number): boolean {
+    if (this.#holds.size > holds) return false;
     return this.#hook?.isFailing !== true && ![...this.#delays].some(({ isBusy }) => isBusy());
   }
 
@@ -187,6 +197,20 @@ export class NamedServer {
     for (const { end } of [...this.#holds, ...this.#passive]) end();
     const isEmpty = await this.core.deps.index.isEmpty().catch(() => false);
     await this.#claim.release(isEmpty && !this.#claim.lost.aborted ? 'discard' : 'keep');
+  }
+
+  /**
+   * Closes an idle name whose pages have been disconnected. Its members stop at once and stay the leaders (H3), so that
+   * nothing is committed after the caller's last check. `onOpen` ends, and is not resumed before the next visit.
+   */
+  async hibernate(): Promise<void> {
+    for (const { end } of [...this.#passive]) end();
+    this.#passive.clear();
+    this.#hook?.setActive(false);
+    const closed = Promise.all([this.#hook?.close(), this.core.close()]);
+    this.core.deps.host.close();
+    this.#closingCore = closed.then(() => undefined);
+    await this.close();
   }
 
   /**
