@@ -1,5 +1,5 @@
 /** Checks that a batch of runs has exercised what it claims to. */
-import { firstAccountSeed, firstBackendSeed, firstClusterSeed } from './plan.ts';
+import { firstAccountSeed, firstBackendSeed, firstClusterSeed, firstHibernationSeed } from './plan.ts';
 import type { RunResult } from './report.ts';
 import { accountSteps } from './steps/account-steps.ts';
 import { clusterSteps } from './steps/cluster-steps.ts';
@@ -88,6 +88,8 @@ const inEveryClusterBatch = [
   'sign-in',
 ];
 
+const inEveryHibernationBatch = ['name hibernated', 'name woken by a page', 'write seen after hibernation'];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered', 'dropped write'];
 
@@ -107,9 +109,10 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
   const expected = [
     ...(count(firstBackendSeed, firstAccountSeed) >= seedsForBackendCoverage ? inEveryBackendBatch : []),
     ...(count(firstAccountSeed, firstClusterSeed) >= seedsForRangeCoverage ? inEveryAccountBatch : []),
-    ...(count(firstClusterSeed, Infinity) >= seedsForRangeCoverage ? inEveryClusterBatch : []),
+    ...(count(firstClusterSeed, firstHibernationSeed) >= seedsForRangeCoverage ? inEveryClusterBatch : []),
     ...(count(0, firstAccountSeed) >= seedsForCoverage ? inEveryBatch : []),
     ...(count(0, firstAccountSeed) >= seedsForRareOutcomes ? rareOutcomes : []),
+    ...(count(firstHibernationSeed, Infinity) >= 14 ? inEveryHibernationBatch : []),
   ];
   return [
     ...passed.flatMap(({ seed, counts }) =>

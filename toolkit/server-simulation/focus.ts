@@ -3,7 +3,7 @@
  * settings under which a part of the system matters, and sequences of steps that put stress on it.
  */
 import type { GroupPlan, Plan, ServerPlan } from './plan.ts';
-import { dayMs, firstAccountSeed, firstBackendSeed, firstClusterSeed, smallGroupBytes } from './plan.ts';
+import { dayMs, firstAccountSeed, firstBackendSeed, firstClusterSeed, firstHibernationSeed, smallGroupBytes } from './plan.ts';
 
 export interface Focus {
   readonly server?: Partial<ServerPlan>;
@@ -24,6 +24,7 @@ export type FocusName =
   | 'clocks'
   | 'builds'
   | 'outbox'
+  | 'hibernation'
   | BackendFocusName
   | AccountFocusName
   | ClusterFocusName;
@@ -153,6 +154,14 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
         'settle',
         'read everywhere',
       ],
+    ],
+  },
+  hibernation: {
+    sequences: [
+      ['founder returns', 'newcomer', 'settle', 'wake by a write', 'wake by a read', 'wake by the backend'],
+      ['founder returns', 'newcomer', 'settle', 'wake by a read', 'wake by a write', 'hibernate', 'close all tabs'],
+      ['founder returns', 'newcomer', 'settle', 'wake by a write', 'hibernate', 'power loss', 'write', 'wait'],
+      ['founder returns', 'settle', 'hibernate', 'go offline', 'write', 'hibernate', 'newcomer', 'keep writing'],
     ],
   },
   'idle names': {
@@ -290,6 +299,7 @@ export const seedRanges: readonly { readonly first: number; readonly cycle: read
     cycle: [...accountFocusNames, null, 'outbox', ...accountFocusNames, null, 'lost disk', null],
   },
   { first: firstClusterSeed, cycle: [...clusterFocusNames, null, null] },
+  { first: firstHibernationSeed, cycle: ['hibernation', null, 'hibernation', 'feed', 'hibernation', 'outbox', null] },
 ];
 
 export function focusOf(seed: number): FocusName | null {

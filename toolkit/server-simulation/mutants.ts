@@ -1,6 +1,7 @@
 /** Faults that the server once had, as changes to its source. The simulation must find each of them. */
 import { accountMutants } from './account-mutants.ts';
 import { clusterMutants } from './cluster/mutants.ts';
+import { hibernationMutants } from './hibernation-mutants.ts';
 import type { ServerMutant } from './server-mutant.ts';
 
 export const serverMutants: readonly ServerMutant[] = [
@@ -277,4 +278,5 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   ...accountMutants,
   ...clusterMutants,
+  ...hibernationMutants,
 ];

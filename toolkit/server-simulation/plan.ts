@@ -36,6 +36,8 @@ export interface ServerPlan {
   /** The number of processes that share a database. Omitted for one process on a directory. */
   readonly processes?: number;
   readonly maxFeedBytes?: number;
+  /** Set if its names hibernate, as at the edge. */
+  readonly hibernateAfterMs?: number;
   readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
 }
 
@@ -62,6 +64,9 @@ export const firstAccountSeed = 4_100_000_000;
 
 /** Seeds from here on have several server processes, and a third of them have accounts. */
 export const firstClusterSeed = 4_200_000_000;
+
+/** Seeds from here on hibernate. One in four has accounts. */
+export const firstHibernationSeed = 4_250_000_000;
 
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
@@ -127,6 +132,13 @@ export function withCluster(plan: Plan, dice: Dice): Plan {
   const limits = { forgetAfterMs: null, maxGroupBytes: noSizeLimit, keepsVote: true };
   const server = { ...plan.server, ...limits, processes: dice.between(2, 3) };
   return { ...(dice.chance(1 / 3) ? withAccounts(plan) : plan), server, rounds: 1 };
+}
+
+/** As at the edge, every group has a name, and the server keeps its vote. */
+export function withHibernation(plan: Plan, dice: Dice): Plan {
+  const groups = plan.groups.map((group) => ({ ...group, serverName: group.serverName || 'team' }));
+  const server = { ...plan.server, keepsVote: true, hibernateAfterMs: dice.pick([200, 1000, 1000, 3000]) };
+  return { ...plan, groups, server };
 }
 
 /** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its name. */

@@ -14,6 +14,7 @@ import { routeOf } from '../../src/server/names.ts';
 import { type PageResponse, refusal } from '../../src/server/page-requests.ts';
 import { type Authorize, VisitorAccess } from '../../src/server/visitor-access.ts';
 import type { PeerNetwork } from './cluster/peer-network.ts';
+import { HibernatingSockets } from './hibernating-sockets.ts';
 import type { Report } from './report.ts';
 import type { SimProcess, SimRequest } from './world/scheduler.ts';
 import type { SimSocket, TakeSocket } from './world/web-socket.ts';
@@ -44,6 +45,7 @@ export class SimRouter {
   /** Null unless the store is shared. */
   readonly #peerServer: PeerServer | null;
   readonly #connections = new Set<Connection>();
+  readonly #hibernating = new Map<string, HibernatingSockets>();
 
   constructor(init: SimRouterInit) {
     const { process, names, accounts } = init;
@@ -62,7 +64,8 @@ export class SimRouter {
     const route = routeOf(pathname);
     if (route?.kind === 'signaling') {
       const local = (server: NamedServer): Attempt<null> => {
-        upgrade((socket) => this.#connect(server, socket));
+        const sockets = this.#hibernating.get(route.name);
+        upgrade((socket) => (sockets ? sockets.accept(server, socket) : this.#connect(server, socket)));
         return done;
       };
       const remote = (target: Target): Promise<Attempt<null>> =>
@@ -150,6 +153,15 @@ export class SimRouter {
         });
       await names.use(head.name, accept, { isOwnerUnreachable: head.isOwnerUnreachable }).catch(() => upgrade(null));
     }
+  }
+
+  /** Lets a name that has been opened hibernate after `afterMs`. */
+  watchName(server: NamedServer, afterMs: number): void {
+    const { name } = server;
+    const init = { ...this.#init, name, afterMs };
+    const sockets = this.#hibernating.get(name) ?? new HibernatingSockets({ ...init, connect: this.#connect.bind(this) });
+    this.#hibernating.set(name, sockets);
+    sockets.hibernation.opened(server);
   }
 
   #connect(server: NamedServer, socket: SimSocket): void {

@@ -143,7 +143,10 @@ export class ServerProcess {
       const changes: ChangeFeeds['changes'] = (options) => scopes.run(scope, () => feeds.changes(options));
       return backend.runInScope(scope, () => onOpen?.({ process, backend, feeds: { changes } }, name, signal));
     };
-    const names = await NameRegistry.open({ ...platform, log, onOpen: onOpen && runOnOpen });
+    const opened: NameRegistryInit['opened'] = (server) => {
+      if (plan.hibernateAfterMs !== undefined) this.router?.watchName(server, plan.hibernateAfterMs);
+    };
+    const names = await NameRegistry.open({ ...platform, log, opened, onOpen: onOpen && runOnOpen });
     const owners = new OwnerRouter({ names, clock: process, transport: peers, warn: problemLog(log, '') });
     const router = new SimRouter({ process, names, owners, peers, report, accounts });
     const backend: Backend = new Backend({

@@ -11,11 +11,13 @@ import {
   firstAccountSeed,
   firstBackendSeed,
   firstClusterSeed,
+  firstHibernationSeed,
   hourMs,
   type Plan,
   withAccounts,
   withBackend,
   withCluster,
+  withHibernation,
   withPossibleCreators,
 } from './plan.ts';
 import { Report } from './report.ts';
@@ -46,7 +48,10 @@ export class Stage implements PageContext {
     const drawn = drawPlan(this.dice);
     const plan = seed < firstBackendSeed ? drawn : withBackend(drawn, new Dice(seed, 3));
     const focused = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
-    if (seed >= firstClusterSeed) this.plan = withPossibleCreators(withCluster(focused, new Dice(seed, 4)));
+    if (seed >= firstHibernationSeed) {
+      const hosted = withHibernation(focused, new Dice(seed, 4));
+      this.plan = withPossibleCreators(seed % 4 === 0 ? withAccounts(hosted) : hosted);
+    } else if (seed >= firstClusterSeed) this.plan = withPossibleCreators(withCluster(focused, new Dice(seed, 4)));
     else this.plan = withPossibleCreators(seed < firstAccountSeed ? focused : withAccounts(focused));
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
