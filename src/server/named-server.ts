@@ -200,7 +200,7 @@ export class NamedServer {
   }
 
   /**
-   * Closes an idle name whose pages have been disconnected. Its members stop at once and stay the leaders (H3), so that
+   * Closes an idle name whose pages have been disconnected. Its members stop at once and stay the leaders (Z3), so that
    * nothing is committed after the caller's last check. `onOpen` ends, and is not resumed before the next visit.
    */
   async hibernate(): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * A page's side of hibernation on one signaling connection, which all its groups on that server share (rules H1 to H5).
+ * A page's side of hibernation on one signaling connection, which all its groups on that server share (rules Z1 to Z5).
  * It consents when they are all idle, keeps the connection quiet while the server hibernates, and wakes the server.
  */
 import type { ClientMessage } from '../../../signaling-server/protocol.ts';
@@ -56,7 +56,7 @@ export class ConnectionHibernation implements SignalingExtension {
     control.timings = { ...this.#awakeTimings, silentMs };
     for (const group of this.groups) group.serverHibernates();
     control.forgetPeers();
-    // H4: work that has begun since the consent may not have reached the server.
+    // Z4: work that has begun since the consent may not have reached the server.
     if (!control.isSettled || [...this.groups].some((group) => !group.pollIdle())) this.wake();
   }
 

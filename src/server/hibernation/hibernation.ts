@@ -1,5 +1,5 @@
 /**
- * The server's side of hibernation for one name (rules H1 to H5): closes the name while its pages stay connected, and
+ * The server's side of hibernation for one name (rules Z1 to Z5): closes the name while its pages stay connected, and
  * connects them again when it is opened. While the name is closed, the only state is a mark on each socket, so a new
  * instance can continue after the runtime has evicted this one.
  */
@@ -46,7 +46,7 @@ export class Hibernation<Socket> {
   /** Connects the suspended pages again, and starts to watch the name. Call it whenever the name has been opened. */
   opened(server: NamedServer): void {
     const { clock, afterMs, sockets } = this.#init;
-    // H5: every page must rejoin, whatever has opened the name, or it would miss the next commit.
+    // Z5: every page must rejoin, whatever has opened the name, or it would miss the next commit.
     for (const socket of sockets.suspended()) sockets.resume(socket, server);
     if (afterMs === Number.POSITIVE_INFINITY) return;
     const watch = new IdleWatch<Socket>({
@@ -80,7 +80,7 @@ export class Hibernation<Socket> {
     if (data === fromPage.ping) sockets.send(socket, fromServer.pong);
     else if (data === fromPage.canWake) this.#watch?.consented(socket);
     else if (data === fromPage.wake) return sockets.isSuspended(socket) ? this.#wake() : Promise.resolve();
-    // The page has sent any other message before it received `hibernating`, and sends `wake` if that matters (H4).
+    // The page has sent any other message before it received `hibernating`, and sends `wake` if that matters (Z4).
     else if (!sockets.isSuspended(socket)) return null;
     return Promise.resolve();
   }

@@ -1,4 +1,4 @@
-/** Watches an open name, and reports when it has been quiet for a while and all its pages have consented (H1, H2). */
+/** Watches an open name, and reports when it has been quiet for a while and all its pages have consented (Z1, Z2). */
 import type { Clock } from '../../clock.ts';
 import type { NamedServer } from '../named-server.ts';
 import { settledState } from './settled-groups.ts';
