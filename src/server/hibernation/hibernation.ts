@@ -29,8 +29,8 @@ export interface HibernationInit<Socket> {
   /** How long the name must be quiet. `Infinity` disables hibernation. */
   readonly afterMs: number;
   readonly sockets: PageSockets<Socket>;
-  /** Opens the name. Whoever opens it must call `Hibernation.opened`. */
-  readonly open: () => Promise<unknown>;
+  /** Opens the name of a suspended socket. Whoever opens it must call `Hibernation.opened`. */
+  readonly open: (socket: Socket) => Promise<unknown>;
   /** Calls `NameRegistry.hibernate`. */
   readonly close: (server: NamedServer) => void;
 }
@@ -79,16 +79,16 @@ export class Hibernation<Socket> {
     const { sockets } = this.#init;
     if (data === fromPage.ping) sockets.send(socket, fromServer.pong);
     else if (data === fromPage.canWake) this.#watch?.consented(socket);
-    else if (data === fromPage.wake) return sockets.isSuspended(socket) ? this.#wake() : Promise.resolve();
+    else if (data === fromPage.wake) return sockets.isSuspended(socket) ? this.#wake(socket) : Promise.resolve();
     // The page has sent any other message before it received `hibernating`, and sends `wake` if that matters (Z4).
     else if (!sockets.isSuspended(socket)) return null;
     return Promise.resolve();
   }
 
-  async #wake(): Promise<void> {
+  async #wake(waker: Socket): Promise<void> {
     const { sockets, open } = this.#init;
     try {
-      await open();
+      await open(waker);
     } catch {
       // The pages reconnect, and show why that fails.
       for (const socket of sockets.suspended()) sockets.refuse(socket);
