@@ -17,7 +17,7 @@ import type { EdgeLimits, EdgeOptions } from './edge-server.ts';
 
 type Options = EdgeOptions<unknown>;
 
-export interface EdgeConfig extends Required<Pick<Options, 'binding' | 'addressOf' | 'log'>> {
+export interface EdgeConfig extends Required<Pick<Options, 'binding' | 'addressOf' | 'log' | 'hibernateAfterMs'>> {
   /** The origin of `url`, with the scheme of a WebSocket; null if `url` is a path. */
   readonly origin: string | null;
   /** The path of `url`, without a trailing slash. */
@@ -64,6 +64,7 @@ const validators: Validators<Options> = {
   maxGroupBytes: positive,
   maxFeedBytes: positive,
   closeAfterMs: positive,
+  hibernateAfterMs: validator('at least 100 milliseconds, or Infinity', (given) => typeof given === 'number' && given >= 100),
   log: validateFunction,
 };
 const validateOptions = callOptions<Options>(validators);
@@ -89,6 +90,7 @@ export function configOf(given: Options): EdgeConfig {
     onOpen: options.onOpen,
     allowedOrigins,
     addressOf: options.addressOf ?? (({ headers }) => headers.get('cf-connecting-ip') ?? ''),
+    hibernateAfterMs: options.hibernateAfterMs ?? 10_000,
     log: options.log ?? logToConsole,
     // An object cannot send pings, and a hidden page may be silent for a minute.
     signaling: completeOptions({ pingMs: 60_000, ...options.limits }),

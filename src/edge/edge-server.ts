@@ -66,6 +66,11 @@ export interface EdgeOptions<Env> {
   readonly maxFeedBytes?: number;
   /** How long an object stays active without clients, in milliseconds. Default: 10 seconds. */
   readonly closeAfterMs?: number;
+  /**
+   * How long a name must be without commands, reads and presence changes before its object hibernates although pages
+   * are connected, in milliseconds. At least 100; `Infinity` keeps it awake. Default: 10 seconds.
+   */
+  readonly hibernateAfterMs?: number;
   /** Receives the problems that need an operator's attention. By default they go to `console.warn`. */
   readonly log?: ServerLog;
 }
@@ -117,7 +122,7 @@ export interface EdgeBackend {
 export interface EdgeObject {
   fetch(request: Request): Promise<Response>;
   alarm(): Promise<void>;
-  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): void;
+  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> | void;
   webSocketClose(socket: WebSocket, status: number): void;
   webSocketError(socket: WebSocket): void;
 }

@@ -2,6 +2,8 @@
 import { invalid } from '../arguments.ts';
 import { NodeClock } from '../node/node-host.ts';
 import { encodeError } from '../server/cluster/peer-messages.ts';
+import { Hibernation } from '../server/hibernation/hibernation.ts';
+import type { NamedServer } from '../server/named-server.ts';
 import type { CallArgument, CallKind } from '../server/owner-calls.ts';
 import { keyOf, signatureOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
@@ -10,6 +12,7 @@ import { answerWith, headOf, type ObjectHead, readBody } from './object-requests
 import { ObjectServer } from './object-server.ts';
 import { ObjectSockets } from './object-sockets.ts';
 import { activeNameIn } from './object-store.ts';
+import { suspendedPage } from './suspended-page.ts';
 import { type ObjectContext, upgraded } from './workers-runtime.ts';
 
 /** The range of the alarm's interval, which otherwise follows `closeAfterMs`. */
@@ -21,6 +24,7 @@ export class NameObject implements EdgeObject {
   readonly #env: unknown;
   readonly #clock = new NodeClock();
   readonly #sockets: ObjectSockets;
+  readonly #hibernation: Hibernation<WebSocket>;
   readonly #alarmMs: number;
   /** Null until a request or the alarm has provided the name. */
   #server: ObjectServer | null = null;
@@ -33,6 +37,11 @@ export class NameObject implements EdgeObject {
     this.#env = env;
     this.#url = urlOf(config);
     this.#sockets = new ObjectSockets(context, this.#clock, config.signaling);
+    this.#hibernation = new Hibernation({
+      ...{ clock: this.#clock, afterMs: config.hibernateAfterMs, sockets: this.#sockets },
+      open: (socket) => this.#wake(socket),
+      close: (server) => this.#server?.hibernate(server),
+    });
     this.#alarmMs = Math.max(minAlarmMs, Math.min(maxAlarmMs, config.settings.closeAfterMs));
   }
 
@@ -51,10 +60,7 @@ export class NameObject implements EdgeObject {
         return answerWith({ kind: 'done', value });
       }
       case 'signaling':
-        return server.use((named) => {
-          named.core.acceptor.ticketSuffix = signatureOf(keyOf(this.#env), 'ticket', head.name);
-          return upgraded(this.#sockets.acceptPage(named, head.address));
-        });
+        return server.use((named) => upgraded(this.#sockets.acceptPage(named, { name: head.name, url: head.url, network: head.address })));
       case 'backend':
         return server.use((named) => upgraded(this.#sockets.acceptBackend(named)));
       case 'link': {
@@ -70,7 +76,19 @@ export class NameObject implements EdgeObject {
     const { storage } = this.#context;
     if (!hasSqlite(this.#context)) throw invalid('GroupObject needs SQLite storage: list it in new_sqlite_classes');
     const url = (): string | null => this.#url;
-    return (this.#server = new ObjectServer({ config, env, clock, alarmMs, storage, name, url, key: keyOf(env) }));
+    return (this.#server = new ObjectServer({ opened: (server) => this.#opened(server), config, env, clock, alarmMs, storage, name, url, key: keyOf(env) }));
+  }
+
+  #opened(server: NamedServer): void {
+    server.core.acceptor.ticketSuffix = signatureOf(keyOf(this.#env), 'ticket', server.name);
+    this.#hibernation.opened(server);
+  }
+
+  async #wake(socket: WebSocket): Promise<void> {
+    const page = suspendedPage(socket);
+    if (page === null) return;
+    this.#url ??= page.url;
+    await this.#serverOf(page.name).use(() => undefined);
   }
 
   /** Repeats while `onOpen` may have unfinished work, so that it resumes after a crash without a visitor. */
@@ -83,8 +101,8 @@ export class NameObject implements EdgeObject {
     await this.#serverOf(active.name).resume();
   }
 
-  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): void {
-    this.#sockets.receive(socket, message);
+  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> | void {
+    return this.#hibernation.received(socket, message) ?? this.#sockets.receive(socket, message);
   }
 
   webSocketClose(socket: WebSocket): void {

@@ -19,6 +19,8 @@ import { ObjectStore, type ObjectStoreInit } from './object-store.ts';
 export interface ObjectServerInit extends ObjectStoreInit {
   readonly config: EdgeConfig;
   readonly env: unknown;
+  /** Called each time that the name has been opened. */
+  readonly opened: (server: NamedServer) => void;
 }
 
 /** The interval at which the server checks whether its name has been released. */
@@ -57,6 +59,11 @@ export class ObjectServer {
   /** The server of the name, if it is open. */
   get current(): NamedServer | null {
     return this.#assembly?.names.find(this.#init.name) ?? null;
+  }
+
+  /** See `NameRegistry.hibernate`. */
+  hibernate(server: NamedServer): void {
+    this.#assembly?.names.hibernate(server);
   }
 
   /** Runs an action with the server of the name, which is opened if necessary. */
@@ -99,7 +106,7 @@ export class ObjectServer {
     const { settings, log, onOpen, binding } = config;
     const [clock, store] = [this.#clock, new ObjectStore(this.#init)];
     const names = await NameRegistry.open({
-      ...{ clock, store, settings, log, files: noFiles },
+      ...{ clock, store, settings, log, files: noFiles, opened: this.#init.opened },
       // A backend can load a group before any page has connected.
       url: () => url() ?? `ws://localhost${config.prefix}`,
       onOpen: onOpen && ((_, signal): unknown => backend.runInScope({ name, signal }, () => onOpen(name, signal, env))),

@@ -7,23 +7,28 @@ import { Connection } from '../../signaling-server/connection.ts';
 import type { SignalingServerOptions } from '../../signaling-server/options.ts';
 import { closeStatus } from '../../signaling-server/protocol.ts';
 import type { Clock } from '../clock.ts';
+import { fromPage, fromServer } from '../features/server/hibernation-messages.ts';
 import { acceptBackend } from '../server/backend/local-socket.ts';
+import type { PageSockets } from '../server/hibernation/hibernation.ts';
 import type { NamedServer } from '../server/named-server.ts';
 import { refusedSocket, SignalingSocket, tooLarge } from './signaling-socket.ts';
-import { closeSocket, type ObjectContext, socketPair, type WorkerSocket } from './workers-runtime.ts';
+import { type PageAttachment, setSuspended, suspendedPage } from './suspended-page.ts';
+import { autoResponse, closeSocket, type ObjectContext, socketPair, type WorkerSocket } from './workers-runtime.ts';
 
 /** The interval between checks for timeouts, in milliseconds. */
 const checkMs = 1000;
 /** The maximum size of a WebSocket message on a link. Links send encrypted chunks of 16 KiB. */
 const maxLinkMessageBytes = 64 * 1024;
 
-export class ObjectSockets {
+export class ObjectSockets implements PageSockets<WebSocket> {
   readonly #context: ObjectContext;
   readonly #clock: Clock;
   readonly #options: SignalingServerOptions;
   /** The signaling sockets that this instance of the object has accepted. */
   readonly #sockets = new Map<WebSocket, SignalingSocket>();
   readonly #pages = new Set<Connection>();
+  /** The sockets of the connected pages, each with what it retains while the object hibernates. */
+  readonly #attachments = new Map<WebSocket, PageAttachment>();
   /** Stops the checks, which run only while a page is connected. */
   #stopChecking = (): void => undefined;
 
@@ -33,30 +38,72 @@ export class ObjectSockets {
     this.#options = options;
   }
 
-  /**
-   * Accepts the signaling connection of an authorized page, and returns the client's end.
-   * @param network the page's IP address or IPv6 network
-   */
-  acceptPage(server: NamedServer, network: string): WorkerSocket {
-    const refusal = this.#makeRoom(network);
+  /** Accepts the signaling connection of an authorized page, and returns the client's end. */
+  acceptPage(server: NamedServer, page: PageAttachment): WorkerSocket {
+    const refusal = this.#makeRoom(page.network);
     if (refusal !== null) return refusedSocket(refusal);
-    const { client, socket } = this.#accept('page', 2 * this.#options.maxMessageBytes);
+    const { client, server: own } = this.#accept('page');
+    this.#connectPage(server, own, page);
+    return client;
+  }
+
+  #connectPage(server: NamedServer, own: WebSocket, page: PageAttachment): void {
+    const socket = this.#adapt(own, 2 * this.#options.maxMessageBytes);
+    this.#attachments.set(own, page);
     const release = server.hold(() => socket.terminate());
     server.activate();
-    const connection = new Connection(socket.asServerSocket, network, server.core.topics, this.#options);
+    const connection = new Connection(socket.asServerSocket, page.network, server.core.topics, this.#options);
     if (this.#pages.size === 0) this.#stopChecking = this.#clock.every(checkMs, () => this.#check());
     this.#pages.add(connection);
     socket.once('close', () => {
       this.#pages.delete(connection);
+      this.#attachments.delete(own);
       if (this.#pages.size === 0) this.#stopChecking();
       release();
     });
-    return client;
+  }
+
+  connected(): readonly WebSocket[] {
+    return [...this.#attachments.keys()];
+  }
+
+  suspended(): readonly WebSocket[] {
+    return this.#context.getWebSockets('page').filter((socket) => this.isSuspended(socket));
+  }
+
+  isSuspended(socket: WebSocket): boolean {
+    return this.#sockets.get(socket)?.isOpen !== true && suspendedPage(socket) !== null;
+  }
+
+  send(socket: WebSocket, text: string): void {
+    try {
+      socket.send(text);
+    } catch {
+      this.closed(socket);
+    }
+  }
+
+  suspend(socket: WebSocket): void {
+    const known = this.#sockets.get(socket);
+    if (known?.isOpen !== true) return;
+    this.#context.setWebSocketAutoResponse(autoResponse(fromPage.ping, fromServer.pong));
+    setSuspended(socket, this.#attachments.get(socket) ?? null);
+    known.detach();
+  }
+
+  resume(socket: WebSocket, server: NamedServer): void {
+    const page = suspendedPage(socket);
+    setSuspended(socket, null);
+    if (page !== null) this.#connectPage(server, socket, page);
+  }
+
+  refuse(socket: WebSocket): void {
+    closeSocket(socket, closeStatus.draining, 'draining: this server cannot open its data at the moment');
   }
 
   acceptBackend(server: NamedServer): WorkerSocket {
-    const { client, socket } = this.#accept('backend');
-    acceptBackend(server, socket.asServerSocket, this.#clock, false);
+    const { client, server: own } = this.#accept('backend');
+    acceptBackend(server, this.#adapt(own).asServerSocket, this.#clock, false);
     return client;
   }
 
@@ -103,13 +150,17 @@ export class ObjectSockets {
     else known.close();
   }
 
-  #accept(tag: 'page' | 'backend', maxBytes?: number): { client: WorkerSocket; socket: SignalingSocket } {
-    const { client, server } = socketPair();
-    this.#context.acceptWebSocket(server, [tag]);
-    const socket = new SignalingSocket(server, maxBytes);
-    this.#sockets.set(server, socket);
-    socket.once('close', () => this.#sockets.delete(server));
-    return { client, socket };
+  #accept(tag: 'page' | 'backend'): ReturnType<typeof socketPair> {
+    const pair = socketPair();
+    this.#context.acceptWebSocket(pair.server, [tag]);
+    return pair;
+  }
+
+  #adapt(own: WebSocket, maxBytes?: number): SignalingSocket {
+    const socket = new SignalingSocket(own, maxBytes);
+    this.#sockets.set(own, socket);
+    socket.once('close', () => this.#sockets.delete(own));
+    return socket;
   }
 
   /** Returns null if a page may connect. At a limit, it evicts the most idle connection, or returns the refusal. */

@@ -26,6 +26,10 @@ export class SignalingSocket extends EventEmitter {
     this.#maxBytes = maxBytes;
   }
 
+  get isOpen(): boolean {
+    return this.readyState === open;
+  }
+
   get asServerSocket(): ServerSocket {
     return this as unknown as ServerSocket;
   }
@@ -41,7 +45,7 @@ export class SignalingSocket extends EventEmitter {
 
   send(message: string | Uint8Array, sent?: () => void): void {
     try {
-      this.#socket.send(typeof message === 'string' ? message : bufferSource(message));
+      if (this.readyState === open) this.#socket.send(typeof message === 'string' ? message : bufferSource(message));
     } catch {
       this.terminate();
     }
@@ -59,6 +63,12 @@ export class SignalingSocket extends EventEmitter {
     this.readyState = closed;
     closeSocket(this.#socket, status, reason);
     queueMicrotask(() => this.emit('close', status));
+  }
+
+  /** Ends the connection as `close` does, but leaves the runtime's socket open. */
+  detach(): void {
+    this.readyState = closed;
+    queueMicrotask(() => this.emit('close'));
   }
 
   terminate(): void {

@@ -37,6 +37,9 @@ export interface ObjectContext {
   readonly storage: ObjectStorage;
   /** Accepts a WebSocket that stays open while the object hibernates. Its events go to the object's methods. */
   acceptWebSocket(socket: WebSocket, tags?: readonly string[]): void;
+  getWebSockets(tag: string): WebSocket[];
+  /** Makes the runtime answer one message without waking the object. */
+  setWebSocketAutoResponse(pair: object): void;
 }
 
 /** The binding of a Durable Object class. */
@@ -46,6 +49,7 @@ export interface ObjectNamespace {
 }
 
 interface WorkersGlobals {
+  readonly WebSocketRequestResponsePair: new (request: string, response: string) => object;
   readonly WebSocketPair: new () => { readonly 0: WorkerSocket; readonly 1: WorkerSocket };
 }
 
@@ -54,6 +58,10 @@ export function socketPair(): { readonly client: WorkerSocket; readonly server: 
   const { 0: client, 1: server } = new (globalThis as unknown as WorkersGlobals).WebSocketPair();
   return { client, server };
 }
+
+/** Creates the argument of `setWebSocketAutoResponse`. */
+export const autoResponse = (request: string, response: string): object =>
+  new (globalThis as unknown as WorkersGlobals).WebSocketRequestResponsePair(request, response);
 
 /** Returns the response that completes a WebSocket upgrade. */
 export const upgraded = (webSocket: WorkerSocket, headers: Readonly<Record<string, string>> = {}): Response =>

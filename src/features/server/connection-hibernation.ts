@@ -8,6 +8,8 @@ import { fromPage, fromServer } from './hibernation-messages.ts';
 
 /** A group that uses the connection. */
 export interface HibernatingGroup {
+  /** The group's public signaling topic. */
+  readonly topic: string;
   /** Returns whether the group can do without its server, and has not used it since the previous call. */
   pollIdle(): boolean;
   /** Called before the link to the server ends. */
@@ -40,14 +42,13 @@ export class ConnectionHibernation implements SignalingExtension {
   }
 
   received(text: string): void {
-    if (text === fromServer.idle) this.#consentIfIdle();
+    if (text === fromServer.idle && this.#pollIdle()) this.#control.sendText(fromPage.canWake);
     else if (text === fromServer.hibernating) this.#hibernate();
     else if (this.#state !== 'awake' && text.startsWith('{"type":"welcome"')) this.#woken();
   }
 
-  #consentIfIdle(): void {
-    const busy = [...this.groups].filter((group) => !group.pollIdle());
-    if (busy.length === 0 && this.#control.isSettled) this.#control.sendText(fromPage.canWake);
+  #pollIdle(): boolean {
+    return [...this.groups].filter((group) => !group.pollIdle()).length === 0 && this.#control.isSettled;
   }
 
   #hibernate(): void {
@@ -55,9 +56,10 @@ export class ConnectionHibernation implements SignalingExtension {
     this.#state = 'hibernating';
     control.timings = { ...this.#awakeTimings, silentMs };
     for (const group of this.groups) group.serverHibernates();
-    control.forgetPeers();
     // Z4: work that has begun since the consent may not have reached the server.
-    if (!control.isSettled || [...this.groups].some((group) => !group.pollIdle())) this.wake();
+    const isIdle = this.#pollIdle();
+    control.forgetPeers();
+    if (!isIdle) this.wake();
   }
 
   #woken(): void {
@@ -68,9 +70,10 @@ export class ConnectionHibernation implements SignalingExtension {
 
   intercept(message: ClientMessage): boolean {
     if (this.#state === 'awake') return false;
+    // P12: an open group returns to its public topic because it has no leader. Any other join opens a group or a room.
+    if (message.type === 'join' && ![...this.groups].some(({ topic }) => topic === message.topic)) this.wake();
     // The client joins its topics again after the next `welcome`, so only its liveness probe is of any use now.
-    if (message.type === 'join') this.wake();
-    else if (message.type === 'relay' && message.data === '') this.#control.sendText(fromPage.ping);
+    if (message.type === 'relay' && message.data === '') this.#control.sendText(fromPage.ping);
     return true;
   }
 

@@ -48,6 +48,10 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
       });
   }
 
+  get topic(): string {
+    return this.#context.credentials.topic;
+  }
+
   /** Whether the server hibernates, or is waking up in time. */
   get isHibernating(): boolean {
     return this.#state.kind !== 'awake';
