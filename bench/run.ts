@@ -5,6 +5,7 @@ import { availability } from './availability.ts';
 import { capacity } from './capacity.ts';
 import { ofTheClass } from './class.ts';
 import { authors, commit } from './commit.ts';
+import { edge } from './edge.ts';
 import { failover, failoverCases } from './failover/cases.ts';
 import { groups } from './groups.ts';
 import { hidden } from './hidden.ts';
@@ -48,6 +49,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
     'three servers on PostgreSQL: how long writes pause after a fault, and the latency of a command',
     failover,
   ],
+  edge: ['hibernation in workerd: messages of an idle page, floor: while awake; the first commit after waking', edge],
   wan: ['browsers behind NATs, with delay, loss and limited bandwidth. Needs Linux and root', wan],
   'page-size': ['what a page loads, after gzip', pageSize],
   'other-sizes': ['what a page loads of other libraries, which it installs', otherSizes],

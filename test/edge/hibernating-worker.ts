@@ -1,5 +1,5 @@
 /** A Worker that hibernates after half a second, and logs the life of its objects. */
-import { edgeServer } from '../../src/edge/index.ts';
+import { type EdgeObject, type EdgeServer, edgeServer } from '../../src/edge/index.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 
 const machine = defineMachine({
@@ -13,7 +13,7 @@ const log = (line: string): void => console.log(line);
 /** The feed's cursor of each name. */
 const cursors = new Map<string, string>();
 
-const flotilla = edgeServer({
+const flotilla: EdgeServer<unknown> = edgeServer({
   hibernateAfterMs: 500,
   async onOpen(name, signal, env) {
     signal.addEventListener('abort', () => log(`${name}: onOpen ends`));
@@ -26,7 +26,9 @@ const flotilla = edgeServer({
   },
 });
 
-export class GroupObject extends flotilla.GroupObject {
+const Base: new (context: object, env: unknown) => EdgeObject = flotilla.GroupObject;
+
+export class GroupObject extends Base {
   constructor(context: object, env: unknown) {
     super(context, env);
     log('new instance');
