@@ -28,8 +28,10 @@ interface Room {
 }
 
 async function until(goal: string, holds: () => boolean): Promise<void> {
-  for (const end = performance.now() + setupMs; !holds(); await pause(5)) {
+  const end = performance.now() + setupMs;
+  while (!holds()) {
     if (performance.now() > end) throw new Error(`timed out until ${goal}`);
+    await pause(5);
   }
 }
 

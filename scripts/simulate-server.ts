@@ -16,7 +16,8 @@ Fails when an invariant is violated, or when the runs did not exercise what they
 
   --seeds N       how many seeds (default 100); the seeds of the corpus run first
   --from SEED     the first seed (default: random, and printed); from 4000000000 on, runs have names and a backend,
-                  from 4100000000 on accounts, and from 4200000000 on several server processes
+                  from 4100000000 on accounts, from 4200000000 on several server processes, and from 4250000000 on
+                  hibernation
   --skip-corpus   runs only those seeds
   --workers N     threads (default: one for each core)
   --counts        prints how often each step and outcome occurred

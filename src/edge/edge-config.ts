@@ -64,7 +64,10 @@ const validators: Validators<Options> = {
   maxGroupBytes: positive,
   maxFeedBytes: positive,
   closeAfterMs: positive,
-  hibernateAfterMs: validator('at least 100 milliseconds, or Infinity', (given) => typeof given === 'number' && given >= 100),
+  hibernateAfterMs: validator(
+    'at least 100 milliseconds, or Infinity',
+    (given) => typeof given === 'number' && given >= 100,
+  ),
   log: validateFunction,
 };
 const validateOptions = callOptions<Options>(validators);

@@ -60,7 +60,9 @@ export class NameObject implements EdgeObject {
         return answerWith({ kind: 'done', value });
       }
       case 'signaling':
-        return server.use((named) => upgraded(this.#sockets.acceptPage(named, { name: head.name, url: head.url, network: head.address })));
+        return server.use((named) =>
+          upgraded(this.#sockets.acceptPage(named, { name: head.name, url: head.url, network: head.address })),
+        );
       case 'backend':
         return server.use((named) => upgraded(this.#sockets.acceptBackend(named)));
       case 'link': {
@@ -76,7 +78,17 @@ export class NameObject implements EdgeObject {
     const { storage } = this.#context;
     if (!hasSqlite(this.#context)) throw invalid('GroupObject needs SQLite storage: list it in new_sqlite_classes');
     const url = (): string | null => this.#url;
-    return (this.#server = new ObjectServer({ opened: (server) => this.#opened(server), config, env, clock, alarmMs, storage, name, url, key: keyOf(env) }));
+    return (this.#server = new ObjectServer({
+      opened: (server) => this.#opened(server),
+      config,
+      env,
+      clock,
+      alarmMs,
+      storage,
+      name,
+      url,
+      key: keyOf(env),
+    }));
   }
 
   #opened(server: NamedServer): void {
@@ -102,7 +114,9 @@ export class NameObject implements EdgeObject {
   }
 
   webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> | void {
-    return this.#hibernation.received(socket, message) ?? this.#sockets.receive(socket, message);
+    const handled = this.#hibernation.received(socket, message);
+    if (handled !== null) return handled;
+    this.#sockets.receive(socket, message);
   }
 
   webSocketClose(socket: WebSocket): void {

@@ -28,7 +28,14 @@ import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Propos
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
 import type { Invites, Me, People } from './people.ts';
-import { groupStatus, type GroupStatus, signalingStatus, type StatusOverride, type WaitingListener, whyWaiting } from './status.ts';
+import {
+  groupStatus,
+  type GroupStatus,
+  signalingStatus,
+  type StatusOverride,
+  type WaitingListener,
+  whyWaiting,
+} from './status.ts';
 
 /** The events of `group.on`, with the value that each listener receives. */
 export interface GroupEvents<State, Command, Result> {

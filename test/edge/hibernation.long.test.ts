@@ -77,7 +77,7 @@ test('Z4 Z5 every kind of use wakes the object, and the other pages follow', asy
     read: () => ofBen.read(),
     membership: () => ofBen.members.promote(ofAnn.memberId).catch(() => undefined),
     backend: async () => expect(await (await fetch(workerd.at('/propose/board'))).json()).toBe(2),
-    newcomer: async () => (await (await page()).host.join(list, ofAnn.invite)).close(),
+    newcomer: async () => (await (await page()).host.join(list, ofAnn.invite)).barrier(),
     'another group': async () => (await ben.host.create(list, signalingOf(await workerd.address('board')))).barrier(),
     job: () => new Promise<void>((resolve) => void [ofAnn, ofBen].map((group) => group.runInOneTab(() => resolve()))),
   };
@@ -118,11 +118,8 @@ test('Z2 Z4 a lagging feed delays hibernation, and a command that crosses it is 
 
 test('Z1 a released page keeps the object awake', async () => {
   const { ann, ben, ofAnn } = await twoPages();
-  let asked = 0;
-  const open = (url: string): WebSocket =>
-    new NodeSocket(url).on('message', (data: Buffer) => {
-      if (data.toString() === fromServer.idle) asked++;
-    }) as unknown as WebSocket;
+  let received = 0;
+  const open = (url: string): WebSocket => new NodeSocket(url).on('message', () => received++) as unknown as WebSocket;
   const database = await released.LevelDatabase.open(freshDirectory());
   const connect = released.socketConnect({ open, webRtc: null });
   const host = await released.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
@@ -136,8 +133,11 @@ test('Z1 a released page keeps the object awake', async () => {
     apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
   });
   const old = await host.join(machine, ofAnn.invite);
+  await old.barrier();
   const before = count(ann.received, fromServer.hibernating);
-  await expect.poll(() => asked, patiently).toBeGreaterThan(8);
+  // So many heartbeats take several times as long as the object needs to hibernate.
+  received = 0;
+  await expect.poll(() => received, patiently).toBeGreaterThan(25);
   expect(count(ann.received, fromServer.hibernating)).toBe(before);
   expect(await old.propose('old')).toBe(2);
   host.close();

@@ -3,7 +3,14 @@
  * settings under which a part of the system matters, and sequences of steps that put stress on it.
  */
 import type { GroupPlan, Plan, ServerPlan } from './plan.ts';
-import { dayMs, firstAccountSeed, firstBackendSeed, firstClusterSeed, firstHibernationSeed, smallGroupBytes } from './plan.ts';
+import {
+  dayMs,
+  firstAccountSeed,
+  firstBackendSeed,
+  firstClusterSeed,
+  firstHibernationSeed,
+  smallGroupBytes,
+} from './plan.ts';
 
 export interface Focus {
   readonly server?: Partial<ServerPlan>;

@@ -21,7 +21,11 @@ export const hibernationMutants: readonly ServerMutant[] = [
     breaks: ['liveness'],
     focus: 'hibernation',
     edits: [
-      { file: 'src/features/server/group-hibernation.ts', right: 'group.calls.onCall = () => this.#used();', wrong: '' },
+      {
+        file: 'src/features/server/group-hibernation.ts',
+        right: 'group.calls.onCall = () => this.#used();',
+        wrong: '',
+      },
       { file: 'src/features/server/group-hibernation.ts', right: 'group.calls.size + ', wrong: '' },
     ],
   },

@@ -159,7 +159,8 @@ export class SimRouter {
   watchName(server: NamedServer, afterMs: number): void {
     const { name } = server;
     const init = { ...this.#init, name, afterMs };
-    const sockets = this.#hibernating.get(name) ?? new HibernatingSockets({ ...init, connect: this.#connect.bind(this) });
+    const sockets =
+      this.#hibernating.get(name) ?? new HibernatingSockets({ ...init, connect: this.#connect.bind(this) });
     this.#hibernating.set(name, sockets);
     sockets.hibernation.opened(server);
   }

@@ -150,7 +150,10 @@ function asAvailable(status: GroupStatus, before: GroupStatus): GroupStatus {
   const isPage = (id: NodeId): boolean => id !== leader;
   const available = {
     ...status,
-    link: { connected: [...link.connected, ...link.missing.filter((id) => !isPage(id))], missing: link.missing.filter(isPage) },
+    link: {
+      connected: [...link.connected, ...link.missing.filter((id) => !isPage(id))],
+      missing: link.missing.filter(isPage),
+    },
     absent: absent.filter(({ id }) => isPage(id)),
     copies: Math.max(status.copies, before.copies),
     quorum: { ...before.quorum, missing: quorum.missing.filter(isPage) },

@@ -39,7 +39,12 @@ export class ServerHosting implements GroupFeature {
   #endLeaderWait: (() => void) | null = null;
 
   /** @param serverKey the public key in the server's address */
-  constructor(context: FeatureContext, serverKey: string, invites: ServerInvites | null, hibernation: Pick<GroupHibernation, 'isHibernating'>) {
+  constructor(
+    context: FeatureContext,
+    serverKey: string,
+    invites: ServerInvites | null,
+    hibernation: Pick<GroupHibernation, 'isHibernating'>,
+  ) {
     this.#hibernation = hibernation;
     this.#context = context;
     this.#serverKey = serverKey;

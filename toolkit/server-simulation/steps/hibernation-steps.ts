@@ -14,7 +14,11 @@ const wakeWithinMs = 9000;
 const isHibernating = (page: Page): boolean => page.group?.status().server?.isHibernating === true;
 
 /** Waits for the name to hibernate. Resolves with the pages that it has told, or with none if it stays awake. */
-async function hibernate({ scheduler, server, plan }: Stage, pages: () => readonly Page[], site: Site): Promise<Page[]> {
+async function hibernate(
+  { scheduler, server, plan }: Stage,
+  pages: () => readonly Page[],
+  site: Site,
+): Promise<Page[]> {
   const isClosed = (): boolean => server.serving?.names?.find(site.plan.serverName) === null;
   const limitMs = 6000 + 2 * (plan.server.hibernateAfterMs ?? 0);
   const hasClosed = await scheduler.until(() => isClosed() && pages().some(isHibernating), limitMs);
@@ -22,7 +26,9 @@ async function hibernate({ scheduler, server, plan }: Stage, pages: () => readon
 }
 
 /** A call wakes the server in time, and every page then receives a write without doing anything. */
-function wakeBy(call: (page: Page, stage: Stage) => Promise<Write | readonly number[] | RaftError | boolean | null>): Step['take'] {
+function wakeBy(
+  call: (page: Page, stage: Stage) => Promise<Write | readonly number[] | RaftError | boolean | null>,
+): Step['take'] {
   return async (stage, site) => {
     const { scheduler, server, report, dice } = stage;
     const pages = await hibernate(stage, () => stage.pagesOf(site), site);
