@@ -1,6 +1,6 @@
 /**
- * Measures hibernation in workerd, with the Worker of `examples/edge` and three pages in each name: the messages that an
- * idle page sends in a minute, and the time from a command until it is committed by an object that was evicted.
+ * Measures hibernation in workerd, with the Worker of `examples/edge` and three pages in each name: the messages that
+ * an idle page sends in a minute, and the time from a command until it is committed by an object that was evicted.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { middleOf } from '../scripts/shared/figures.ts';
