@@ -77,9 +77,22 @@ test('Z4 Z5 every kind of use wakes the object, and the other pages follow', asy
     read: () => ofBen.read(),
     membership: () => ofBen.members.promote(ofAnn.memberId).catch(() => undefined),
     backend: async () => expect(await (await fetch(workerd.at('/propose/board'))).json()).toBe(2),
-    newcomer: async () => (await (await page()).host.join(list, ofAnn.invite)).barrier(),
-    'another group': async () => (await ben.host.create(list, signalingOf(await workerd.address('board')))).barrier(),
-    job: () => new Promise<void>((resolve) => void [ofAnn, ofBen].map((group) => group.runInOneTab(() => resolve()))),
+    newcomer: async () => {
+      const { host } = await page();
+      await (await host.join(list, ofAnn.invite)).barrier();
+      host.close();
+    },
+    async job() {
+      let hasRun = false;
+      const removals = [ofAnn, ofBen].map((group) => group.runInOneTab(() => void (hasRun = true)));
+      await expect.poll(() => hasRun, patiently).toBe(true);
+      // A job runs only while there is a leader.
+      const [asked, consents] = [count(ann.received, fromServer.idle), count(ann.sent, fromPage.canWake)];
+      await expect.poll(() => count(ann.received, fromServer.idle), patiently).toBeGreaterThan(asked + 4);
+      expect(count(ann.sent, fromPage.canWake)).toBe(consents);
+      for (const remove of removals) remove();
+    },
+    'another group': async () => ben.host.create(list, signalingOf(await workerd.address('board'))),
   };
   for (const [name, use] of Object.entries(uses)) {
     await hibernated(ann, ben);
@@ -88,10 +101,6 @@ test('Z4 Z5 every kind of use wakes the object, and the other pages follow', asy
     await expect.poll(welcomes, { ...patiently, message: name }).toBeGreaterThan(before);
     if (name === 'backend') await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'backend']);
   }
-  // A job runs only while there is a leader.
-  const [asked, consents] = [count(ann.received, fromServer.idle), count(ann.sent, fromPage.canWake)];
-  await expect.poll(() => count(ann.received, fromServer.idle), patiently).toBeGreaterThan(asked + 2);
-  expect(count(ann.sent, fromPage.canWake)).toBe(consents);
 });
 
 test('Z2 Z4 a lagging feed delays hibernation, and a command that crosses it is applied once', async () => {
