@@ -2,7 +2,6 @@
  * A page's side of hibernation on one signaling connection, which all its groups on that server share (rules Z1 to Z5).
  * It consents when they are all idle, keeps the connection quiet while the server hibernates, and wakes the server.
  */
-import type { ClientMessage } from '../../../signaling-server/protocol.ts';
 import type { SignalingControl, SignalingExtension } from '../../transport/transport.ts';
 import { fromPage, fromServer } from './hibernation-messages.ts';
 
@@ -68,7 +67,7 @@ export class ConnectionHibernation implements SignalingExtension {
     for (const group of this.groups) group.serverWakes();
   }
 
-  intercept(message: ClientMessage): boolean {
+  intercept(message: Parameters<SignalingExtension['intercept']>[0]): boolean {
     if (this.#state === 'awake') return false;
     // P12: an open group returns to its public topic because it has no leader. Any other join opens a group or a room.
     if (message.type === 'join' && ![...this.groups].some(({ topic }) => topic === message.topic)) this.wake();
