@@ -50,11 +50,15 @@ export class Workerd {
   readonly #folder = mkdtempSync(join(tmpdir(), 'flotilla-edge-'));
   #process: ChildProcess | null = null;
 
-  static async start({ entry = testWorker, vars, config, prepare }: WorkerInit = {}): Promise<Workerd> {
+  /** @param atEnd registers the cleanup, outside a test */
+  static async start(
+    { entry = testWorker, vars, config, prepare }: WorkerInit = {},
+    atEnd?: (close: () => Promise<void>) => void,
+  ): Promise<Workerd> {
     const workerd = new Workerd();
     const folder = workerd.#folder;
-    onTestFailed(() => void process.stderr.write(workerd.log));
-    onTestFinished(async () => {
+    if (atEnd === undefined) onTestFailed(() => void process.stderr.write(workerd.log));
+    (atEnd ?? onTestFinished)(async () => {
       await workerd.kill();
       rmSync(folder, { recursive: true, force: true });
     });
