@@ -68,7 +68,7 @@ const idWords = 4;
 
 export interface SnapshotsInit extends Omit<
   SnapshotCopierInit,
-  'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
+  'options' | 'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
 > {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
   readonly options: SnapshotOptions;
