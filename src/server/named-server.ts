@@ -1,4 +1,5 @@
 /** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
+import { setMaxListeners } from 'node:events';
 import { after, type Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { ServerKey } from '../features/server/server-public-key.ts';
@@ -57,6 +58,8 @@ export class NamedServer {
   #closingCore: Promise<void> | null = null;
 
   private constructor(name: string, core: ServerCore, claim: Claim, { clock, onOpen }: NamedServerInit) {
+    // Every running call listens to this signal.
+    setMaxListeners(0, this.#ending.signal);
     this.name = name;
     this.core = core;
     this.#claim = claim;
