@@ -75,6 +75,12 @@ export interface Platform {
    * @internal
    */
   readonly isGuest?: boolean;
+  /**
+   * Returns whether this host must become an owner when another member enables access control. True on a server for a
+   * group that its backend has created.
+   * @internal
+   */
+  readonly isOwner?: (() => boolean) | undefined;
 }
 
 /** The platform that `OpenGroups` passes to each group. */

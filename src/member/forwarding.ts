@@ -250,7 +250,7 @@ export class Forwarding<Result> {
         session,
         sequence: sequence + known + i,
         known: outcomesKnown,
-        payload,
+        payload: this.#init.signing.amend?.(payload) ?? payload,
       };
     });
     if (logCommands.length === 0) return null;

@@ -64,6 +64,8 @@ export interface CommandSigning {
    * @returns the milliseconds to add to the group time, or null if the proposer must retry later
    */
   admit(proposer: NodeId, payloads: readonly Uint8Array[]): number | null;
+  /** Returns what the leader appends in place of a payload that `admit` has accepted. */
+  amend?(payload: Uint8Array): Uint8Array;
   /** Starts to verify entries that were just appended to the log. */
   arrived(entries: readonly Entry[]): void;
   /** Queues newly committed entries, and returns the verified prefix of the queue, which can be applied now. */

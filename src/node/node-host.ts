@@ -63,6 +63,8 @@ export class NodeClock implements Clock {
 export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration' | 'isHidden'> {
   /** Called once, while the host opens, with the ids under which it signals. */
   readonly identified?: (self: HostRun) => void;
+  /** See `Platform.isOwner`. */
+  readonly isOwner?: () => boolean;
   /** The error with which the host refuses groups that need WebRTC. If omitted, it opens them. */
   readonly missingWebRtc?: RaftError;
 }
@@ -102,6 +104,7 @@ function hostOf(
   return new ProcessHost({
     database,
     clock,
+    isOwner: deps.isOwner,
     features: deps.missingWebRtc === undefined ? features : serverGroupsOnly(features, deps.missingWebRtc),
     connector: (received) =>
       new Mesh(received, {

@@ -7,9 +7,9 @@
 import { membersOf, votersOf } from '../../core/configuration.ts';
 import type { RaftCore } from '../../core/raft-core.ts';
 import type { NodeId } from '../../core/types.ts';
-import { hostOf } from '../../ids.ts';
-import { decodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';
-import { decodeOperation, type Operation } from './operations.ts';
+import { type HostId, hostOf } from '../../ids.ts';
+import { decodePayload, encodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';
+import { decodeOperation, encodeOperation, type Operation } from './operations.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { PeerReports } from '../../member/peer-reports.ts';
 
@@ -63,6 +63,18 @@ function isIncompleteBegin({ raft: { configuration }, peers }: CommandGateInit, 
   if (operation?.kind !== 'begin') return false;
   const required = [...votersOf(configuration), ...membersOf(configuration).filter((id) => peers.isAlwaysOn(id))];
   return required.some((id) => !operation.people.some(({ device }) => device === hostOf(id)));
+}
+
+/**
+ * Makes a device an owner in a `begin` operation, which is not signed. Returns any other payload unchanged. A page that
+ * enables access control cannot know that a backend owns the group, and would give it the role `server`.
+ */
+export function withOwner(bytes: Uint8Array, owner: HostId): Uint8Array {
+  const operation = bytes[0] === signedMarker ? null : operationIn(bytes);
+  if (operation?.kind !== 'begin') return bytes;
+  const others = operation.people.filter(({ device }) => device !== owner);
+  const body = encodeOperation({ ...operation, people: [{ device: owner, role: 'owner' }, ...others] });
+  return encodePayload({ kind: 'people', version: 1, body });
 }
 
 const isTakeOver = (bytes: Uint8Array): boolean => operationIn(bytes)?.kind === 'take-over';

@@ -39,7 +39,7 @@ import { StandbyInvite } from './standby-invite.ts';
 export interface PeopleAccessInit {
   readonly record: GroupRecord;
   readonly credentials: Credentials;
-  readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom' | 'isGuest'>;
+  readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom' | 'isGuest' | 'isOwner'>;
   readonly connector: Pick<Connector, 'host' | 'rendezvousChanged'>;
   /** Signs with this browser's device key. */
   readonly browser: HostSigner;
@@ -163,6 +163,7 @@ export class PeopleAccess {
       generationAt: (index) => recoveryBefore(generation(), index),
       founding: credentials.kind === 'full' && !platform.isGuest ? () => firstInvites : null,
       missedTime: this.#calendar,
+      isOwner: platform.isOwner,
       account: record.account,
       wasServer: (id) => this.#replica.current.lastSeen.wasServer(id),
     });

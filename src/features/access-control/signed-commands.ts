@@ -23,7 +23,7 @@ import { commandStatement, encodeOperation } from './operations.ts';
 import type { Role, Author } from '../../machine/author.ts';
 import { PeopleTable } from './people-table.ts';
 import { Queue } from '../../queue.ts';
-import { admitCommands, type MissedTime } from './command-gate.ts';
+import { admitCommands, withOwner, type MissedTime } from './command-gate.ts';
 import { authenticateEntry } from './entry-proofs.ts';
 import { maxReadersCommandBytes } from './people-links.ts';
 import { placeholder } from '../../member/command-versions.ts';
@@ -56,6 +56,8 @@ export interface PeopleInit {
   readonly missedTime?: MissedTime;
   /** Returns whether a member, which may be offline now, is known to be a server. */
   readonly wasServer?: (id: NodeId) => boolean;
+  /** See `Platform.isOwner`. */
+  readonly isOwner?: (() => boolean) | undefined;
   /** The account for which this member proposes commands, if any. */
   readonly account?: PersonId | undefined;
 }
@@ -202,6 +204,11 @@ export class SignedCommands implements CommandSigning {
    */
   admit(proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
     return admitCommands(this.#init, proposer, payloads);
+  }
+
+  amend(payload: Uint8Array): Uint8Array {
+    const { table, keys, isOwner } = this.#init;
+    return !table.isEnabled && isOwner?.() === true ? withOwner(payload, keys.device) : payload;
   }
 
   takeVerified(committed: readonly Entry[]): readonly Entry[] {

@@ -127,6 +127,7 @@ export class ServerCore {
         const member = link.admissionTo(group)?.member;
         return member !== undefined && hostOf(member) === database.host;
       },
+      isOwner: () => index.hasBackendGroup,
       identified: (self) => topics.announce(self, (send) => acceptor.share(send)),
     });
     const folder = settings.backups && {
