@@ -73,7 +73,7 @@ export const edge: Measure = async (report, rounds = 6) => {
   const atEnd = (close: () => unknown): void => void closers.unshift(close);
   try {
     const workerd = await Workerd.start({ entry: 'examples/edge/worker.ts' }, atEnd);
-    const open = async (name: string): Promise<Room> => openRoom(await workerd.address(name), atEnd);
+    const open = async (name: string): Promise<Room> => openRoom(await workerd.address(`/g/${name}`), atEnd);
     const [idle, awake, ...woken] = await Promise.all([
       open('idle'),
       open('awake'),

@@ -31,7 +31,7 @@ async function hibernated(...pages: readonly CountingPage[]): Promise<void> {
 async function twoPages() {
   const workerd = await Workerd.start({ entry: 'test/edge/hibernating-worker.ts' });
   const [ann, ben] = [await page(), await page()];
-  const ofAnn: List = await ann.host.create(list, signalingOf(await workerd.address('board')));
+  const ofAnn: List = await ann.host.create(list, signalingOf(await workerd.address('/g/board')));
   await until(ofAnn, ({ server }) => server?.isKept === true);
   const ofBen: List = await ben.host.join(list, ofAnn.invite);
   await ofBen.propose('first');
@@ -92,7 +92,7 @@ test('Z4 Z5 every kind of use wakes the object, and the other pages follow', asy
       expect(count(ann.sent, fromPage.canWake)).toBe(consents);
       for (const remove of removals) remove();
     },
-    'another group': async () => ben.host.create(list, signalingOf(await workerd.address('board'))),
+    'another group': async () => ben.host.create(list, signalingOf(await workerd.address('/g/board'))),
   };
   for (const [name, use] of Object.entries(uses)) {
     await hibernated(ann, ben);

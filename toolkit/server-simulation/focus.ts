@@ -164,6 +164,8 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
     ],
   },
   hibernation: {
+    // Frequent backups would open the names, and hide a page that fails to wake its server.
+    server: { backupEveryMs: dayMs },
     sequences: [
       ['founder returns', 'newcomer', 'settle', 'wake by a write', 'wake by a read', 'wake by the backend'],
       ['founder returns', 'newcomer', 'settle', 'wake by a read', 'wake by a write', 'hibernate', 'close all tabs'],
