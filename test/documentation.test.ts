@@ -89,7 +89,7 @@ mkdirSync(folder, { recursive: true });
 for (const [name, text] of Object.entries(files)) writeFileSync(`${folder}/${name}`, text);
 for (const block of blocks.filter(({ language }) => /^tsx?$/.test(language))) {
   // `export` is stripped, because exported declarations would need explicit type annotations.
-  const plain = block.code.replaceAll(/^export (?!default)/gm, '');
+  const plain = block.code.replaceAll(/^export (?!default)/gm, '').replace(/^export default {/m, 'void {');
   writeFileSync(fileOf(block), `${plain}\nexport {};\n`);
   writeFileSync(runnableOf(block), block.code);
 }
