@@ -1,13 +1,18 @@
 /** The requests and sockets from one server process to the others, in place of `HttpPeerTransport`. */
 import type { Attempt } from '../../../src/server/cluster/attempt.ts';
 import type { PeerRequest, PeerTransport } from '../../../src/server/cluster/peer-client.ts';
-import type { SimRouter } from '../router.ts';
 import type { Network } from '../world/network.ts';
 import type { SimProcess } from '../world/scheduler.ts';
 import { SimSocket } from '../world/web-socket.ts';
 
+/** The routes of a process that receive the requests and sockets of the others. `SimRouter` implements them. */
+interface PeerRoutes {
+  answerPeer(head: string, body: Uint8Array): Promise<Uint8Array | null>;
+  acceptPeer(head: string, upgrade: (take: ((socket: SimSocket) => void) | null) => void): Promise<void>;
+}
+
 /** Returns the process that listens at an address; null if the port refuses connections. */
-export type FindPeer = (address: string) => { readonly process: SimProcess; readonly router: SimRouter } | null;
+export type FindPeer = (address: string) => { readonly process: SimProcess; readonly router: PeerRoutes } | null;
 
 const unreachable = { kind: 'unreachable', why: 'the connection was refused' } as const;
 const interrupted = { kind: 'interrupted', why: 'the connection has ended' } as const;
