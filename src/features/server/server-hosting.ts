@@ -2,6 +2,7 @@
  * Keeps a group registered with the `flotilla serve` server in its address, and reports the result in
  * `status().server`.
  */
+import { after } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -31,6 +32,7 @@ export class ServerHosting implements GroupFeature {
   readonly #hibernation: Pick<GroupHibernation, 'isHibernating'>;
   #server: ServerStatus = { isKept: false, problem: null };
   #wasConnected = false;
+  #hasLostSignaling = false;
   #cancelRegistration: () => void = () => undefined;
   #stopRechecking: () => void = () => undefined;
   /** The wait for a leader that precedes the first registration; null before it starts. */
@@ -56,7 +58,22 @@ export class ServerHosting implements GroupFeature {
   }
 
   onSignalingChanged(): void {
-    this.#register().catch(() => undefined);
+    const { attachment, platform } = this.#context;
+    const register = (): void => void this.#register().catch(() => undefined);
+    const isReconnect = this.#hasLostSignaling && this.#server.isKept;
+    this.#hasLostSignaling = attachment.signaling.signaling !== 'connected';
+    if (!isReconnect || this.#hasLostSignaling) {
+      register();
+      return;
+    }
+    // A server that still hosts the group links to this page. After a failover, the requests of all pages would
+    // compete with those links for the server's processor.
+    this.#stopRechecking();
+    this.#stopRechecking = after(
+      platform.clock,
+      recheckMs,
+      () => void this.#register(!this.#isLedByServer).catch(() => undefined),
+    );
   }
 
   /** Retries a refused registration at once, because the call may have brought a new token. */
