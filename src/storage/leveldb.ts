@@ -48,4 +48,10 @@ export class LevelDatabase extends BaseLevelDatabase {
     };
     return LevelDatabase.openWith(open, directory, durability);
   }
+
+  /** See `BaseLevelDatabase.openWith`, which creates an instance of the class that it is called on. @internal */
+  static override openWith(...given: Parameters<typeof BaseLevelDatabase.openWith>): Promise<LevelDatabase> {
+    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- it calls `new this`
+    return super.openWith(...given);
+  }
 }

@@ -72,7 +72,7 @@ describe('P16 a removed browser receives no later command or presence', () => {
     const [owner, removed, third] = cluster.members;
     if (!owner || !removed || !third) throw new Error('the cluster is incomplete');
     await third.freeze();
-    const removal = owner.group.people.remove(removed.group.me?.id ?? ('' as never));
+    const removal = owner.group.people.remove(removed.group.me?.id ?? '');
     await cluster.advance(100);
     await removal;
     expect(await owner.propose('secret')).toBe(1);
