@@ -156,7 +156,7 @@ test('every CLI option and npm script used in a documentation code block exists'
   const known = new Set(
     readFileSync('docs/api.txt', 'utf8')
       .split('\n')
-      .map((line) => line.replace(/ <.*/, '')),
+      .map((line) => line.replace(/ [<[].*/, '')),
   );
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly scripts: object };
   const used = blocks.flatMap(({ language, code }) => {

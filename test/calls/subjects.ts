@@ -97,6 +97,7 @@ export function ofPeople({ people, invites, me }: Sayings): Subject[] {
         remove: { right: [me?.id, later], isAsync: true },
         removeDevice: { right: [me?.device, later], isAsync: true },
         setRole: { right: [me?.id, 'editor', later], isAsync: true },
+        readmit: { right: ['a user', later], isAsync: true },
         takeOver: { right: [later], isAsync: true },
       },
     },

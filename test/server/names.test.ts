@@ -1,5 +1,6 @@
 /** Names in a directory: their separate stores, their release, and the limits and authorization that they share. */
 import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { folderOfName } from '../../src/server/names.ts';
@@ -64,4 +65,25 @@ test('names that differ in case have different backup folders on a case-insensit
   const folders = ['ab', 'Ab', 'aB', 'AB', 'A'.repeat(128)].map((name) => folderOfName(name).toLowerCase());
   expect(new Set(folders).size).toBe(5);
   expect(Math.max(...folders.map(({ length }) => length))).toBeLessThan(255);
+});
+
+test('a page that reconnects does not register its group again with a server that leads it', async () => {
+  let registrations = 0;
+  const upgrades: (IncomingMessage | undefined)[] = [];
+  const { flotilla } = await mount({
+    authorize(request, _name, incoming) {
+      if (request.method === 'POST') registrations++;
+      else upgrades.push(incoming);
+      return true;
+    },
+  });
+  const group = await createInPage(flotilla.address('board'));
+  expect(registrations).toBeGreaterThan(0);
+  // A page that is stalled for seconds registers anyway, so one reconnect without a request suffices.
+  for (let attempt = 0; attempt < 5 && registrations > 0; attempt++) {
+    registrations = 0;
+    for (const incoming of upgrades.splice(0)) incoming?.socket.destroy();
+    await group.propose('after the reconnect', { timeoutMs: 30_000 });
+  }
+  expect(registrations).toBe(0);
 });
