@@ -75,7 +75,7 @@ async function measureStore(run: Run): Promise<void> {
   }
 }
 
-export const capacity: Measure = async (report, rounds = 2, { rooms: count = 200 } = {}) => {
+export const capacity: Measure = async (report, rounds = 2, { rooms: count = 100 } = {}) => {
   await compileServe();
   const common = { count, measureMs: rounds * roundMs, report };
   const data = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));

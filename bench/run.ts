@@ -83,7 +83,7 @@ ${list.join('\n')}
 ${caseLists.join('\n\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
-  --rooms N   the number of rooms in server-load and failover (default: 100), and in capacity (default: 200)
+  --rooms N   the number of rooms in server-load, failover and capacity (default: 100)
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
 const { name, only, rounds, rooms, json } = commandLine(help, {
