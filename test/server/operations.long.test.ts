@@ -4,6 +4,7 @@ import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
+import type { RaftError } from '../../src/errors.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import { openRoom } from '../../src/node/index.ts';
 import { backupFolderOf } from '../../src/server/backup-layout.ts';
@@ -58,8 +59,11 @@ test('a deleted group frees its quota, survives no folder restore, and returns f
   group.close();
   await server.flotilla.restore({ path: /--restore (\S+)/.exec(report)?.[1] ?? '' });
   expect(readdirSync(backupFolderOf(directory, 'a'))).not.toContain(`${group.id}.deleted`);
-  const joined = await (await visitor()).join(list, group.invite);
-  expect((await joined.read()).value).toEqual(['kept']);
+  const host = await visitor();
+  const read = async (): Promise<unknown> => (await (await host.join(list, group.invite)).read()).value;
+  // The server recovers the restored group. A page that has already received data must then open it again.
+  const reopen = (error: RaftError): Promise<unknown> => (error.code === 'RECOVERED' ? read() : Promise.reject(error));
+  expect(await read().catch(reopen)).toEqual(['kept']);
 }, 60_000);
 
 test('the room of a deleted group gets a new group, even while a page has the old one open', async () => {
