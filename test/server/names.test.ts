@@ -1,8 +1,9 @@
 /** Names in a directory: their separate stores, their release, and the limits and authorization that they share. */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { signalingOf } from '../../src/identity/invite.ts';
 import { folderOfName } from '../../src/server/names.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { list } from '../host/tabs.ts';
@@ -86,4 +87,19 @@ test('a page that reconnects does not register its group again with a server tha
     await group.propose('after the reconnect', { timeoutMs: 30_000 });
   }
   expect(registrations).toBe(0);
+});
+
+test('closing a host cancels the registration of its groups, which would keep the process alive', async () => {
+  const { flotilla, at } = await mount({
+    authorize: ({ method }) => method !== 'POST' || new Promise(() => undefined),
+  });
+  const requests = vi.spyOn(globalThis, 'fetch');
+  onTestFinished(() => requests.mockRestore());
+  const signal = (): unknown =>
+    requests.mock.calls.find(([url]) => new Request(url).url.startsWith(at('/')))?.[1]?.signal;
+  const host = await visitor();
+  await host.create(list, signalingOf(flotilla.address('board')));
+  await expect.poll(signal, polling).toMatchObject({ aborted: false });
+  host.close();
+  expect(signal()).toMatchObject({ aborted: true });
 });

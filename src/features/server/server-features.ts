@@ -31,6 +31,7 @@ export function serverFeatures(
     feature.onOptionsMerged?.(context.options);
     feature.onSignalingChanged?.();
   }
+  const onDetached = (): void => list.forEach((feature) => feature.onDetached?.());
   return {
     status: () => ({ ...admission.status?.(), ...hosting?.status(), ...hibernation.status() }),
     wakeServer: () => hibernation.wakeServer(),
@@ -43,7 +44,9 @@ export function serverFeatures(
       // Register again, as after a reconnect: the server may be waiting for an invite that admits it.
       if (invites?.isOutdated === true) hosting?.onSignalingChanged();
     },
-    onDetached: () => list.forEach((feature) => feature.onDetached?.()),
+    onDetached,
+    // A host that closes does not detach its groups.
+    close: onDetached,
     onSignalingChanged: () => list.forEach((feature) => feature.onSignalingChanged?.()),
   };
 }

@@ -62,7 +62,7 @@ export class ServerHosting implements GroupFeature {
     const register = (): void => void this.#register().catch(() => undefined);
     const isReconnect = this.#hasLostSignaling && this.#server.isKept;
     this.#hasLostSignaling = attachment.signaling.signaling !== 'connected';
-    if (!isReconnect || this.#hasLostSignaling) {
+    if (!isReconnect || this.#hasLostSignaling || this.#context.replicas.isStopped()) {
       register();
       return;
     }
@@ -156,7 +156,7 @@ export class ServerHosting implements GroupFeature {
     };
     const invite = (await this.#invites?.forServer()) ?? (await this.#ordinaryInvite());
     this.#cancelRegistration();
-    if (!attachment.isAttached) return;
+    if (!attachment.isAttached || this.#context.replicas.isStopped()) return;
     if (typeof invite !== 'string') changed(invite);
     else {
       const address = record.signaling ?? '';
