@@ -17,6 +17,8 @@ const expireAfterRecovery: Scenario = async (stage, site) => {
   await waitFor('the page has stopped', () => page.group === null);
   stage.close(page, 'crashes');
   await waitFor('the group is unloaded', () => server.serving?.core?.groups.length === 0);
+  // The server records the time of the last use after the group has closed. That must precede the jump.
+  await scheduler.sleep(2000);
 
   report.tell('45 days pass');
   scheduler.queue.skipTo(scheduler.now + 45 * dayMs);
