@@ -3,7 +3,7 @@
  * are complete programs are also run, here or in other tests.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { type Code, deployed, reload } from './group/score-machines.ts';
@@ -158,7 +158,6 @@ test('every CLI option and npm script used in a documentation code block exists'
       .split('\n')
       .map((line) => line.replace(/ [<[].*/, '')),
   );
-  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly scripts: object };
   const used = blocks.flatMap(({ language, code }) => {
     if (!['sh', 'ini', 'dockerfile', ''].includes(language)) return [];
     const lines = code.replaceAll(/\\\n|"?, "/g, ' ').split('\n');
@@ -169,8 +168,18 @@ test('every CLI option and npm script used in a documentation code block exists'
   });
   expect(used.length).toBeGreaterThan(15);
   expect(used.filter((option) => !known.has(option) && !option.endsWith(' --help'))).toEqual([]);
-  const run = blocks.flatMap(({ code }) => [...code.matchAll(/\bnpm run (\w+)/g)].map(([, name]) => name));
-  expect(Object.keys(scripts)).toEqual(expect.arrayContaining(run));
+  const missing = blocks.flatMap(({ name, code }) => {
+    // The README of an example also runs the example's own scripts.
+    const folders = ['.', /^examples\/[^/]+(?=\/)/.exec(name)?.[0] ?? '.'];
+    const manifests = folders.map((each) => `${each}/package.json`).filter((path) => existsSync(path));
+    const scripts = manifests.flatMap((path) =>
+      Object.keys((JSON.parse(readFileSync(path, 'utf8')) as { readonly scripts?: object }).scripts ?? {}),
+    );
+    return [...code.matchAll(/\bnpm run (\w+)/g)]
+      .filter(([, script = '']) => !scripts.includes(script))
+      .map(([run]) => run);
+  });
+  expect(missing).toEqual([]);
 });
 
 test('the security page explains every refusal reason', () => {
