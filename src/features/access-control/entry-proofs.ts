@@ -6,7 +6,13 @@
 import type { Entry, Index } from '../../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import type { HostId } from '../../ids.ts';
-import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../machine/log-command.ts';
+import {
+  type DecodedHeader,
+  decodeHeader,
+  decodePayload,
+  proofBytes,
+  type SessionId,
+} from '../../machine/log-command.ts';
 import type { Proof } from '../../machine/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from './operations.ts';
 import { carriesRights, rightsEntryOffset } from '../../identity/rights-recovery.ts';
@@ -28,6 +34,9 @@ export interface ProofContext {
   readonly generationAt: (index: Index) => string;
 }
 
+/** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
+export const founding = 'people@0' as SessionId;
+
 const keyBytes = 32;
 
 /**
@@ -45,7 +54,8 @@ export function authenticateEntry(
   const { index, data } = entry;
   const head = headOf(entry);
   if (head?.isSigned !== true) {
-    done(head !== null && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
+    // A log that a recovery has superseded can have a redundant `begin` operation at that position.
+    done(head !== null && head.session !== founding && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
     return;
   }
   const generation = generationAt(index);

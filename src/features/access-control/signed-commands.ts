@@ -7,14 +7,7 @@
 import { membersOf } from '../../core/configuration.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';
 import { type HostId, hostOf, type PersonId } from '../../ids.ts';
-import {
-  type DecodedHeader,
-  encodePayload,
-  openedAt,
-  proofBytes,
-  type SessionId,
-  signedMarker,
-} from '../../machine/log-command.ts';
+import { type DecodedHeader, encodePayload, openedAt, proofBytes, signedMarker } from '../../machine/log-command.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import type { InviteTerms } from '../../group/people.ts';
@@ -24,7 +17,7 @@ import type { Role, Author } from '../../machine/author.ts';
 import { PeopleTable } from './people-table.ts';
 import { Queue } from '../../queue.ts';
 import { admitCommands, withOwner, type MissedTime } from './command-gate.ts';
-import { authenticateEntry } from './entry-proofs.ts';
+import { authenticateEntry, founding } from './entry-proofs.ts';
 import { maxReadersCommandBytes } from './people-links.ts';
 import { placeholder } from '../../member/command-versions.ts';
 import type { ProposalBatch } from '../../member/proposal-queue.ts';
@@ -66,9 +59,6 @@ type SignedCommandsInit = PeopleInit & PolicyContext;
 
 /** The delay before a member proposes again to enable access control, in milliseconds. */
 const enableRetryMs = 200;
-
-/** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
-const founding = 'people@0' as SessionId;
 
 /** Returns whether a device belongs to another user than the one for whom the group was opened (P25). */
 export const isOtherUser = (table: PeopleTable, device: HostId, account: PersonId | undefined): boolean =>
@@ -158,8 +148,10 @@ export class SignedCommands implements CommandSigning {
   sign({ session, sequence, known, payloads }: ProposalBatch): Uint8Array[] {
     const { table, keys, group, generationAt, signed, raft } = this.#init;
     if (!table.isEnabled) return [...payloads];
-    // P25: an unapplied entry before the session's start may give this device to another user.
-    if (table.backend !== null && openedAt(session) > raft.appliedIndex) return [];
+    // P25: an unapplied entry before the session's start may give this device to another user. After a rollback, a
+    // session from the outbox can start beyond the end of the log.
+    const start = generationAt(Infinity) === '' ? openedAt(session) : Math.min(openedAt(session), raft.lastIndex);
+    if (table.backend !== null && start > raft.appliedIndex) return [];
     const generation = generationAt(Number.POSITIVE_INFINITY);
     if (this.#signedFor !== session + generation) this.#signed.clear();
     this.#signedFor = session + generation;
