@@ -88,7 +88,7 @@ export interface GroupStatus extends GroupFacts {
   readonly server?: ServerStatus;
 }
 
-/** Lets a feature correct the status that follows from the replica. @internal */
+/** Lets a feature correct the status that follows from the replica. */
 export interface StatusOverride {
   readonly override?: ((status: GroupStatus) => GroupStatus) | undefined;
 }

@@ -452,7 +452,7 @@ export interface Connector {
 /** Creates a host's connector, which passes every incoming group frame to `received`. */
 export type ConnectorFactory = (received: FrameListener) => Connector;
 
-/** Extends the signaling protocol on one connection. @internal */
+/** Extends the signaling protocol on one connection. */
 export interface SignalingExtension {
   /** Called with each text message from the server, before the client handles it. */
   received(text: string): void;
@@ -460,7 +460,7 @@ export interface SignalingExtension {
   intercept(message: ClientMessage): boolean;
 }
 
-/** What a `SignalingExtension` can do with its connection. `SignalingClient` documents the members. @internal */
+/** What a `SignalingExtension` can do with its connection. `SignalingClient` documents the members. */
 export interface SignalingControl {
   extension?: SignalingExtension;
   timings: { readonly silentMs: number };
