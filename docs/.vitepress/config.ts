@@ -34,19 +34,18 @@ const guides = [
   'multi-tab',
   'react',
   'testing',
-  'change-feed',
-  'accounts',
-  'postgresql',
-  'edge',
 ].map((name) => `guides/${name}`);
-const internals = ['decisions', 'rules', 'wire-format', 'simulation'].map((name) => `internals/${name}`);
+const backend = ['backend', 'accounts', 'change-feed', 'postgresql', 'edge'].map((name) => `guides/${name}`);
+const internals = ['decisions', 'rules', 'wire-format', 'server-storage', 'simulation'].map(
+  (name) => `internals/${name}`,
+);
 
 const sidebar = [
   chapter('Getting started', ['index', 'getting-started', 'tutorial', 'concepts', 'comparison']),
   chapter('Guides', guides),
+  chapter('Backend', backend),
   chapter('Production', [
     'self-hosting',
-    'backend',
     'performance',
     'browser-support',
     'guarantees',
