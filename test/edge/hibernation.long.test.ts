@@ -144,7 +144,7 @@ test('Z1 a released page keeps the object awake', async () => {
   const old = await host.join(machine, ofAnn.invite);
   await old.barrier();
   const before = count(ann.received, fromServer.hibernating);
-  // So many heartbeats take several times as long as the object needs to hibernate.
+  // This number of heartbeats takes several times as long as the object needs to hibernate.
   received = 0;
   await expect.poll(() => received, patiently).toBeGreaterThan(25);
   expect(count(ann.received, fromServer.hibernating)).toBe(before);

@@ -10,7 +10,7 @@ export const seedsForCoverage = 150;
 /** A batch of this size also has each outcome of `rareOutcomes`. */
 export const seedsForRareOutcomes = 2000;
 
-/** So many seeds with a backend take each of their own steps, and have each outcome of `inEveryBackendBatch`. */
+/** A batch of this size with a backend takes each of its own steps, and has each outcome of `inEveryBackendBatch`. */
 export const seedsForBackendCoverage = 60;
 
 /** The same for the seeds with accounts, and for those with several processes. */

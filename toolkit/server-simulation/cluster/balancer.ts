@@ -14,7 +14,7 @@ export interface ServerMachine {
 }
 
 const checkMs = 1000;
-/** A machine gets no connections after so many failed checks in a row. */
+/** A machine gets no connections after this number of consecutive failed checks. */
 const maxFailures = 2;
 
 export class Balancer {

@@ -58,7 +58,7 @@ async function deleteAndUndo(stage: Stage, site: Site, id: GroupId): Promise<voi
   report.tell(`the operator deletes ${site.name}`);
   site.delete(scheduler.now);
   server.trouble(0);
-  // The room is free, so a visitor who is still looking for it would found it again.
+  // The room is free, so a visitor who is still looking for it would create its group again.
   for (const page of stage.pagesOf(site)) if (page.group === null) stage.close(page);
   const printed = await deleteGroup(stage, site, id);
   report.count('group deleted');
