@@ -15,6 +15,7 @@ import { otherSizes } from './other-sizes.ts';
 import { outbox } from './outbox.ts';
 import { pageSize } from './page-size.ts';
 import { pauses } from './pauses.ts';
+import { peers } from './peers/peers.ts';
 import { server } from './server.ts';
 import { serverLoad } from './server-load.ts';
 import { signaling } from './signaling.ts';
@@ -65,6 +66,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   digests: ['the same with a thousand notes as the state; floor: without the digests of their states', digests],
   burst: ['the same for 100,000 commands at once; floor: in a steady stream', burst],
   memory: ['memory after a million commands; floor: after the first 100,000. Fails when it grows', memory],
+  peers: ["processor time of a command; floor: hashicorp/raft, and etcd's raft for the core. Needs Go", peers],
 };
 
 const list = Object.entries(benchmarks).map(([name, [about]]) => `  ${name.padEnd(12)} ${about}`);

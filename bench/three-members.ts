@@ -1,6 +1,4 @@
-/**
- * Three real members in one process, with stores that persist nothing and messages that are passed without encoding.
- */
+/** Three real members in one process, with stores that persist nothing. */
 import type { Clock } from '../src/clock.ts';
 import { emptyState } from '../src/core/initial-state.ts';
 import { seededRandom } from '../src/core/random.ts';
@@ -16,6 +14,7 @@ import { PeopleTable } from '../src/features/access-control/people-table.ts';
 import type { ProposalOutcome } from '../src/member/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
+import type { MemberMessage } from '../src/transport/messages.ts';
 import { accessPolicy } from '../src/features/access-control/access-policy.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -55,6 +54,9 @@ const storage: Storage = {
   close: () => undefined,
 };
 
+/** An array of commands, or an object that creates each command when it is proposed. */
+export type Commands<Command> = Pick<readonly Command[], 'length' | 'at'>;
+
 export class ThreeMembers<State, Command> {
   readonly #members: readonly Member<State, Command, unknown>[];
 
@@ -62,9 +64,13 @@ export class ThreeMembers<State, Command> {
     this.#members = members;
   }
 
-  /** Bootstraps a group whose first member is the leader. */
+  /**
+   * Bootstraps a group whose first member is the leader.
+   * @param carry returns a message as its recipient gets it. By default, messages are passed without encoding.
+   */
   static async found<State, Command>(
     machine: MachineDefinition<State, Command, unknown>,
+    carry = (message: MemberMessage): MemberMessage => message,
   ): Promise<ThreeMembers<State, Command>> {
     const members: Map<NodeId, Member<State, Command, unknown>> = new Map();
     const signers = await Promise.all([1, 2, 3].map(async () => hostSigner(await makeIdentity())));
@@ -89,7 +95,7 @@ export class ThreeMembers<State, Command> {
         listener: silent,
         transport: {
           send: (to, message) => {
-            setImmediate(() => members.get(to)?.receive(message));
+            setImmediate(() => members.get(to)?.receive(carry(message)));
             return true;
           },
         },
@@ -105,13 +111,17 @@ export class ThreeMembers<State, Command> {
     return group;
   }
 
+  get states(): readonly State[] {
+    return this.#members.map(({ state }) => state);
+  }
+
   /** Proposes all commands on the leader, a fixed number at a time, and resolves when all members have applied them. */
-  async commit(commands: readonly Command[], inFlight: number): Promise<void> {
+  async commit(commands: Commands<Command>, inFlight: number): Promise<void> {
     const [leader] = this.#members;
     if (leader === undefined) throw new Error('there is no member');
     let [proposed, ended] = [0, 0];
     const proposeNext = (): void => {
-      const command = commands[proposed++];
+      const command = commands.at(proposed++);
       if (command !== undefined) leader.propose(command, settle);
     };
     const settle = ({ kind }: ProposalOutcome<unknown>): void => {
