@@ -40,7 +40,7 @@ const tools = {
   simulation: [...belowMember, 'member', 'group', 'features', 'world', 'linearizability', 'trace'],
   testing: [...belowFeatures, 'features', 'world', 'linearizability', 'simulation', 'trace'],
   'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'server', 'world'],
-  devtools: ['core', 'browser', 'trace', 'testing'],
+  devtools: ['core', 'encoding', 'machine', 'group', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
 };
 

@@ -74,6 +74,7 @@ export {
   type May,
   validateCommand,
 } from './machine/machine.ts';
+export { developmentMode, type DevelopmentOptions } from './features/development/development-mode.ts';
 export { Table } from './encoding/immutable-sorted-map.ts';
 export {
   type Applied,

@@ -87,7 +87,8 @@ export async function bundle({
     root: at('src'),
     logLevel: 'warn',
     plugins: [smallSimplePeer, smallMsgpack, smallIdb],
-    define: { 'process.env.NODE_ENV': '"production"' },
+    // In the published bundle, `developmentMode` must see the application's build mode, if it has one.
+    define: isPublished ? {} : { 'process.env.NODE_ENV': '"production"' },
     build: {
       outDir: at(outDir),
       emptyOutDir: false,

@@ -149,6 +149,10 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   readonly #owner: GroupOwner;
   /** @internal */
   readonly calls: Calls;
+  /** The machine and the current replica, for the inspector and the React hooks. @internal */
+  readonly internals: Pick<GroupInit<State, Command, Result, Value>, 'machine'> & {
+    readonly replica: () => Replica<State, Command, Result>;
+  };
   readonly #proposing: Proposing<Command, Result>;
   readonly #reading: Reading<State>;
   /** @internal */
@@ -188,6 +192,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     const replica = (): Replica<State, Command, Result> => this.#replica;
     const calls = new Calls(clock, replica);
     this.calls = calls;
+    this.internals = { machine, replica };
     this.#proposing = new Proposing({
       loadUpgrade: capabilities.loadUpgrade,
       replica,

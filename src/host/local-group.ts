@@ -7,6 +7,7 @@ import { type Random, seededRandom } from '../core/random.ts';
 import type { NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { Group, type GroupOwner, type OwnerStatus } from '../group/group.ts';
+import { ignoredOptions, warnIgnored } from '../group/ignored-options.ts';
 import { type Credentials, deriveCredentials, isAccessSecret } from '../identity/derived-keys.ts';
 import type { GroupId } from '../ids.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
@@ -58,6 +59,10 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   readonly replicas: ReplicaSwitch;
   readonly group: AnyGroup;
   readonly #container: GroupContainer;
+  /** The machine and the options that are in effect, including those that a later call has added. */
+  #inEffect: OpeningOptions<unknown> & { readonly machine: AnyMachine };
+  readonly #warned = new Set<string>();
+  readonly #ignoreEdits: (() => void) | undefined;
 
   /**
    * Loads a group: as the browser's persistent member if this tab holds the lock and the store has not been abandoned,
@@ -120,6 +125,8 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     this.replicas = new ReplicaSwitch(this, replicaContext, first, loaded.lock);
     const { visible: replica } = this.replicas;
     this.group = new Group({ id: record.group, clock: platform.clock, machine, replica, capabilities, owner: this });
+    this.#inEffect = { machine, ...options };
+    this.#ignoreEdits = machine.onEdit?.(() => this.group.changed());
     this.#watchOutbox();
   }
 
@@ -145,7 +152,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   }
 
   /**
-   * Merges the options of a further call that opens this group.
+   * Merges the options of a further call that opens this group, and warns about those that have no effect.
    * @throws RaftError WRONG_MACHINE; INVALID_ARGUMENT if an option differs and cannot change while the group is open
    */
   async mergeOptions(machine: AnyMachine, options: OpeningOptions<unknown> & TokenOptions): Promise<void> {
@@ -160,9 +167,13 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     await this.proposals.mergeOptions(options);
     this.#watchOutbox();
     // The connector and the features share this object. The address and the function only change together.
-    const { token, signaling } = options;
+    const { token, signaling, autopilot: _equal, ...others } = options;
     if (token) Object.assign(this.options, { token, signaling });
     for (const feature of this.features) feature.onOptionsMerged?.(options);
+    const { outbox, presence = options.presence } = this.#inEffect;
+    // oxlint-disable-next-line typescript/prefer-nullish-coalescing -- a later call can enable a disabled outbox
+    this.#inEffect = { ...this.#inEffect, presence, outbox: outbox || options.outbox };
+    warnIgnored(this.#warned, ignoredOptions(this.#inEffect, { machine, ...others }));
   }
 
   #watchOutbox(): void {
@@ -222,6 +233,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   }
 
   stopped(): void {
+    this.#ignoreEdits?.();
     this.#container.groupStopped(this.record.group);
   }
 }

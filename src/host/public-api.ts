@@ -5,6 +5,7 @@
 import { validateFunction, anything, validateSignal, flag, invalid, type Validators } from '../arguments.ts';
 import { openUnlessAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
+import { ignoredOptions, warnIgnored } from '../group/ignored-options.ts';
 import type { WaitingListener } from '../group/status.ts';
 import { readInvite, signalingOf } from '../identity/invite.ts';
 import { validateMachine, type MachineDefinition } from '../machine/machine.ts';
@@ -194,6 +195,7 @@ export interface SharedHostsInit<Options> {
 export class SharedHosts<Options extends object> {
   readonly #init: SharedHostsInit<Options>;
   readonly #opened: Opened<Options>[] = [];
+  readonly #warned = new Set<string>();
 
   constructor(init: SharedHostsInit<Options>) {
     this.#init = init;
@@ -206,6 +208,8 @@ export class SharedHosts<Options extends object> {
   async use<Result>(given: Partial<Options>, action: (host: Host) => Promise<Result>): Promise<Result> {
     const used =
       this.#opened.find(({ options }) => this.#differingOptions(options, given).length === 0) ?? this.#openHost(given);
+    // Functions with the same source text share a host, although they may be closures over different values.
+    warnIgnored(this.#warned, ignoredOptions(used.options, given, Object.keys(this.#init.defaults)));
     used.uses++;
     try {
       return await action(await used.host);

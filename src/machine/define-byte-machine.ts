@@ -129,6 +129,7 @@ export function defineByteMachine<State>(options: AnyOptions<State>): MachineDef
   return {
     name,
     version,
+    definedBy: options,
     initial: orInvalid(() => options.create(version).state, `the machine ${name} cannot be created: `),
     ...(may !== undefined && { hasPeople: (running: number) => running >= Number(mayFrom) }),
     // A byte machine applies the commands of every version up to its own, so it has an encoder for each of them.

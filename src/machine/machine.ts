@@ -83,6 +83,9 @@ export function checkPermission<State, Command>(
   throw new RaftError('NOT_ALLOWED', reason);
 }
 
+/** Ends the messages about problems that an edited reducer can cause. */
+export const editHint = ' (to edit a reducer, use developmentMode)';
+
 export const maxMachineNameLength = 128;
 
 /** Validators for the options that all machines share. */
@@ -140,6 +143,14 @@ export interface MachineDefinition<State, Command, Result> {
    * @param form the `form` of the instance that wrote the snapshot
    */
   restorer(version: number, form: number): Restorer<MachineInstance<State, Result>>;
+  /** The options that defined this machine. Two machines with equal options run the same code. @internal */
+  readonly definedBy?: object;
+  /**
+   * Calls `listener` after each edit of the code, which may change the state of every instance. Returns a function that
+   * removes the listener. Defined only in development mode.
+   * @internal
+   */
+  onEdit?(listener: () => void): () => void;
 }
 
 /** One member's running instance of a state machine. */

@@ -174,6 +174,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     this.#previous = (previous as Reducer<unknown, unknown, unknown> | undefined) ?? null;
   }
 
+  get definedBy(): object {
+    return this.#options;
+  }
+
   get may(): May<State, Command> | undefined {
     return this.#options.may;
   }

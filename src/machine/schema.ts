@@ -71,5 +71,7 @@ export function checkedBy<Command>(check: (value: unknown) => asserts value is C
       return { issues: [{ message: cause instanceof Error ? cause.message : String(cause) }] };
     }
   };
-  return { '~standard': { version: 1, vendor: 'flotilla', validate } };
+  // With `definedBy`, two schemas of one function count as the same code, as two machines with equal options do.
+  const schema = { '~standard': { version: 1, vendor: 'flotilla', validate }, definedBy: check } as const;
+  return schema;
 }

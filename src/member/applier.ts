@@ -62,6 +62,8 @@ export class Applier<State, Command, Result> {
    * The index of the latest command entry, or of a later snapshot, which may end with a command; 0 if there is none.
    */
   lastCommand: Index = 0;
+  /** Receives each command right after it was applied, with the states before and after it. Must not throw. */
+  observer: ((command: AppliedCommand, before: unknown, after: unknown) => void) | null = null;
   /** The state that the application saw when a divergence was detected, with the error; null unless diverged. */
   #frozen: {
     readonly error: RaftError;
@@ -153,11 +155,15 @@ export class Applier<State, Command, Result> {
       if (this.#unappliedBytes > maxLogBytes) full(this.haltReason);
       return;
     }
+    const before = this.observer && machine.state;
     const effect = machine.apply(entry, signing.proofOf(entry));
     if (effect?.kind === 'cannot-apply') {
       this.#halt(effect.error, entry.index - 1);
     } else if (effect !== null && this.#frozen === null) {
-      if (effect.command !== null) this.#history.add(effect.command);
+      if (effect.command !== null) {
+        this.#history.add(effect.command);
+        this.observer?.(effect.command, before, machine.state);
+      }
       // A history that has evicted a command has no room for earlier ones.
       if (this.#skipped !== null && !this.needsReplay(this.#history.first - 1)) this.#skipped = null;
       proposals?.observe(effect, entry.index);

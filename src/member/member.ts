@@ -98,7 +98,7 @@ export class Member<State, Command, Result> {
   }
 
   /** Extends the history of `committed` to the commands that the stored snapshot covered at startup. @internal */
-  get history(): Pick<Applier<State, Command, Result>, 'needsReplay' | 'replayHistory'> {
+  get history(): Pick<Applier<State, Command, Result>, 'needsReplay' | 'replayHistory' | 'observer'> {
     return this.#components.applier;
   }
 

@@ -18,6 +18,7 @@
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { sessionId } from '../machine/log-command.ts';
+import { editHint } from '../machine/machine.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { DigestWork } from '../machine/state-digest.ts';
 import type { GroupDigest, StateDigest } from '../transport/messages.ts';
@@ -151,7 +152,7 @@ export class StateComparison {
     if (waiting.retries++ === 0) {
       const problem = "this tab's state differs from the group's, and no connected member has supplied a snapshot";
       const remedy = 'open the group where it was last used; if a server is the leader, update its Flotilla';
-      diverged(new RaftError('DIVERGED', `${problem}: ${remedy}`), true);
+      diverged(new RaftError('DIVERGED', `${problem}: ${remedy}${editHint}`), true);
     }
     this.#advanceLog();
   }
@@ -297,7 +298,7 @@ export class StateComparison {
     const message = isStored
       ? `this tab's state diverged from the group's at entry ${index}: loading the group's state`
       : `this tab runs different code from the group: at entry ${index} its state diverged; reload the page`;
-    this.#init.diverged(new RaftError('DIVERGED', message), isStored);
+    this.#init.diverged(new RaftError('DIVERGED', message + editHint), isStored);
   }
 }
 

@@ -21,6 +21,7 @@ import { validateFunction, callOptions, flag, invalid, validator, type Validator
 import type { BrowserHostOptions } from '../browser/browser-host.ts';
 import type { Cause } from '../group/cause.ts';
 import type { Group } from '../group/group.ts';
+import { IgnoredChanges } from './ignored-changes.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { InviteEntry, Me, PersonEntry } from '../group/people.ts';
 import type { GroupStatus, Waiting } from '../group/status.ts';
@@ -233,6 +234,7 @@ const stillOpening = { status: 'opening' } as const;
 interface OpenAttempt<OpenedGroup> {
   readonly opened: Promise<OpenedGroup>;
   readonly ending: AbortController;
+  readonly ignored: IgnoredChanges;
   users: number;
 }
 
@@ -277,7 +279,8 @@ function withCurrentToken(first: Authentication, current: () => Authentication |
  * @param open `joinGroup`, `openRoom`, `openGroup`, `createGroup`, or a function that forwards its options to one of
  * them
  * @param options passed to `open`, with `waiting` (to report progress) and `signal` (aborted on unmount) added
- * @param key identifies the group, for example its invite; when it changes, `open` is called again
+ * @param key identifies the group, for example its invite; when it changes, `open` is called again. Options
+ * that change under the same key have no effect, apart from `token`, and cause a warning.
  */
 export function useOpenGroup<Options extends SomeOptions, State, Command, Result, Value>(
   open: (options: Options & OpeningProgress) => Promise<Group<State, Command, Result, Value>>,
@@ -303,6 +306,7 @@ export function useOpenGroup<State, Command, Result, Value>(
   const newest = useRef({ open, options, key });
   useEffect(() => {
     newest.current = { open, options, key };
+    attempts.current.get(key)?.ignored.rendered(options);
   });
   useEffect(() => {
     const all = attempts.current;
@@ -320,15 +324,18 @@ export function useOpenGroup<State, Command, Result, Value>(
       return {
         opened: callOpen(call as (given?: object) => Promise<OpenedGroup>, passed, { waiting, signal }),
         ending,
+        ignored: new IgnoredChanges(call, ofCall),
         users: 0,
       };
     };
     const attempt = all.get(key) ?? start();
     all.set(key, attempt);
+    attempt.ignored.mounted(newest.current.open);
     attempt.users++;
     let isWanted = true;
     attempt.opened.then(
       (group) => {
+        attempt.ignored.opened(group);
         if (isWanted) setKnown({ key, outcome: { status: 'open', group } });
       },
       (error: unknown) => {

@@ -84,6 +84,7 @@ const calls: Readonly<Record<string, Call>> = {
   definePresence: { right: [{ updatesPerSecond: 20, ttlMs: 30_000 }] },
   defineMachine: { right: [{ name: 'm', version: 2, initial: 0, apply: () => ({ state: 0, result: 0 }) }] },
   defineByteMachine: { right: [{ name: 'm', version: 2, create: () => ({ state: 0 }) }] },
+  developmentMode: { right: [list, { hosts: ['ann.example.dev'] }] },
   validateCommand: { right: [list, 'x'] },
 };
 

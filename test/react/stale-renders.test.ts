@@ -3,7 +3,8 @@ import { act, Activity, createElement, Fragment, type ReactNode, StrictMode, use
 import { createRoot } from 'react-dom/client';
 import { describe, expect, test, vi } from 'vitest';
 import { GroupProvider, useOpenGroup, useReplicated } from '../../src/react/index.ts';
-import { type List, Tabs } from '../host/tabs.ts';
+import { list, type List, listCalled, Tabs } from '../host/tabs.ts';
+import { collectWarnings } from '../warnings.ts';
 
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
 vi.stubGlobal('window', { HTMLIFrameElement: vi.fn() });
@@ -60,6 +61,23 @@ describe.each([
     await render(null);
     expect([...seen]).toEqual(['kitchen: kitchen running', 'garden: garden running']);
     expect([...names.keys()].map((group) => group.status().phase)).toEqual(Array(4).fill('stopped'));
+  });
+
+  test('useOpenGroup warns about a machine or an option that changes under the same key', async () => {
+    const [warnings, group] = [collectWarnings(), await newGroup()];
+    function App({ machine = list, name = 'kitchen' }): ReactNode {
+      const options = { machine, name, iceServers: () => [], outbox: { maxCommands: 1 } };
+      useOpenGroup(() => Promise.resolve(group), options);
+      return null;
+    }
+    const render = newRenderer();
+    const show = (props: object): Promise<void> => render(createElement(Mode, null, createElement(App, props)));
+    await show({});
+    await show({});
+    expect(warnings).toEqual([]);
+    await show({ name: 'garden' });
+    await show({ name: 'garden', machine: listCalled('list') });
+    expect(warnings).toEqual([expect.stringMatching(/`name`.*`key`/), expect.stringMatching(/`machine`.*reload/)]);
   });
 
   test('useReplicated does not keep the value of the previous group', async () => {

@@ -6,6 +6,7 @@ import { after, type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { aborted, throwIfAborted, unlessAborted } from '../../group/calls.ts';
 import type { Group } from '../../group/group.ts';
+import { ignoredOptions, warnOnce } from '../../group/ignored-options.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import { typed } from '../../host/host.ts';
 import type { MemberOptions } from '../../member/member-options.ts';
@@ -52,6 +53,8 @@ interface OpenCall extends AnyOpenOptions {
   readonly settings: Partial<MemberOptions> | undefined;
 }
 
+/** The options that concern only one call of `open`, and not its replica. */
+const optionsOfCall = ['create', 'signal', 'timeoutMs'];
 const defaultTimeoutMs = 10_000;
 /** The longest delay of a timer, about 25 days. */
 const maxTimerMs = 2 ** 31 - 1;
@@ -69,6 +72,9 @@ export class Backend {
   readonly #shared = new WeakMap<OpenScope | Backend, Map<string, SharedReplica>>();
   /** Why a replica has not reached the owner of its name, by the replica's `closed` signal. */
   readonly #outages = new WeakMap<AbortSignal, string>();
+  /** The call that has opened each replica. */
+  readonly #firstCalls = new WeakMap<SharedReplica, OpenCall>();
+  readonly #warned = new Set<string>();
   #isClosed = false;
 
   constructor(init: BackendInit) {
@@ -120,6 +126,7 @@ export class Backend {
     try {
       for (;;) {
         const known = this.#findShared(call);
+        if (known !== undefined) this.#warnIfIgnored(known, options);
         shared = known ?? this.#start(call);
         try {
           return await this.#handleOf(shared, scope, cancel.signal);
@@ -158,6 +165,16 @@ export class Backend {
     return call.settings === undefined ? this.#shared.get(call.scope ?? this)?.get(keyOf(call)) : undefined;
   }
 
+  /** Warns, once for each machine, if a call shares a replica that was opened with other code or options. */
+  #warnIfIgnored(shared: SharedReplica, options: AnyOpenOptions): void {
+    const names = Object.keys(options).filter((name) => !optionsOfCall.includes(name));
+    for (const name of ignoredOptions(this.#firstCalls.get(shared) ?? options, options, names)) {
+      const problem = `the open replica of the machine ${options.machine.name} keeps its first \`${name}\``;
+      const remedy = name === 'machine' ? ', or use developmentMode. Copies of the same code are harmless' : '';
+      warnOnce(this.#warned, `${problem}: if the new one differs, restart the process${remedy}`);
+    }
+  }
+
   #start(call: OpenCall): SharedReplica {
     const { clock, lingerMs } = this.#init;
     const { scope, settings } = call;
@@ -173,6 +190,7 @@ export class Backend {
     });
     if (isShared) this.#shared.set(scope ?? this, byKey.set(keyOf(call), shared));
     this.#replicas.set(shared, scope);
+    this.#firstCalls.set(shared, call);
     shared.closed.addEventListener('abort', () => this.#replicas.delete(shared));
     return shared;
   }

@@ -1,0 +1,117 @@
+/** The machine that `developmentMode` returns. It delegates to the code that was defined last under its name. */
+import { decodeBounded } from '../../machine/plain-data.ts';
+import { type ApplyContext, maxMachineNameLength, type Restorer } from '../../machine/machine.ts';
+import type { Applied, ReducerMachine } from '../../machine/reducer.ts';
+import { type AnyDefinition, type AnyInstance, Edition } from './edition.ts';
+import { append, type Journal, readStep } from './journal.ts';
+import { ReplayingInstance } from './replaying-instance.ts';
+
+/**
+ * Ends the name of the machine. Members refuse a machine with another name, so development groups and other groups
+ * never share a member, even with released code or a server.
+ */
+const suffix = ' (development)';
+
+/** Describes what cannot change in an open group: the version, and which versions have access control. */
+const fixedPartOf = ({ version, hasPeople }: AnyDefinition): string =>
+  JSON.stringify(Array.from({ length: version }, (_, i) => hasPeople?.(i + 1)));
+
+export class EditableMachine implements AnyDefinition {
+  readonly name: string;
+  readonly version: number;
+  readonly hasPeople: AnyDefinition['hasPeople'];
+  /** Present for a reducer, as in `ReducerMachine`. */
+  declare readonly apply?: (state: unknown, command: unknown, context: ApplyContext) => Applied<unknown, unknown>;
+  readonly #listeners = new Set<() => void>();
+  #edition: Edition;
+
+  constructor(code: AnyDefinition) {
+    this.name = code.name.slice(0, maxMachineNameLength - suffix.length) + suffix;
+    this.version = code.version;
+    this.hasPeople = code.hasPeople;
+    this.#edition = new Edition(code);
+    if ('apply' in code) {
+      this.apply = (...given) => (this.#code as ReducerMachine<unknown, unknown, unknown>).apply(...given);
+    }
+  }
+
+  get #code(): AnyDefinition {
+    return this.#edition.code;
+  }
+
+  /** Switches all groups of this machine to new code. Returns false if that takes a reload. */
+  edit(code: AnyDefinition): boolean {
+    if (code === this.#code) return true;
+    if (fixedPartOf(code) !== fixedPartOf(this)) {
+      if (this.#listeners.size > 0) {
+        this.#edition.warn(
+          'reload',
+          'has a new `version`, or has gained or lost `may`: reload, or restart the process',
+        );
+      }
+      return false;
+    }
+    this.#edition = new Edition(code);
+    for (const listener of [...this.#listeners]) listener();
+    return true;
+  }
+
+  onEdit(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  get initial(): unknown {
+    return this.#code.initial;
+  }
+
+  forProposals(version: number): ReturnType<AnyDefinition['forProposals']> {
+    return this.#code.forProposals(version);
+  }
+
+  conversion(from: number, to: number): ((body: Uint8Array) => Uint8Array) | null {
+    return this.#code.conversion?.(from, to) ?? null;
+  }
+
+  validate(command: unknown): unknown {
+    return this.#code.validate(command);
+  }
+
+  encode(command: unknown): Uint8Array {
+    return this.#code.encode(command);
+  }
+
+  /** Decodes a command, even one that an earlier schema has accepted and the current one refuses. */
+  decode(body: Uint8Array, version?: number): unknown {
+    try {
+      return this.#code.decode(body, version);
+    } catch {
+      return decodeBounded(body);
+    }
+  }
+
+  decodeResult(value: Uint8Array): unknown {
+    return this.#code.decodeResult(value);
+  }
+
+  create(version: number): AnyInstance {
+    return this.#instanceOf(append(null, { kind: 'create', version }));
+  }
+
+  restorer(): Restorer<AnyInstance> {
+    let journal: Journal | null = null;
+    return {
+      add: (section) => {
+        journal = append(journal, readStep(section));
+      },
+      end: () => {
+        if (journal === null) throw new RangeError('truncated snapshot: the journal is empty');
+        return this.#instanceOf(journal);
+      },
+    };
+  }
+
+  #instanceOf(journal: Journal): AnyInstance {
+    return new ReplayingInstance(() => this.#edition, journal).withFork();
+  }
+}

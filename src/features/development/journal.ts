@@ -1,0 +1,69 @@
+/**
+ * The replicated state of a machine in development mode: all of its inputs, in order. The journal is independent of
+ * the application's code, so members with different code write the same snapshots, and compaction discards no command.
+ */
+import type { NodeId } from '../../core/types.ts';
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { decode, encode } from '../../encoding/msgpack.ts';
+import type { PersonId } from '../../ids.ts';
+import { type ApplyContext, CommandContext } from '../../machine/machine.ts';
+
+/** One input of a machine. A journal starts with `create`. */
+export type Step =
+  | { readonly kind: 'create' | 'upgrade'; readonly version: number }
+  | { readonly kind: 'command'; readonly body: Uint8Array; readonly context: Omit<ApplyContext, 'random'> };
+
+/** An immutable list that is linked from its newest step, so that forks and snapshots share it. */
+export interface Journal {
+  readonly step: Step;
+  readonly before: Journal | null;
+  readonly length: number;
+}
+
+export function append(before: Journal | null, step: Step): Journal {
+  return { step, before, length: (before?.length ?? 0) + 1 };
+}
+
+/** Returns the steps, oldest first. */
+export function stepsOf(journal: Journal): Step[] {
+  const steps: Step[] = [];
+  for (let at: Journal | null = journal; at !== null; at = at.before) steps.push(at.step);
+  return steps.reverse();
+}
+
+/** Returns a new context with the same values, whose `random` starts from its seed. */
+export function freshContext(context: Omit<ApplyContext, 'random'>): ApplyContext {
+  const { time, wallTime, proposer, version, author } = context;
+  return new CommandContext(context, time, wallTime, proposer, version, author);
+}
+
+/** Serializes a journal into snapshot sections, one for each step. */
+export function* sectionsOf(journal: Journal): Generator<Uint8Array> {
+  for (const step of stepsOf(journal)) {
+    if (step.kind === 'command') {
+      const { version, index, term, time, wallTime, proposer, author } = step.context;
+      const by = author === undefined ? [] : [author.id, author.role];
+      yield encode([step.kind, version, step.body, index, term, time, wallTime, proposer, ...by]);
+    } else {
+      yield encode([step.kind, step.version]);
+    }
+  }
+}
+
+const isKind = (text: string): text is Step['kind'] => ['create', 'upgrade', 'command'].includes(text);
+const isText = (text: string): text is string => text !== '';
+
+/**
+ * Reads a section that `sectionsOf` wrote.
+ * @throws RangeError if it is malformed
+ */
+export function readStep(section: Uint8Array): Step {
+  const fields = new FieldReader(decode(section, 1));
+  const [kind, version] = [fields.text(isKind), fields.integer(1)];
+  if (kind !== 'command') return { kind, version };
+  const body = new Uint8Array(fields.bytes());
+  const [index, term, time, wallTime] = [fields.integer(), fields.integer(), fields.integer(), fields.integer()];
+  const proposer = fields.text(isText) as NodeId;
+  const author = fields.remaining > 0 ? { id: fields.text(isText) as PersonId, role: fields.text(isText) } : undefined;
+  return { kind, body, context: { version, index, term, time, wallTime, proposer, author } };
+}
