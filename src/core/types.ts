@@ -390,5 +390,5 @@ export type BulkMessage = AppendEntries | InstallSnapshot | CommittedEntries | C
 export const entryOverheadBytes = 16;
 
 export function entryBytes(entry: Entry): number {
-  return entry.data.byteLength + entryOverheadBytes;
+  return entry.data.length + entryOverheadBytes;
 }

@@ -8,6 +8,7 @@
  * first.
  */
 const continuationBit = 0x80;
+const valueBits = 0x7f;
 
 /** The maximum length of a safe integer's varint, in bytes. */
 const maxNumberBytes = 8;
@@ -35,8 +36,9 @@ export class ByteWriter {
       throw new RangeError(`cannot encode ${value}: expected a non-negative integer`);
     this.#reserve(maxNumberBytes);
     let rest = value;
+    // `&` truncates to 32 bits, which leaves the lowest seven exact. `%` is several times slower for large integers.
     for (; rest >= continuationBit; rest = Math.floor(rest / continuationBit))
-      this.#bytes[this.#length++] = (rest % continuationBit) | continuationBit;
+      this.#bytes[this.#length++] = (rest & valueBits) | continuationBit;
     this.#bytes[this.#length++] = rest;
   }
 
@@ -51,20 +53,20 @@ export class ByteWriter {
   }
 
   bytes(bytes: Uint8Array): void {
-    this.integer(bytes.byteLength);
+    this.integer(bytes.length);
     this.rest(bytes);
   }
 
   /** Writes bytes without a length prefix, so they must be the last field. */
   rest(bytes: Uint8Array): void {
-    this.#reserve(bytes.byteLength);
+    this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
-    this.#length += bytes.byteLength;
+    this.#length += bytes.length;
   }
 
   #reserve(count: number): void {
     const needed = this.#length + count;
-    if (needed <= this.#bytes.byteLength) return;
+    if (needed <= this.#bytes.length) return;
     const larger = new Uint8Array(2 * needed);
     larger.set(this.#bytes);
     this.#bytes = larger;
@@ -95,7 +97,7 @@ export class ByteReader {
       if (next === undefined || i === maxNumberBytes)
         throw new RangeError('cannot decode an integer field: truncated or too long');
       byte = next;
-      value += (byte % continuationBit) * unit;
+      value += (byte & valueBits) * unit;
       unit *= continuationBit;
     }
     if (value < min || value > max)
@@ -120,10 +122,10 @@ export class ByteReader {
 
   /** Advances past a length-prefixed field, and returns the offset of its content. */
   #skip(): number {
-    const length = this.integer(0, this.#bytes.byteLength);
+    const length = this.integer(0, this.#bytes.length);
     const start = this.#at;
     this.#at += length;
-    if (this.#at > this.#bytes.byteLength)
+    if (this.#at > this.#bytes.length)
       throw new RangeError(`cannot decode a field of ${length} bytes: the input is truncated`);
     return start;
   }
@@ -138,11 +140,12 @@ export class ByteReader {
   }
 
   get isAtEnd(): boolean {
-    return this.#at === this.#bytes.byteLength;
+    return this.#at === this.#bytes.length;
   }
 
   #matchesAt(start: number, text: string): boolean {
-    for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== this.#bytes[start + i]) return false;
+    const bytes = this.#bytes;
+    for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
     return true;
   }
 

@@ -73,7 +73,7 @@ export class FieldReader {
 
   bytes(maxLength: number = Number.MAX_SAFE_INTEGER): Uint8Array {
     const value = this.#take();
-    return value instanceof Uint8Array && value.byteLength <= maxLength
+    return value instanceof Uint8Array && value.length <= maxLength
       ? value
       : this.#fail(`a byte string of at most ${maxLength} bytes`);
   }

@@ -198,7 +198,7 @@ let taken = 0;
 
 function allocate(length: number): Uint8Array {
   if (length > sharedBytes / 16) return new Uint8Array(length);
-  if (taken + length > shared.byteLength) {
+  if (taken + length > shared.length) {
     shared = new Uint8Array(sharedBytes);
     taken = 0;
   }
@@ -208,7 +208,7 @@ function allocate(length: number): Uint8Array {
 
 export function encodePayload(payload: DecodedPayload): Uint8Array {
   const body = payload.kind === 'upgrade' ? null : payload.body;
-  const bytes = allocate(headerBytes + (body?.byteLength ?? 0));
+  const bytes = allocate(headerBytes + (body?.length ?? 0));
   bytes[0] = codes[payload.kind];
   bytes[1] = payload.version >> 8;
   bytes[2] = payload.version & 0xff;
@@ -230,9 +230,9 @@ function versionAt(bytes: Uint8Array, at: number): number {
 }
 
 /** Returns a view of the encoded command inside the payload that begins at offset `start`. */
-export function bodyAt({ buffer, byteOffset, byteLength }: Uint8Array, start: number): Uint8Array {
+export function bodyAt({ buffer, byteOffset, length }: Uint8Array, start: number): Uint8Array {
   const at = start + headerBytes;
-  return new Uint8Array(buffer, byteOffset + at, byteLength - at);
+  return new Uint8Array(buffer, byteOffset + at, length - at);
 }
 
 /**
@@ -244,7 +244,7 @@ export function bodyAt({ buffer, byteOffset, byteLength }: Uint8Array, start: nu
 export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
   const code = bytes[start];
   const version = versionAt(bytes, start + 1);
-  const length = bytes.byteLength - start - headerBytes;
+  const length = bytes.length - start - headerBytes;
   if (length < 0 || !isVersion(version)) throw new RangeError('malformed command payload: no valid machine version');
   if (code === codes.command || code === codes.people) {
     return { kind: code === codes.command ? 'command' : 'people', version, body: bodyAt(bytes, start) };
@@ -261,9 +261,8 @@ export function encodeCommand(
   machine: { readonly version: number; encode(command: unknown): Uint8Array },
   command: unknown,
 ): Uint8Array {
-  const write = (): Uint8Array =>
-    encodePayload({ kind: 'command', version: machine.version, body: machine.encode(command) });
-  return orInvalid(write, 'the command cannot be proposed: ');
+  const body = orInvalid(() => machine.encode(command), 'the command cannot be proposed: ');
+  return encodePayload({ kind: 'command', version: machine.version, body });
 }
 
 /** Decodes the command in a payload. Returns null if the payload is not a command or cannot be decoded. */

@@ -108,7 +108,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   #version: number | null = null;
   readonly #sessions: Sessions;
   readonly policy: CommandPolicy;
+  /** The session of the previous command, and its `openedAt`. Consecutive commands usually share a session. */
   #lastSession: SessionId | null = null;
+  #lastOpenedAt: Index = 0;
   /**
    * The group time (`ApplyContext.time`) of the last command. Null before the first command, whose wall-clock time
    * initializes it.
@@ -228,11 +230,12 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     const head = readHeader(entry.data, this.#lastSession);
     if (head === null) return null;
     const { elapsedMs, wallTime, versionLimit, session, sequence, known } = head;
+    if (session !== this.#lastSession) this.#lastOpenedAt = openedAt(session);
     this.#lastSession = session;
     const { policy } = this;
     const read = readPayload(entry.data, head);
     const isRequired = this.hasState ? this.requiresAccessControl(versionLimit) : null;
-    const validity = policy.classify(head, read?.kind === 'people', openedAt(session), proof, isRequired);
+    const validity = policy.classify(head, read?.kind === 'people', this.#lastOpenedAt, proof, isRequired);
     if (validity === 'replaces' && read?.kind === 'people') return this.#replacePolicyState(read.body, head);
     const payload = validity === 'invalid' ? null : read;
     const check = validity === 'stale-session' ? staleSession : this.#sessions.checkSequence(session, sequence);

@@ -179,7 +179,7 @@ export class Sessions {
       this.#sessions.set(session, record);
       this.#latest = record;
     }
-    this.#expireSessions(index, time);
+    if (this.#sessions.size > 1) this.#expireSessions(index, time);
   }
 
   #expireSessions(index: Index, time: number): void {
@@ -245,5 +245,5 @@ function readSession(fields: ByteReader): [SessionId, Session] {
 }
 
 function weightOf({ isApplied, value }: SessionOutcome): number {
-  return outcomeOverhead + (isApplied ? value.byteLength : 0);
+  return outcomeOverhead + (isApplied ? value.length : 0);
 }

@@ -119,6 +119,8 @@ class Page {
   #packedValues: Uint8Array | null = null;
   /** The end offset of each result in `#packedValues`. */
   readonly #ends: number[] = [];
+  /** The size of each command with its result, which eviction reads faster than the data of an old entry. */
+  readonly #sizes: number[] = [];
   #bytes = 0;
 
   get length(): number {
@@ -139,15 +141,16 @@ class Page {
 
   /** Returns the size in bytes of the command at position `i`, including its result. */
   sizeAt(i: number): number {
-    return (this.#entries[i]?.data.byteLength ?? 0) + this.#end(i) - this.#end(i - 1);
+    return this.#sizes[i] ?? 0;
   }
 
   #end(i: number): number {
-    return this.#ends[i] ?? 0;
+    // Reading index -1 would be a slow property lookup.
+    return i < 0 ? 0 : (this.#ends[i] ?? 0);
   }
 
   add({ entry, time, version, proposer, author, isApplied, value }: AppliedCommand): void {
-    this.#ends.push(this.#end(this.length - 1) + value.byteLength);
+    this.#ends.push(this.#end(this.length - 1) + value.length);
     this.#entries.push(entry);
     this.#times.push(time);
     this.#versions.push(version);
@@ -155,13 +158,15 @@ class Page {
     this.#authors.push(author);
     this.#applied.push(isApplied);
     this.#values.push(value);
-    this.#bytes += this.sizeAt(this.length - 1);
+    const size = entry.data.length + value.length;
+    this.#sizes.push(size);
+    this.#bytes += size;
     if (this.isFull) this.#pack();
   }
 
   #pack(): void {
     const packed = new Uint8Array(this.#end(this.length - 1));
-    this.#values.forEach((value, i) => packed.set(value, this.#end(i - 1)));
+    if (packed.length > 0) this.#values.forEach((value, i) => packed.set(value, this.#end(i - 1)));
     this.#packedValues = packed;
     this.#values = [];
   }

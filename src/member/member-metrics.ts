@@ -182,8 +182,9 @@ export class ProposalMeter {
     proposal.proposedAt = this.#clock.now();
   }
 
-  sent(proposal: ProposalTimes): void {
-    proposal.sentAt ??= this.#clock.now();
+  sent(batch: readonly ProposalTimes[]): void {
+    const now = this.#clock.now();
+    for (const proposal of batch) proposal.sentAt ??= now;
   }
 
   /** Marks the start of applying a batch of committed entries. `applied` marks the end. */

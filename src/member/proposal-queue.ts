@@ -94,7 +94,7 @@ export class ProposalQueue<Result> {
 
   push(proposal: Proposal<Result>): void {
     this.#unassigned.push(proposal);
-    this.#bytes += proposal.payload.byteLength;
+    this.#bytes += proposal.payload.length;
     if (proposal.expiry !== null) this.#expiring++;
     this.changes++;
   }
@@ -150,7 +150,7 @@ export class ProposalQueue<Result> {
     while (this.#inFlight + payloads.length < maxInFlight && limits?.maySend(sequence + payloads.length) !== false) {
       const payload = this.at(this.#inFlight + payloads.length)?.payload;
       if (payload === undefined) break;
-      bytes += payload.byteLength;
+      bytes += payload.length;
       if (bytes > maxBytes && payloads.length > 0) break;
       payloads.push(payload);
     }
@@ -161,11 +161,13 @@ export class ProposalQueue<Result> {
 
   /** Marks the next `count` commands as in flight, assigns any missing sequence numbers, and returns the commands. */
   sent(count: number): readonly Proposal<Result>[] {
-    const sent = Array.from({ length: count }, (_, i) => this.at(this.#inFlight + i)).filter(
-      (one) => one !== undefined,
-    );
-    this.#inFlight += count;
-    for (const { payload } of sent) this.inFlightBytes += payload.byteLength;
+    const sent: Proposal<Result>[] = [];
+    for (let i = 0; i < count; i++) {
+      const proposal = this.at(this.#inFlight++);
+      if (proposal === undefined) continue;
+      sent.push(proposal);
+      this.inFlightBytes += proposal.payload.length;
+    }
     const unassigned = this.#inFlight - this.#assigned.length;
     if (unassigned > 0) this.assignSequences(unassigned);
     return sent;
@@ -178,7 +180,7 @@ export class ProposalQueue<Result> {
     this.attempt++;
     this.#inFlight = retained;
     this.inFlightBytes = 0;
-    for (let i = 0; i < retained; i++) this.inFlightBytes += this.at(i)?.payload.byteLength ?? 0;
+    for (let i = 0; i < retained; i++) this.inFlightBytes += this.at(i)?.payload.length ?? 0;
   }
 
   /** Handles a suspected loss of commands in flight: resends small ones, and requests a probe for large ones. */
@@ -197,7 +199,7 @@ export class ProposalQueue<Result> {
     const settled = this.#assigned.shift();
     if (settled !== undefined) {
       this.#settledTo++;
-      if (this.#inFlight > 0) this.inFlightBytes -= settled.payload.byteLength;
+      if (this.#inFlight > 0) this.inFlightBytes -= settled.payload.length;
       this.#inFlight = Math.max(0, this.#inFlight - 1);
     }
     return this.#without(settled);
@@ -214,7 +216,7 @@ export class ProposalQueue<Result> {
 
   #without(proposal: Proposal<Result> | undefined): Proposal<Result> | undefined {
     if (proposal === undefined) return undefined;
-    this.#bytes -= proposal.payload.byteLength;
+    this.#bytes -= proposal.payload.length;
     if (proposal.expiry !== null) this.#expiring--;
     this.changes++;
     return proposal;

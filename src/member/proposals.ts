@@ -188,7 +188,7 @@ export class Proposals<Result> {
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null = null,
   ): ProposalHandle {
-    checkCapacity(this.#limits, payload.byteLength, this.#queue);
+    checkCapacity(this.#limits, payload.length, this.#queue);
     const proposal = this.#newProposal(payload, time, this.#clock.wallTime(), expiresInMs);
     this.meter?.proposed(proposal);
     proposal.whenSettled(settle);
@@ -286,7 +286,8 @@ export class Proposals<Result> {
 
   /** Records that a batch from `nextBatch` was sent. Its commands may take effect from now on. */
   batchSent({ payloads }: ProposalBatch): void {
-    for (const proposal of this.#queue.sent(payloads.length)) this.meter?.sent(proposal);
+    const sent = this.#queue.sent(payloads.length);
+    this.meter?.sent(sent);
   }
 
   ended(proposal: ProposalTimes, outcome: ProposalOutcome<unknown>): void {
