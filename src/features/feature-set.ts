@@ -2,6 +2,7 @@
  * Creates the features of a group and connects them to each other. This is the only file that knows more than one
  * feature: each declares a narrow interface for what it needs from another.
  */
+import type { LoadMembership } from '../group/members.ts';
 import type { LoadUpgrade } from '../group/proposing.ts';
 import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
 import type { OpeningGroup } from '../host/feature.ts';
@@ -29,6 +30,7 @@ export interface OptionalCode {
   readonly rooms: LoadRooms;
   readonly server: LoadServer;
   readonly upgrade: LoadUpgrade;
+  readonly membership: LoadMembership;
   readonly addresses: () => Promise<{ readonly chooseAddress: typeof chooseAddress }>;
 }
 
@@ -81,6 +83,7 @@ function createFeatures(
         return generations.forceRecover();
       },
       loadUpgrade: code.upgrade,
+      loadMembership: code.membership,
     },
   };
 }

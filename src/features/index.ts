@@ -5,6 +5,7 @@
 import { Upgrade } from '../group/upgrade.ts';
 import type { Features } from '../host/feature-context.ts';
 import * as outbox from '../host/tab-outbox.ts';
+import { requestChange } from '../member/membership-requests.ts';
 import { featuresWith, type OptionalCode } from './feature-set.ts';
 import { recoveryCode } from './recovery/generation-changes.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
@@ -19,6 +20,7 @@ export const optionalCode: OptionalCode = {
   rooms: () => Promise.resolve({ GroupRooms }),
   server: () => Promise.resolve({ serverFeatures }),
   upgrade: () => Upgrade,
+  membership: () => requestChange,
   addresses: () => Promise.resolve({ chooseAddress }),
 };
 

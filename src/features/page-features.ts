@@ -10,5 +10,6 @@ export const pageFeatures: Features = featuresWith({
   rooms: () => import('./rooms/group-rooms.ts').catch(notLoaded),
   server: () => import('./server/server-features.ts'),
   upgrade: () => import('../group/upgrade.ts').then(({ Upgrade }) => Upgrade, notLoaded),
+  membership: () => import('../member/membership-requests.ts').then(({ requestChange }) => requestChange, notLoaded),
   addresses: () => import('./server/server-address.ts'),
 });

@@ -21,7 +21,7 @@ import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessA
 import type { Cause, Connectivity } from './cause.ts';
 import { Closable } from './closable.ts';
 import { type CommandsOptions, iterateCommands } from './committed-commands.ts';
-import { Members } from './members.ts';
+import { type LoadMembership, Members } from './members.ts';
 import { type OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
 import type { GroupMetrics } from './metrics.ts';
 import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
@@ -106,6 +106,7 @@ export interface GroupCapabilities<Value> {
   setFindable(isFindable: boolean): Promise<void>;
   recover(): Promise<void>;
   readonly loadUpgrade: LoadUpgrade;
+  readonly loadMembership: LoadMembership;
 }
 
 /** Options of `group.recover`. */
@@ -202,7 +203,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       changed: () => this.changed(),
     });
     this.#proposing.adopt(this.#member.restored);
-    this.members = new Members(replica, calls);
+    this.members = new Members(replica, calls, capabilities.loadMembership);
     this.#reading = new Reading(() => this.#member, calls);
     this.oneTabJobs = new OneTabJobs(replica, clock);
     this.#observables = {

@@ -3,12 +3,15 @@ import { callOptions, flag, type Validators, integerInRange } from '../arguments
 import { type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
 import type { Configuration, NodeId } from '../core/types.ts';
 import { validateMemberId, type HostId, hostOf, isHostId, memberIdPrefix } from '../ids.ts';
-import type { CancelMembershipRequest } from '../member/membership-requests.ts';
+import type { CancelMembershipRequest, requestChange } from '../member/membership-requests.ts';
 import type { MembershipRequest } from '../transport/messages.ts';
 import { type CallOptions, callValidators, type Calls, validateCallOptions } from './calls.ts';
 import { checkMayChangeMembers, type SomeReplica } from './replica.ts';
 
-type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'change'>;
+type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'withMembership'>;
+
+/** Returns the code that sends membership requests. A page downloads it at the first request. @internal */
+export type LoadMembership = () => typeof requestChange | Promise<typeof requestChange>;
 
 /** Options of a membership change. */
 export interface ChangeOptions extends CallOptions {
@@ -53,8 +56,11 @@ export interface MemberEntry {
 export class Members {
   readonly #replica: () => ChangingReplica;
   readonly #calls: Calls;
+  readonly #load: LoadMembership;
 
-  constructor(replica: () => ChangingReplica, calls: Calls) {
+  /** @internal */
+  constructor(replica: () => ChangingReplica, calls: Calls, load: LoadMembership) {
+    this.#load = load;
     this.#replica = replica;
     this.#calls = calls;
   }
@@ -120,22 +126,29 @@ export class Members {
   async #change(request: MembershipRequest, { ifVersion, ...options }: ChangeOptions): Promise<void> {
     await this.#calls.run<null>(options, (done, failed) => {
       let cancel: CancelMembershipRequest | null = null;
-      const submit = (): void => {
+      let isCancelled = false;
+      const submit = (send: typeof requestChange): void => {
+        if (isCancelled) return;
         const replica = this.#replica();
         try {
           checkMayChangeMembers(replica);
-          cancel = replica.member.change(request, ifVersion ?? null, (outcome) => {
+          cancel = send(replica.member, request, ifVersion ?? null, (outcome) => {
             if (outcome.kind === 'done') done(null);
             // The replica was replaced: retry on the new one. That is safe, because an applied change succeeds again.
-            else if (this.#replica() !== replica && ifVersion === undefined) submit();
+            else if (this.#replica() !== replica && ifVersion === undefined) submit(send);
             else failed(outcome.error);
           });
         } catch (error) {
           failed(error as Error);
         }
       };
-      submit();
-      return (_error, { code, reason }) => cancel?.(code, reason);
+      const loaded = this.#load();
+      if (loaded instanceof Promise) loaded.then(submit, failed);
+      else submit(loaded);
+      return (_error, { code, reason }) => {
+        isCancelled = true;
+        cancel?.(code, reason);
+      };
     });
   }
 }

@@ -159,7 +159,7 @@ export class Driver<State, Command, Result> implements TickTarget {
   /** Fails the pending reads and membership requests with `reason`. */
   failCalls(reason: RaftError): void {
     const { reads, peerServices } = this.#deps;
-    peerServices.membershipRequests.failAll(errorFactoryFor(reason));
+    peerServices.membership.own?.failAll(errorFactoryFor(reason));
     reads.failAll(reason);
   }
 
@@ -370,7 +370,7 @@ export class Driver<State, Command, Result> implements TickTarget {
     applier.apply(entries);
     groupClock.applied();
     snapshots.applied(entries);
-    peerServices.membershipRequests.applied(entries);
+    peerServices.membership.own?.applied(entries);
   }
 
   #written(write: Write): void {

@@ -134,11 +134,11 @@ export function createComponents<State, Command, Result>(
       groupClock.applied();
       if (!applier.isStarting) peerServices.stateComparison.restored();
       applier.restored(index);
-      peerServices.membershipRequests.restored(raft.configuration);
+      peerServices.membership.own?.restored(raft.configuration);
     },
     halted: (index, error) => {
       applier.skipSnapshot(index, error);
-      peerServices.membershipRequests.restored(raft.configuration);
+      peerServices.membership.own?.restored(raft.configuration);
     },
   });
   const policy = memberPolicy.attach({
@@ -183,7 +183,7 @@ export function createComponents<State, Command, Result>(
     proposals,
     maxCommandBytes: limits.maxCommandBytes,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
-    membershipRequests: () => peerServices.membershipRequests,
+    membership: () => peerServices.membership,
   });
   const forwarding = new Forwarding({
     id,

@@ -1,24 +1,20 @@
 /**
- * Handles requests for membership changes and leadership transfers. This member sends each request to the leader, which
- * may be itself, and watches the log for the outcome. A change names the configuration version that it applies to
+ * Sends this member's requests for membership changes and leadership transfers to the leader, which may be itself, and
+ * watches the log for the outcome. A change names the configuration version that it applies to
  * (compare-and-set, M9), so at most one request per version takes effect. A request can therefore be resent to any
  * leader without being applied twice, and the next configuration shows whether it succeeded.
  *
- * A replica without leader contact sends its requests to its sync source, which relays them.
+ * A replica without leader contact sends its requests to its sync source, which relays them. A page downloads this file
+ * at its first request.
  */
 import { decodeConfiguration, isJoint } from '../core/configuration.ts';
 import type { RaftCore } from '../core/raft-core.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import type {
-  ChangeRefused,
-  ChangeRequest,
-  MembershipRequest,
-  MembershipRequestRefusal,
-} from '../transport/messages.ts';
-import type { Transport } from '../transport/transport.ts';
-import { isFulfilled, membershipSteps, refusalsOfCore, requestErrors } from './membership-steps.ts';
-import type { MembershipPolicy } from './member-policy.ts';
+import type { ChangeRefused, MembershipRequest, MembershipRequestRefusal } from '../transport/messages.ts';
+import type { Member } from './member.ts';
+import { isFulfilled, requestErrors } from './membership-outcomes.ts';
+import type { MembershipService } from './membership-service.ts';
 
 export type MembershipOutcome =
   /** The change has been applied on this member. For a leadership transfer: this member knows the new leader. */
@@ -53,24 +49,34 @@ const maxPending = 100;
 /** The number of ticks to wait before retrying a request after a transient refusal. */
 const ticksAfterRefusal = 2;
 
+/** Returns the pending requests of the member that `service` belongs to. */
+export const requestsOf = (service: MembershipService): MembershipRequests =>
+  (service.own ??= new MembershipRequests(service));
+
+/**
+ * Requests a membership change or a leadership transfer, from any member. `settle` is called once with the outcome.
+ * @param ifVersion the configuration version that the change requires (compare-and-set); null for any version
+ * @throws RaftError BUSY, MEMBERS_CHANGED, or the error that stopped the member
+ */
+export function requestChange(
+  member: Pick<Member<unknown, never, unknown>, 'withMembership'>,
+  request: MembershipRequest,
+  ifVersion: Index | null,
+  settle: (outcome: MembershipOutcome) => void,
+): CancelMembershipRequest {
+  return member.withMembership((service) => requestsOf(service).add(request, ifVersion, settle));
+}
+
 export class MembershipRequests {
-  readonly #id: NodeId;
+  readonly #service: MembershipService;
   readonly #raft: RaftCore;
-  readonly #transport: Transport;
-  /** Decides which members may request membership changes. */
-  readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
   readonly #pending: Set<PendingRequest> = new Set();
-  #requests = 0;
   /** The leader, term and next hop of the last send, as one key. When it changes, all requests are resent. */
   #lastLeadership = '';
-  /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
-  readonly #relayed: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
 
-  constructor(id: NodeId, raft: RaftCore, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
-    this.#id = id;
-    this.#raft = raft;
-    this.#transport = transport;
-    this.#policy = policy;
+  constructor(service: MembershipService) {
+    this.#service = service;
+    this.#raft = service.raft;
   }
 
   get #isWaiting(): boolean {
@@ -126,75 +132,23 @@ export class MembershipRequests {
     const { wanted } = pending;
     if (wanted.kind !== 'transfer') pending.expected ??= pending.ifVersion ?? this.#raft.configuration.version;
     const { expected } = pending;
-    const number = ++this.#requests;
+    const service = this.#service;
+    const number = service.nextNumber();
     // Resend the request if it has no outcome after an election timeout.
     pending.ticksToWait = this.#raft.electionTicks;
-    const isOurs = to === this.#id;
-    const request = { kind: 'ChangeRequest', from: this.#id, to, number, request: wanted, expected } as const;
-    if (!isOurs && !this.#transport.send(to, request, 'control')) {
+    const isOurs = to === service.id;
+    const request = { kind: 'ChangeRequest', from: service.id, to, number, request: wanted, expected } as const;
+    if (!isOurs && !service.transport.send(to, request, 'control')) {
       pending.ticksToWait = 1;
       return;
     }
     if (pending.request !== null) pending.isLost = true;
     pending.request = { number, to };
-    const refusal = isOurs ? this.#proposeAsLeader(wanted, expected, to) : null;
+    const refusal = isOurs ? service.proposeAsLeader(wanted, expected, to) : null;
     if (refusal !== null) this.#refused(pending, refusal);
   }
 
-  /** Proposes the change if this member is the leader. Returns the reason for a refusal; null on success. */
-  #proposeAsLeader(request: MembershipRequest, expected: Index | null, from: NodeId): MembershipRequestRefusal | null {
-    const raft = this.#raft;
-    if (raft.role !== 'leader') return 'not-leader';
-    if (request.kind === 'transfer') {
-      const result = raft.transferLeadership(request.id, request.id === from);
-      if (result.accepted || result.reason === 'is-leader') return null;
-      return result.reason === 'silent' ? 'not-caught-up' : result.reason;
-    }
-    if (!this.#policy.mayManage(from)) return 'no-owner';
-    if (expected !== raft.configuration.version) return 'outdated';
-    const steps = membershipSteps(request, raft.configuration);
-    if (typeof steps === 'string') return steps;
-    const result = raft.proposeMembership(steps, { ifVersion: expected });
-    return result.accepted ? null : refusalsOfCore[result.reason];
-  }
-
-  /**
-   * Handles another replica's request: proposes it as the leader, or relays it. Only a refusal is answered, because the
-   * requester sees a success in its log.
-   */
-  receive(message: ChangeRequest): void {
-    const { from: to, number, request, expected } = message;
-    const isRelayed = this.#raft.mayPassOn(to);
-    const reason = isRelayed ? this.#relay(message) : this.#proposeAsLeader(request, expected, to);
-    if (reason !== null) this.#refuse(to, number, reason);
-  }
-
-  #refuse(to: NodeId, number: number, reason: MembershipRequestRefusal): void {
-    this.#transport.send(to, { kind: 'ChangeRefused', from: this.#id, to, number, reason }, 'control');
-  }
-
-  #relay(message: ChangeRequest): MembershipRequestRefusal | null {
-    // Check the permission here, because the leader attributes a relayed request to this member.
-    if (message.request.kind !== 'transfer' && !this.#policy.mayManage(message.from)) return 'no-owner';
-    const { upstream: to } = this.#raft;
-    const number = ++this.#requests;
-    if (to === null || !this.#transport.send(to, { ...message, from: this.#id, to, number }, 'control')) {
-      return 'not-leader';
-    }
-    // Clearing is safe: if a refusal cannot be routed back, the requester retries after its timeout.
-    if (this.#relayed.size >= maxPending) this.#relayed.clear();
-    this.#relayed.set(number, { by: message, to });
-    return null;
-  }
-
-  /** Handles a refusal of this member's own request, or relays it to the replica that the request came from. */
   receiveRefusal({ from, number, reason }: ChangeRefused): void {
-    const relayed = this.#relayed.get(number);
-    if (relayed?.to === from) {
-      this.#relayed.delete(number);
-      this.#refuse(relayed.by.from, relayed.by.number, reason);
-      return;
-    }
     const pending = [...this.#pending].find(({ request }) => request?.number === number && request.to === from);
     if (pending !== undefined) this.#refused(pending, reason);
   }

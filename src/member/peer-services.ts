@@ -16,7 +16,7 @@ import { Autopilot } from './autopilot.ts';
 import type { Forwarding } from './forwarding.ts';
 import { JobRunner } from './job-runner.ts';
 import type { MemberOptions } from './member-options.ts';
-import { MembershipRequests } from './membership-requests.ts';
+import { MembershipService } from './membership-service.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
@@ -53,7 +53,7 @@ export interface PeerServicesInit {
 
 export class PeerServices {
   readonly autopilot: Autopilot;
-  readonly membershipRequests: MembershipRequests;
+  readonly membership: MembershipService;
   readonly stateComparison: StateComparison;
   readonly jobRunner: JobRunner;
   readonly stallWatch: StallWatch;
@@ -67,7 +67,7 @@ export class PeerServices {
     this.#deps = parts;
     this.#isReadOnly = isReadOnly;
     raft.enablePeers(peerProtocol);
-    this.membershipRequests = new MembershipRequests(id, raft, transport, parts.policy.membership);
+    this.membership = new MembershipService(id, raft, transport, parts.policy.membership);
     this.autopilot = new Autopilot({
       ...parts,
       page,
@@ -88,7 +88,7 @@ export class PeerServices {
   }
 
   tick(ticks: number): void {
-    this.membershipRequests.tick(ticks);
+    this.membership.own?.tick(ticks);
     this.autopilot.tick(ticks);
     this.#syncSource.tick(ticks);
     this.stateComparison.tick(ticks);
@@ -103,7 +103,7 @@ export class PeerServices {
   forward(): void {
     this.autopilot.proposeAdmissions();
     this.autopilot.changeVotersIfDue();
-    this.membershipRequests.forward();
+    this.membership.own?.forward();
     this.stallWatch.review();
   }
 
@@ -145,10 +145,10 @@ export class PeerServices {
         forwarding.receiveRefusal(message);
         break;
       case 'ChangeRequest':
-        this.membershipRequests.receive(message);
+        this.membership.receive(message);
         break;
       case 'ChangeRefused':
-        this.membershipRequests.receiveRefusal(message);
+        this.membership.receiveRefusal(message);
         break;
       case 'Report':
         peers.receive(message);

@@ -6,7 +6,8 @@ import type { RaftCore } from '../core/raft-core.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../machine/log-command.ts';
-import type { MembershipRequests } from './membership-requests.ts';
+import { requestsOf } from './membership-requests.ts';
+import type { MembershipService } from './membership-service.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposal } from './proposal.ts';
@@ -21,7 +22,7 @@ export interface UpgradingMember {
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;
-  readonly membershipRequests: () => Pick<MembershipRequests, 'add'>;
+  readonly membership: () => MembershipService;
 }
 
 type TrackedUpgrade = Pick<Proposal<unknown>, 'payload' | 'sequence' | 'isSentAhead' | 'whenSettled'>;
@@ -100,9 +101,9 @@ function migrationFailure(upgrade: Uint8Array, { definition, machine }: Upgradin
 }
 
 /** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
-function requestLeader({ membershipRequests }: UpgradingMember, id: NodeId): () => void {
+function requestLeader({ membership }: UpgradingMember, id: NodeId): () => void {
   try {
-    const cancel = membershipRequests().add({ kind: 'transfer', id }, null, () => undefined);
+    const cancel = requestsOf(membership()).add({ kind: 'transfer', id }, null, () => undefined);
     return () => cancel('ABORTED', 'the transfer is no longer needed');
   } catch (error) {
     if (!(error instanceof RaftError)) throw error;

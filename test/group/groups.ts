@@ -7,6 +7,7 @@ import type { Replica } from '../../src/group/replica.ts';
 import { LastSeen } from '../../src/host/last-seen.ts';
 import { type GroupId, hostOf, type InviteId } from '../../src/ids.ts';
 import { defaultPresenceTiming, definePresence } from '../../src/group/presence.ts';
+import { requestChange } from '../../src/member/membership-requests.ts';
 import { GroupPresence } from '../../src/features/presence/group-presence.ts';
 import { PresenceExchange } from '../../src/features/presence/presence-exchange.ts';
 import { World } from '../member/world.ts';
@@ -64,6 +65,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       replica,
       capabilities: {
         loadUpgrade: () => Upgrade,
+        loadMembership: () => requestChange,
         presence,
         accessControl,
         invite: () => '',

@@ -6,6 +6,7 @@ import type { MembershipStep } from '../../src/core/configuration.ts';
 import type { RaftStatus } from '../../src/core/status.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
+import { requestChange } from '../../src/member/membership-requests.ts';
 import type { KeyValueInput, KeyValueOutput, RegisterValue } from '../linearizability/key-value-model.ts';
 import type { LinearizabilityVerdict } from '../linearizability/linearizability.ts';
 import { defaultMemberOptions, defaultVoterPolicy } from '../../src/member/member-options.ts';
@@ -386,8 +387,9 @@ export class SimulatedCluster {
     if (leader === null) return 'there is no leader';
     let refusal: string | null = null;
     leader.run(() => {
+      if (leader.member === null) return;
       try {
-        leader.member?.change(request, null, (outcome) => {
+        requestChange(leader.member, request, null, (outcome) => {
           if (outcome.kind === 'failed') refusal = outcome.error.message;
         });
       } catch (error) {
