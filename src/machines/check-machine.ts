@@ -250,8 +250,11 @@ function thawed(value: unknown): unknown {
   return copy;
 }
 
+/** Enough readings of a real clock to see it advance. Under fake timers it never does. */
+const maxClockReadings = 1_000_000;
+
 /** Busy-waits until `Date.now()` has advanced, so that a machine that reads the clock gives different results. */
 function letTimePass(): void {
   const start = Date.now();
-  while (Date.now() - start < 2);
+  for (let i = 0; i < maxClockReadings && Date.now() - start < 2; i++);
 }

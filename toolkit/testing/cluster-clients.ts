@@ -10,6 +10,7 @@ import type { RegisterCommand, Registers } from '../simulation/clients/register-
 import type { Cluster, ClusterMember } from './cluster.ts';
 import { aCluster, aRandom } from './cluster-arguments.ts';
 import { type ClientAnswer, HistoryClients, type Service } from './history-clients.ts';
+import { realNow, realPause } from './real-timers.ts';
 
 /** A cluster that runs the `registers` machine, as the built-in clients, scenarios and chaos tests require. */
 export type RegisterCluster = Cluster<Registers, RegisterCommand, KeyValueOutput>;
@@ -25,11 +26,8 @@ export interface Pace {
 
 export const aPace: Validator = object<Pace>({ now: validateFunction, pause: validateFunction }, 'now', 'pause');
 
-/** The default `Pace`, which uses the real clock. */
-export const realTime: Pace = {
-  now: () => performance.now(),
-  pause: (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds)),
-};
+/** The default `Pace`, which uses the real clock, even under fake timers. */
+export const realTime: Pace = { now: realNow, pause: realPause };
 
 /** The longest pause of a client between two operations, in milliseconds. */
 const thinkMs = 200;

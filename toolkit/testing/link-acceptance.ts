@@ -13,6 +13,7 @@ import {
   maxFrameBytes,
 } from '../../src/transport/link.ts';
 import type { AcceptanceCase } from './acceptance.ts';
+import { realNow, realPause } from './real-timers.ts';
 
 /** Connects a `Link` implementation to `linkAcceptance`. Each test case gets a fresh harness. */
 export interface LinkHarness {
@@ -48,13 +49,12 @@ interface Scene {
 const waitTimeoutMs = 20_000;
 
 /** Waits for one turn of the event loop, so that frames in flight make progress. */
-const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
+const turn = (): Promise<void> => realPause(0);
 
 async function until(holds: () => boolean, what: string): Promise<void> {
-  const start = performance.now();
+  const start = realNow();
   while (!holds()) {
-    if (performance.now() - start > waitTimeoutMs)
-      throw new Error(`timed out after ${waitTimeoutMs} ms waiting for ${what}`);
+    if (realNow() - start > waitTimeoutMs) throw new Error(`timed out after ${waitTimeoutMs} ms waiting for ${what}`);
     await turn();
   }
 }

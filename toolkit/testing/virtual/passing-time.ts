@@ -3,10 +3,9 @@
  * storage make progress.
  */
 import type { VirtualClock } from '../../world/virtual-clock.ts';
+import { nextTurn } from '../real-timers.ts';
 
 const stepMs = 5;
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export class PassingTime {
   readonly #clock: VirtualClock;
@@ -51,7 +50,7 @@ export class PassingTime {
     const look = async (): Promise<boolean> => {
       while (!(await holds())) {
         if (this.#clock.now() > end) return false;
-        await turn();
+        await nextTurn();
       }
       return true;
     };
@@ -63,7 +62,7 @@ export class PassingTime {
     try {
       while (this.#waits > 0) {
         this.#clock.pass(this.#openings > 0 || this.#isBusy() ? 0 : stepMs);
-        await turn();
+        await nextTurn();
       }
     } finally {
       this.#isPassing = false;
