@@ -11,14 +11,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Browser, type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
+import { type ExecutableOptions, findExecutable } from './executable.ts';
 
-export interface BrowserOptions {
-  /**
-   * The path of Chromium or Chrome. Default: the `CHROMIUM_PATH` environment variable, or Playwright's bundled browser.
-   */
-  readonly executablePath?: string | undefined;
-  /** Whether to run the browser headless. Default: true. */
-  readonly headless?: boolean | undefined;
+export interface BrowserOptions extends ExecutableOptions {
+  /** Whether to enable Chromium's sandbox, which many containers and CI runners cannot provide. Default: false. */
+  readonly chromiumSandbox?: boolean | undefined;
+  /** The browser's environment variables. Default: those of this process. */
+  readonly env?: NodeJS.ProcessEnv | undefined;
   /** Additional command-line arguments for Chromium. */
   readonly args?: readonly string[] | undefined;
 }
@@ -31,6 +30,8 @@ const baseArguments = [
   '--disable-component-update',
   '--disable-sync',
   '--disable-quic',
+  // A container's `/dev/shm` is too small for several pages.
+  '--disable-dev-shm-usage',
   // Otherwise a window that is covered by other windows counts as hidden.
   '--disable-backgrounding-occluded-windows',
   // mDNS ICE candidates need a network on which their names can be resolved.
@@ -50,21 +51,19 @@ interface Chromium {
  * Launches Chromium with the profile directory `profile`.
  * @throws Error with Chromium's stderr output if it does not start
  */
-async function startChromium(
-  profile: string,
-  { executablePath, headless = true, args = [] }: BrowserOptions,
-): Promise<Chromium> {
+async function startChromium(profile: string, options: BrowserOptions): Promise<Chromium> {
+  const { headless = true, chromiumSandbox = false, args = [], env } = options;
   const started = spawn(
-    executablePath ?? process.env.CHROMIUM_PATH ?? chromium.executablePath(),
+    await findExecutable(options),
     [
       ...baseArguments,
       ...(headless ? ['--headless=new'] : []),
-      ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+      ...(chromiumSandbox ? [] : ['--no-sandbox']),
       `--user-data-dir=${profile}`,
       ...args,
       'about:blank',
     ],
-    { stdio: ['ignore', 'ignore', 'pipe'] },
+    { stdio: ['ignore', 'ignore', 'pipe'], env },
   );
   // Node does not kill child processes when it exits.
   const kill = (): boolean => started.kill('SIGKILL');

@@ -54,8 +54,8 @@ export const test: TestType<
   PlaywrightWorkerArgs & PlaywrightWorkerOptions & ClusterWorkerFixtures
 > = base.extend<ClusterFixtures, ClusterWorkerFixtures>({
   clusterBrowsers: [
-    async ({ launchOptions: { executablePath, args }, headless }, use) => {
-      const browsers = new BrowserPool({ executablePath, args, headless });
+    async ({ launchOptions: { executablePath, args, chromiumSandbox, env }, headless, channel }, use) => {
+      const browsers = new BrowserPool({ executablePath, args, chromiumSandbox, env, headless, channel });
       await use(browsers);
       await browsers.close();
     },
