@@ -1,11 +1,19 @@
 /** Lazy loading of optional dependencies, which only some applications install. */
+import { type OptionalPeer, versionProblem } from '../signaling-server/optional-peers.ts';
 import { RaftError } from './errors.ts';
+
+/** @throws RaftError NOT_SUPPORTED if the installed version of the package is too old */
+export function checkPackageVersion(name: OptionalPeer): void {
+  const problem = versionProblem(name);
+  if (problem !== null) throw new RaftError('NOT_SUPPORTED', problem);
+}
 
 /**
  * Imports an optional dependency by calling `load`.
- * @throws RaftError NOT_SUPPORTED, with the install command, if the import fails
+ * @throws RaftError NOT_SUPPORTED, with the install command, if the import fails or the version is too old
  */
-export async function optionalPackage<Module>(name: string, load: () => Promise<Module>): Promise<Module> {
+export async function optionalPackage<Module>(name: OptionalPeer, load: () => Promise<Module>): Promise<Module> {
+  checkPackageVersion(name);
   try {
     return await load();
   } catch (cause) {
@@ -20,8 +28,9 @@ export async function optionalPackage<Module>(name: string, load: () => Promise<
  */
 export async function requirePackages(
   feature: string,
-  packages: Readonly<Record<string, () => Promise<unknown>>>,
+  packages: Readonly<Partial<Record<OptionalPeer, () => Promise<unknown>>>>,
 ): Promise<void> {
+  for (const name of Object.keys(packages)) checkPackageVersion(name as OptionalPeer);
   const missing: string[] = [];
   for (const [name, load] of Object.entries(packages)) await load().catch(() => missing.push(name));
   if (missing.length === 0) return;

@@ -3,6 +3,7 @@
  * dependency is loaded only if its option is given.
  */
 import { InvalidArgumentError, Option } from 'commander';
+import { checkVersion, type OptionalPeer } from '../optional-peers.ts';
 import type { ServerEvent, SignalingServerOptions } from '../options.ts';
 import type { SignalingServer } from '../server.ts';
 import { escapeLine, writeLines } from './output.ts';
@@ -122,7 +123,12 @@ export async function loadExtras(
   return { options, started };
 }
 
-async function load<Module>(flag: string, packageName: string, importing: () => Promise<Module>): Promise<Module> {
+async function load<Module>(
+  flag: string,
+  packageName: OptionalPeer,
+  importing: () => Promise<Module>,
+): Promise<Module> {
+  checkVersion(packageName);
   try {
     return await importing();
   } catch (cause) {

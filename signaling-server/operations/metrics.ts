@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
+import { checkVersion } from '../optional-peers.ts';
 import type { ServerEvent } from '../options.ts';
 import type { ServerStatus, SignalingServer } from '../server.ts';
 
@@ -17,6 +18,11 @@ export class Metrics {
   readonly #receivedBytes = this.#counter('received_bytes_total', 'Bytes of accepted messages');
   readonly #relayedBytes = this.#counter('relayed_bytes_total', 'Bytes that were relayed');
   readonly #refusals = this.#counter('refusals_total', 'Refused messages and connections, by error code', ['code']);
+
+  /** @throws Error if the installed `prom-client` is too old */
+  constructor() {
+    checkVersion('prom-client');
+  }
 
   /** Counts a server event. Pass this as the `report` option of `createSignalingServer`. */
   readonly report = (event: ServerEvent): void => {

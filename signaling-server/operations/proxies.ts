@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import proxyAddr from 'proxy-addr';
 import { withoutPort } from '../admission.ts';
+import { checkVersion } from '../optional-peers.ts';
 
 /**
  * Returns an `addressOf` function that takes the client's IP address from the `X-Forwarded-For` header of trusted
@@ -10,6 +11,7 @@ import { withoutPort } from '../admission.ts';
  * @throws TypeError if an entry is none of these
  */
 export function behindProxies(trusted: readonly string[]): (request: IncomingMessage) => string {
+  checkVersion('proxy-addr');
   const trust = proxyAddr.compile([...trusted]);
   return ({ socket, headers }) => {
     // Strip the ports that some proxies append, which would make every connection look like a different address.

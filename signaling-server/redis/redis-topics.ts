@@ -7,6 +7,7 @@
  * its own peers continues.
  */
 import { randomUUID } from 'node:crypto';
+import { checkVersion } from '../optional-peers.ts';
 import { defaultSignalingServerOptions, type SignalingServerOptions } from '../options.ts';
 import { type FoundingWish, type PeerName, ProtocolError } from '../protocol.ts';
 import {
@@ -34,9 +35,10 @@ export type RedisTopicsOptions = Partial<RedisOptions & Pick<SignalingServerOpti
 
 /**
  * Connects to Redis and returns a shared topic registry for `createSignalingServer({ topics })`.
- * @throws Error if Redis is unreachable or its version is too old
+ * @throws Error if Redis is unreachable or its version or that of `@redis/client` is too old
  */
 export async function openRedisTopics(given: RedisTopicsOptions): Promise<Topics> {
+  checkVersion('@redis/client');
   const { clock, report } = defaultSignalingServerOptions;
   const topics = new RedisTopics({ prefix: 'flotilla:', ttlMs: 15_000, clock, report, ...given });
   await topics.open();

@@ -15,11 +15,11 @@ import {
   useMemo,
   useRef,
   useState,
-  useSyncExternalStore,
 } from 'react';
 import { validateFunction, callOptions, flag, invalid, validator, type Validator } from '../arguments.ts';
 import type { BrowserHostOptions } from '../browser/browser-host.ts';
 import type { Cause } from '../group/cause.ts';
+import { useSyncExternalStore } from './external-store.ts';
 import type { Group } from '../group/group.ts';
 import { IgnoredChanges } from './ignored-changes.ts';
 import type { PendingCommand } from '../group/proposing.ts';

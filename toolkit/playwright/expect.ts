@@ -1,9 +1,13 @@
 /** Playwright matchers for clusters and histories. The cluster matchers wait up to the cluster's `timeoutMs`. */
 import { expect as base, type Expect, type MatcherReturnType } from 'playwright/test';
+import { checkPackageVersion } from '../../src/optional-package.ts';
 import { explainVerdict } from '../linearizability/explanation.ts';
 import { type KeyValueOperation, keyValueModel } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
 import type { Cluster } from '../testing/cluster.ts';
+
+// This is the first module of `flotilla/playwright` that calls Playwright.
+checkPackageVersion('playwright');
 
 /** The part of a `Cluster` that the matchers use. */
 type AnyCluster = Pick<Cluster<unknown, unknown, unknown>, 'untilLeader' | 'untilConverged'>;
