@@ -82,6 +82,12 @@ export interface GroupRecord {
   /** Whether the store was found to be cloned or rolled back, so that its member must not participate (rule I3). */
   readonly isCopy?: boolean;
   /**
+   * The length that `generation` had when the stale store of `member` was last written. The signatures in its log are
+   * valid only in that generation. Ignored once the member has been replaced.
+   * @internal
+   */
+  readonly staleLog?: { readonly member: NodeId; readonly recoveries: number };
+  /**
    * The logs of members that a recovery has replaced, which have yet to be compared with the recovered group.
    * @internal
    */

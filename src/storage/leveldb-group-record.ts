@@ -36,7 +36,9 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
   fields.push((record.retainedLogs ?? []).map(retainedLogFields));
   fields.push(record.formerAddresses ?? []);
-  if (record.account !== undefined) fields.push(record.account);
+  const { account = null, staleLog } = record;
+  if (staleLog !== undefined) fields.push(account, [staleLog.member, staleLog.recoveries]);
+  else if (account !== null) fields.push(account);
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
   return encodeRecord(fields);
@@ -73,6 +75,9 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const retainedLogs = isAbsent() ? [] : fields.list((list) => list.record(readRetainedLog));
   const formerAddresses = isAbsent() ? [] : fields.list((list) => list.integer());
   const account = isAbsent() ? undefined : (fields.text(isText) as PersonId);
+  const staleLog = isAbsent()
+    ? undefined
+    : fields.record((log) => ({ member: log.text(isMemberId), recoveries: log.integer() }));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const [kept, isServer] = [keptIndexes[place], areServers[place]];
@@ -96,6 +101,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(retainedLogs.length > 0 && { retainedLogs }),
     ...(formerAddresses.length > 0 && { formerAddresses }),
     ...(account !== undefined && { account }),
+    ...(staleLog && { staleLog }),
   };
 }
 

@@ -15,9 +15,13 @@ type Platform = (typeof platforms)[number];
 
 /** Marks a host's store as stale, and opens the host. */
 async function openStale(browsers: Browsers, number: number, group: GroupId, platform: Platform): Promise<Host> {
+  await browsers.databases[number]?.updateGroup(group, { isCopy: true });
+  return openHost(browsers, number, platform);
+}
+
+async function openHost(browsers: Browsers, number: number, platform: Platform): Promise<Host> {
   const database = browsers.databases[number];
   if (!(database instanceof MemoryDatabase)) expect.fail();
-  await database.updateGroup(group, { isCopy: true });
   return platform === 'browser' ? new TestBrowser(browsers, number).openOn(database) : browsers.browser(number);
 }
 
@@ -69,12 +73,13 @@ const fixed = { autopilot: false };
 
 /**
  * Closes a group of three owners, after browser 0 has restricted browser 2, which is offline. Browser `recoverer`
- * has missed that too, and force-recovers. Browser 0 then returns with a stale store.
+ * has missed that too, and force-recovers. Browser 0 then returns, by default with a stale store.
  */
 async function returnAfterRecovery(
   recoverer: 1 | 2,
   restriction: 'removed' | 'editor' | 'reader',
   platform: Platform | 'log-only member',
+  isStale = true,
 ) {
   const browsers = new Browsers();
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
@@ -98,7 +103,8 @@ async function returnAfterRecovery(
   await browsers.outcome(outdated.recover({ acceptDataLoss: true }));
   const recovered = await open(recoverer);
   await browsers.outcome(recovered.propose('recovered'));
-  const host = await openStale(browsers, 0, id, platform === 'browser' ? platform : 'process');
+  await browsers.databases[0]?.updateGroup(id, { isCopy: isStale });
+  const host = await openHost(browsers, 0, platform === 'browser' ? platform : 'process');
   const machine = platform === 'log-only member' ? (statelessMachine as unknown as typeof sayings) : sayings;
   const stale = await browsers.outcome(host.join(machine, invite, fixed));
   const conflicts: string[] = [];
@@ -136,3 +142,28 @@ test.each(platforms)(
     await browsers.until(() => recovered.people.list.every(({ id }) => id !== browsers.person(2)), 'the removal');
   },
 );
+
+/** Opens the group that browser 0 has retained beside `group`, and returns the texts in it. */
+async function retainedTexts(browsers: Browsers, group: Sayings): Promise<readonly string[]> {
+  const [record] = (await browsers.databases[0]?.groups())?.filter((stored) => stored.group !== group.id) ?? [];
+  const retained = await browsers.opened((await browsers.browser(0)).open(sayings, record ?? expect.fail()));
+  await browsers.outcome(retained.barrier());
+  return retained.state.map(({ text }) => text);
+}
+
+test.each(platforms)(
+  'I4 a %s with a stale store retains the signed commands that a recovery drops',
+  async (platform) => {
+    const { browsers, stale, conflicts } = await returnAfterRecovery(1, 'removed', platform);
+    await browsers.until(() => isRunning(stale) && conflicts.length > 0, 'the store to be replaced');
+    expect(await retainedTexts(browsers, stale)).toEqual(['before', 'after']);
+  },
+);
+
+test('I4 a browser that steps down for a recovery retains the signed commands that it drops', async () => {
+  const { browsers, recovered, stale } = await returnAfterRecovery(1, 'removed', 'browser', false);
+  await browsers.until(() => stale.status().stopped?.code === 'RECOVERED', 'the member to stop');
+  const back = await browsers.outcome((await openHost(browsers, 0, 'browser')).join(sayings, recovered.invite, fixed));
+  await browsers.until(() => isRunning(back), 'the store to be replaced');
+  expect(await retainedTexts(browsers, back)).toEqual(['before', 'after']);
+});

@@ -8,6 +8,7 @@ import type { AccessKind } from '../../identity/derived-keys.ts';
 import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import type { HostId } from '../../ids.ts';
 import type { AdmissionDenial, RefusalNotice } from '../../transport/transport.ts';
+import { leavingStoreBehind } from './new-generation.ts';
 import { checkMayRecover } from './recovery-precondition.ts';
 import { forceRecover, type RecoveryPolicy, replaceStaleStore, stepDown } from './recovery-steps.ts';
 import { compareRetainedLogs } from './retained-logs.ts';
@@ -139,7 +140,13 @@ export class GenerationChanges {
     const entered = replicas.change(async () => {
       if (replicas.isPrimary()) {
         await storeLost?.();
-        await this.#context.platform.database.updateGroup(replicas.networked.record.group, { generation });
+        const { database } = this.#context.platform;
+        const { group } = replicas.networked.record;
+        const stored = await database.group(group);
+        await database.updateGroup(
+          group,
+          stored?.isCopy === true ? leavingStoreBehind(stored, generation) : { generation },
+        );
       }
       if (replicas.isStopped()) return;
       this.#generations.current = generation;

@@ -86,6 +86,19 @@ export function replaceMember(
   return replace(database, record, random, () => Promise.resolve(backup));
 }
 
+/** Returns the generation in which the member's log was written, which for a stale store can precede the record's. */
+function generationOfLog({ generation = [], member, staleLog }: GroupRecord): Generation {
+  return staleLog?.member === member ? generation.slice(0, staleLog.recoveries) : generation;
+}
+
+/** Returns the fields that move a record to a later generation, while its store stays in the earlier one. */
+export function leavingStoreBehind(
+  record: GroupRecord,
+  generation: Generation,
+): Required<Pick<GroupRecord, 'generation' | 'staleLog'>> {
+  return { generation, staleLog: { member: record.member, recoveries: generationOfLog(record).length } };
+}
+
 /**
  * Replaces this host's member, whose store is cloned or stale, with an empty member that rejoins the group under a new
  * id. Commands that exist only in the old store are retained (rule I4).
@@ -115,7 +128,7 @@ export async function replaceClonedMember(
       machine,
       signaling: null,
       ...(name !== undefined && { name }),
-      ...(record.keys && { generation: copiedFrom(record.group, record.generation) }),
+      ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),
     };
     await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
     await notify(group);

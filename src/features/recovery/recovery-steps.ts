@@ -9,7 +9,7 @@ import { type Generation, isDroppedBy, type Recovery } from '../../identity/grou
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { logComparison, progressOf } from './log-comparison.ts';
-import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
+import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './new-generation.ts';
 import { cloneConflict, replaceRecoveredMember } from './retained-logs.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
@@ -61,13 +61,14 @@ export function stepDown(
     const { database } = platform;
     const { record } = networked;
     await storeLost?.();
+    const moved = leavingStoreBehind((await database.group(record.group)) ?? record, generation);
     if (platform.shared === undefined) {
       // A process stores its outbox with its member, so move the outbox to the new member's store now.
-      await replaceRecoveredMember(context, { ...record, generation }, recovery, { log, progress });
+      await replaceRecoveredMember(context, { ...record, ...moved }, recovery, { log, progress });
     } else {
       // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
       // (I4).
-      await database.updateGroup(record.group, { generation, isCopy: true });
+      await database.updateGroup(record.group, { ...moved, isCopy: true });
     }
   };
   // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
