@@ -2,7 +2,7 @@
  * `defineByteMachine`: state machines that work on raw bytes, for state that is not plain data, such as WebAssembly
  * memory.
  */
-import { validateFunction, callOptions, invalid, orInvalid, integerInRange } from '../arguments.ts';
+import { validateFunction, callOptions, invalid, orInvalid, integerInRange, type Validators } from '../arguments.ts';
 import { toConversion } from './command-conversion.ts';
 import {
   validateMay,
@@ -89,18 +89,15 @@ interface AnyOptions<State> extends Omit<PeopleByteMachineOptions<State>, 'may'>
   readonly may?: May<State, Uint8Array> | undefined;
 }
 
-const validateOptions = callOptions<AnyOptions<unknown>>(
-  {
-    ...nameAndVersion,
-    create: validateFunction,
-    migrateCommand: validateFunction,
-    revertCommand: validateFunction,
-    may: validateMay,
-    mayFrom: integerInRange(1),
-  },
-  'name',
-  'create',
-);
+/** Returns the validators of the options that all machines over bytes share. */
+export const byteMachineValidators = (): Validators<AnyOptions<unknown>> => ({
+  ...nameAndVersion,
+  create: validateFunction,
+  migrateCommand: validateFunction,
+  revertCommand: validateFunction,
+  may: validateMay,
+  mayFrom: integerInRange(1),
+});
 
 /**
  * Defines a state machine whose commands, results and snapshots are byte arrays.
@@ -118,7 +115,32 @@ export function defineByteMachine<State>(
   options: ByteMachineOptions<State>,
 ): MachineDefinition<State, Uint8Array, Uint8Array>;
 export function defineByteMachine<State>(options: AnyOptions<State>): MachineDefinition<State, Uint8Array, Uint8Array> {
-  const { name, version = 1, may, mayFrom = version === 1 ? 1 : undefined } = validateOptions(options);
+  callOptions<AnyOptions<State>>(byteMachineValidators(), 'name', 'create')(options);
+  return {
+    ...byteCodec(options),
+    create: (running) => instanceOf(options.create(running), options.may),
+    restorer: (running) => {
+      const sections: Uint8Array[] = [];
+      return {
+        add: (section) => sections.push(section),
+        end: () => {
+          const machine = options.create(running);
+          machine.restore(sections, running);
+          return instanceOf(machine, options.may);
+        },
+      };
+    },
+  };
+}
+
+/**
+ * Returns the part of a definition that all machines over bytes share: everything but their instances.
+ * @throws RaftError INVALID_ARGUMENT if a required `mayFrom` is missing, or `create` throws
+ */
+export function byteCodec<State>(
+  options: Omit<AnyOptions<State>, 'create'> & { create(version: number): { readonly state: State } },
+): Omit<MachineDefinition<State, Uint8Array, Uint8Array>, 'create' | 'restorer'> {
+  const { name, version = 1, may, mayFrom = version === 1 ? 1 : undefined } = options;
   if (may !== undefined && !(Number(mayFrom) <= version)) {
     throw invalid(`the machine ${name}, version ${version}, needs \`mayFrom\`: the first version that has \`may\``);
   }
@@ -147,18 +169,6 @@ export function defineByteMachine<State>(options: AnyOptions<State>): MachineDef
     // Return copies, because the application may mutate the arrays.
     decode: (body) => new Uint8Array(body),
     decodeResult: (value) => new Uint8Array(value),
-    create: (running) => instanceOf(options.create(running), options.may),
-    restorer: (running) => {
-      const sections: Uint8Array[] = [];
-      return {
-        add: (section) => sections.push(section),
-        end: () => {
-          const machine = options.create(running);
-          machine.restore(sections, running);
-          return instanceOf(machine, options.may);
-        },
-      };
-    },
   };
 }
 

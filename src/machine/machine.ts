@@ -141,8 +141,9 @@ export interface MachineDefinition<State, Command, Result> {
    * Returns a `Restorer` that rebuilds an instance from a snapshot. Neither argument exceeds this code's version.
    * @param version the version that the group runs
    * @param form the `form` of the instance that wrote the snapshot
+   * @param index the snapshot's log index, if it has one
    */
-  restorer(version: number, form: number): Restorer<MachineInstance<State, Result>>;
+  restorer(version: number, form: number, index?: Index): Restorer<MachineInstance<State, Result>>;
   /** The options that defined this machine. Two machines with equal options run the same code. @internal */
   readonly definedBy?: object;
   /**
@@ -162,14 +163,23 @@ export interface MachineInstance<State, Result> {
    * @internal
    */
   readonly stateError?: RaftError | null;
+  /**
+   * The local fault, such as a full disk, for which `apply` has thrown. The member then halts, because other members do
+   * not reject the command.
+   * @internal
+   */
+  readonly failure?: RaftError | null;
   /** The machine version that determines the shape of the internal state and its snapshots. */
   readonly form: number;
   /** Applies a command. If it throws, the command is rejected and the state stays as it was. */
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result>;
   /** Upgrades the instance to `version`, which this code must know. If it throws, nothing changes. */
   upgrade(version: number): void;
-  /** Serializes the current state into sections. Commands that are applied later must not affect them. */
-  snapshot(): Iterable<Uint8Array>;
+  /**
+   * Serializes the current state into sections. Commands that are applied later must not affect them.
+   * @param index the snapshot's log index, if it has one
+   */
+  snapshot(index?: Index): Iterable<Uint8Array>;
   /**
    * Starts computing a checksum of the current state: an unsigned 32-bit integer that is equal on all members with an
    * equal state and `form`. If the method is omitted or returns null, states are not compared.

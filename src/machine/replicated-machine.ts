@@ -63,7 +63,7 @@ export interface EntryEffect<Result> {
  */
 export interface CannotApply {
   readonly kind: 'cannot-apply';
-  /** UPGRADE_REQUIRED or MACHINE_EXHAUSTED. */
+  /** UPGRADE_REQUIRED, MACHINE_EXHAUSTED, or the `failure` of a persistent machine. */
   readonly error: RaftError;
 }
 
@@ -310,7 +310,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
       const { result, value } = this.#resultOf(payload, context, versionLimit, proof);
       return { verdict: { kind: 'applied', result }, value };
     } catch (cause) {
-      return rejected(cause);
+      return this.#instance.failure ?? rejected(cause);
     }
   }
 
@@ -378,8 +378,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   }
 
   /** Serializes the current state into snapshot sections. Commands that are applied later do not affect them. */
-  snapshot(): Iterable<Uint8Array> {
-    return concatenate(this.shared(), this.#instance.snapshot());
+  snapshot(index?: Index): Iterable<Uint8Array> {
+    return concatenate(this.shared(), this.#instance.snapshot(index));
   }
 
   /**
@@ -389,7 +389,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    *   if `migrate` throws for its state, or MACHINE_EXHAUSTED
    * @throws Error if the sections are not a valid snapshot
    */
-  restorer(): Restorer<void> {
+  restorer(index?: Index): Restorer<void> {
     let head: SnapshotHeader | null = null;
     let sessions: Uint8Array | null = null;
     let machine: Restorer<MachineInstance<State, Result>> | null = null;
@@ -399,7 +399,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
           head = readSnapshotHeader(section, this.#definition.version, this.policy.canRestore);
         } else if (machine === null) {
           sessions = section;
-          machine = this.#definition.restorer(head.version ?? this.#definition.version, head.form);
+          machine = this.#definition.restorer(head.version ?? this.#definition.version, head.form, index);
         } else {
           const restorer = machine;
           unlessExhausted(() => restorer.add(section));

@@ -275,7 +275,7 @@ export class Snapshots {
         .padStart(8, '0'),
     ).join('');
     this.#resetCounts();
-    const parts = splitIntoChunks(sectionsOf(machine), partBytes);
+    const parts = splitIntoChunks(sectionsOf(machine, position.index), partBytes);
     this.#taking = { position, id, parts, offset: 0, checksum: 0 };
     this.#stageNext(this.#taking);
   }
@@ -380,7 +380,7 @@ export class Snapshots {
   /** Restores the machine from a stored snapshot, chunk by chunk. A newer snapshot supersedes a restore in progress. */
   restore(snapshot: Snapshot, isReceived = false): void {
     if (this.#restoring !== null && this.#restoring.snapshot.index >= snapshot.index) return;
-    const machine = this.#init.machine.restorer();
+    const machine = this.#init.machine.restorer(snapshot.index);
     this.#restoring = {
       snapshot,
       reader: new SectionReader(),
@@ -454,8 +454,11 @@ function feedChunk(restoring: Restoring, part: Uint8Array): void {
 }
 
 /** Defers `machine.snapshot()` until the first chunk is requested, so that `#nextChunk` catches all of its errors. */
-function* sectionsOf(machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot'>): Generator<Uint8Array> {
-  yield* machine.snapshot();
+function* sectionsOf(
+  machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot'>,
+  index: Index,
+): Generator<Uint8Array> {
+  yield* machine.snapshot(index);
 }
 
 function nothingToCopy(): RaftError {

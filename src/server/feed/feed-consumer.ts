@@ -91,7 +91,7 @@ export class FeedConsumer<State, Command, Result> {
     this.#replay = null;
     const machine = new ReplicatedMachine(definition, undefined, definition.hasPeople && new PeopleTable());
     if (snapshot !== null) {
-      const [reader, restorer] = [new SectionReader(), machine.restorer()];
+      const [reader, restorer] = [new SectionReader(), machine.restorer(snapshot.index)];
       for (let offset = 0; offset < snapshot.bytes;) {
         const chunk = await this.#source.call('readFeedSnapshot', { group: this.#group, snapshot, offset });
         if (chunk === null) return;

@@ -66,8 +66,8 @@ export class ObservedMachine<State, Command, Result> implements MachineDefinitio
     return this.#observed(this.#machine.create(version));
   }
 
-  restorer(version: number, form: number): Restorer<MachineInstance<State, Result>> {
-    const restorer = this.#machine.restorer(version, form);
+  restorer(version: number, form: number, index?: number): Restorer<MachineInstance<State, Result>> {
+    const restorer = this.#machine.restorer(version, form, index);
     return { add: (section) => restorer.add(section), end: () => this.#observed(restorer.end()) };
   }
 
@@ -96,7 +96,7 @@ export class ObservedMachine<State, Command, Result> implements MachineDefinitio
         return answer;
       },
       upgrade: (version) => instance.upgrade(version),
-      snapshot: () => instance.snapshot(),
+      snapshot: (index) => instance.snapshot(index),
       ...(digest && { digest }),
     };
   }

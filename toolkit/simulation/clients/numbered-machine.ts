@@ -51,8 +51,8 @@ export class NumberedMachine<State, Command, Result> implements MachineDefinitio
     return withoutNumbers(this.#machine.create(version));
   }
 
-  restorer(version: number, form: number): Restorer<MachineInstance<State, Result>> {
-    const restorer = this.#machine.restorer(version, form);
+  restorer(version: number, form: number, index?: number): Restorer<MachineInstance<State, Result>> {
+    const restorer = this.#machine.restorer(version, form, index);
     return { add: (section) => restorer.add(section), end: () => withoutNumbers(restorer.end()) };
   }
 }
@@ -77,7 +77,7 @@ function withoutNumbers<State, Result>(instance: MachineInstance<State, Result>)
     },
     apply: (body, context) => instance.apply(body.subarray(headBytes), context),
     upgrade: (version) => instance.upgrade(version),
-    snapshot: () => instance.snapshot(),
+    snapshot: (index) => instance.snapshot(index),
     ...(digest && { digest }),
   };
 }
