@@ -52,6 +52,7 @@ const transportMayImport = {
   webrtc: ['signaling', 'network'],
   socket: ['signaling', 'network'],
   tabs: ['signaling'],
+  custom: ['signaling', 'network', 'socket', 'tabs'],
   mesh: ['signaling', 'wire', 'network', 'tabs'],
 };
 
@@ -256,7 +257,8 @@ module.exports = {
         path: '^(src|toolkit)/',
         pathNot: '^(src/(node/|server/|edge/|storage/level)|toolkit/server-simulation/)',
       },
-      to: { path: '^src/storage/level' },
+      // A custom key-value store has the same record format, whose files import no package.
+      to: { path: '^src/storage/level', pathNot: '^src/storage/leveldb-(base|connection|records)\\.ts$' },
     },
     {
       name: 'signaling-server-knows-nothing-of-raft',

@@ -14,6 +14,9 @@ import { expect, test } from './fixtures.ts';
 
 const recipes = ['game', 'seats', 'one-tab', 'undo', 'text', 'react', 'svelte', 'vue'];
 
+/** The examples of custom adapters, which have tests of their own. */
+const adapters = ['encrypted-storage', 'custom-transport'];
+
 let folder = '';
 
 function run(command: string, ...args: readonly string[]): void {
@@ -30,7 +33,7 @@ function run(command: string, ...args: readonly string[]): void {
 test.beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-recipes-'));
   run('npm', 'pack', '--silent', at(''));
-  const versions = recipes.flatMap((recipe) => {
+  const versions = [...recipes, ...adapters].flatMap((recipe) => {
     cpSync(at(`examples/${recipe}`), join(folder, recipe), { recursive: true });
     const manifest = JSON.parse(readFileSync(join(folder, recipe, 'package.json'), 'utf8')) as {
       readonly dependencies: object;
@@ -173,3 +176,61 @@ for (const recipe of recipes) {
     }
   });
 }
+
+test('the examples of custom adapters compile against the packed package @long', () => {
+  const compilerOptions = {
+    strict: true,
+    noEmit: true,
+    target: 'ES2022',
+    module: 'NodeNext',
+    lib: ['ESNext', 'DOM'],
+    types: [],
+    allowImportingTsExtensions: true,
+  };
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: adapters }));
+  run(process.execPath, at('node_modules/typescript7/bin/tsc'), '-p', 'tsconfig.json');
+});
+
+test('the encrypted diary survives a reload, and refuses a wrong passphrase and a second tab @long', async ({
+  browserContext,
+}) => {
+  const server = await start('encrypted-storage', '');
+  try {
+    await server.listen();
+    const unlock = async (tab: Page, passphrase: string): Promise<void> => {
+      await tab.goto(server.resolvedUrls?.local[0] ?? '');
+      await tab.getByLabel('Passphrase').fill(passphrase);
+      await button(tab, 'Unlock').click();
+    };
+    const [page, other] = [await browserContext.newPage(), await browserContext.newPage()];
+    await unlock(page, 'right');
+    await page.getByLabel('Note').fill('a secret note');
+    await button(page, 'Add').click();
+    await expect(page.getByRole('listitem')).toHaveText(['a secret note']);
+    await unlock(other, 'right');
+    await expect(other.getByRole('alert')).toHaveText('The diary is open in another tab.');
+    await unlock(page, 'wrong');
+    await expect(page.getByRole('alert')).toHaveText('Wrong passphrase.');
+    await unlock(page, 'right');
+    await expect(page.getByRole('listitem')).toHaveText(['a secret note']);
+    expect(await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual(['diary']);
+  } finally {
+    await server.close();
+  }
+});
+
+test('a page and two iframes share a counter over MessagePorts, without WebRTC @long', async ({ browserContext }) => {
+  const server = await start('custom-transport', '');
+  try {
+    await server.listen();
+    const page = await browserContext.newPage();
+    await page.addInitScript('delete window.RTCPeerConnection');
+    await page.goto(server.resolvedUrls?.local[0] ?? '');
+    const frames = [0, 1].map((i) => page.locator('iframe').nth(i).contentFrame());
+    const counters = [...frames, page].map((frame) => frame.getByRole('button'));
+    for (const counter of counters) await counter.click();
+    for (const counter of counters) await expect(counter).toHaveText('Count: 3');
+  } finally {
+    await server.close();
+  }
+});

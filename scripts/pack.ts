@@ -34,7 +34,7 @@ async function compileLibrary(): Promise<void> {
 
 /** Builds the single-file bundle. It is built last, so its timestamp marks a complete build. */
 async function bundlePageFile(): Promise<void> {
-  await bundle({ entry: 'src/index.ts', outDir: 'dist', fileName: 'flotilla.js', isPublished: true });
+  await bundle({ entry: 'src/bundle.ts', outDir: 'dist', fileName: 'flotilla.js', isPublished: true });
   const { sources } = JSON.parse(readFileSync(`${pageFile}.map`, 'utf8')) as { readonly sources: readonly string[] };
   const packages = new Set(sources.flatMap((path) => /node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []));
   const licences = [...packages].map((folder) => `${folder}:\n${readFileSync(`${folder}/LICENSE`, 'utf8').trim()}`);

@@ -94,7 +94,7 @@ export const orNull =
     given === null ? given : read(given, name);
 export const flag: Validator = oneOf(true, false);
 export const validateFunction: Validator = validator('a function', (given) => typeof given === 'function');
-const validateObject = validator('an object', (given) => typeof given === 'object' && given !== null);
+export const validateObject: Validator = validator('an object', (given) => typeof given === 'object' && given !== null);
 export const milliseconds: Validator = validator(
   'a number of milliseconds',
   (given) => typeof given === 'number' && given >= 0,

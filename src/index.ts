@@ -2,8 +2,18 @@
  * The browser entry of Flotilla: one consistent state, replicated across tabs and browsers with Raft. Define a state
  * machine with `defineMachine`, then open a group with `openRoom`, `createGroup`, `joinGroup` or `openGroup`.
  */
-import { validateSignal, callOptions, flag, object, oneOf, type Validators, integerInRange } from './arguments.ts';
-import { type BrowserHostOptions, openBrowserHost } from './browser/browser-host.ts';
+import {
+  validateSignal,
+  callOptions,
+  flag,
+  object,
+  oneOf,
+  type Validators,
+  integerInRange,
+  invalid,
+  validateObject,
+} from './arguments.ts';
+import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './browser/browser-host.ts';
 import { RaftError } from './errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.ts';
 import type { Group } from './group/group.ts';
@@ -29,6 +39,7 @@ import { validateGroupId, type GroupId } from './ids.ts';
 import type { GroupRecord } from './storage/database.ts';
 import type { RestoreAs } from './storage/restore-backup.ts';
 import type { IceServer } from './transport/network/connection.ts';
+import { validateTransport } from './transport/transport-option.ts';
 import { validateIceServers } from './transport/webrtc/ice-servers.ts';
 
 export type { MemberKind } from './core/configuration.ts';
@@ -176,6 +187,9 @@ const tabValidators: Validators<TabOptions> = {
   iceTransportPolicy: oneOf('all', 'relay'),
   tabLinks: flag,
   webrtc: oneOf('simple-peer', 'bare'),
+  // The code that is loaded for a custom database checks its methods.
+  database: validateObject,
+  transport: validateTransport,
 };
 const openValidators = { ...tabValidators, ...groupValidators };
 const validateCreateOptions = callOptions<CreateOptions<unknown, unknown, unknown>>(openValidators, 'machine');
@@ -187,7 +201,7 @@ const validateJoinOptions = callOptions<JoinOptions<unknown, unknown, unknown>>(
 const validateTabCallOptions = (options: TabCallOptions): TabCallOptions =>
   object<TabCallOptions>({ ...tabValidators, signal: validateSignal })(options);
 
-const hosts = new SharedHosts<BrowserHostOptions>({
+const hosts = new SharedHosts<HostOptions>({
   open: openBrowserHost,
   defaults: {
     member: 'browser',
@@ -198,14 +212,18 @@ const hosts = new SharedHosts<BrowserHostOptions>({
     iceTransportPolicy: 'all',
     tabLinks: true,
     webrtc: 'simple-peer',
+    transport: undefined,
   },
   // With `member: 'tab'` and IndexedDB, the database is looked up by tab, so two such hosts would open the same store.
   needOneStore: (...both) => both.every(({ member, storage }) => member === 'tab' && storage === 'indexeddb'),
 });
 
 /** Runs `action` with this tab's shared `Host` for these options, opening the host if necessary. */
-const useHost = <Result>(options: TabOptions, action: (host: Host) => Promise<Result>): Promise<Result> =>
-  hosts.use(options, action);
+function useHost<Result>(options: TabOptions, action: (host: Host) => Promise<Result>): Promise<Result> {
+  const { database, storage } = options;
+  if (database && storage) throw invalid('pass either `database` or `storage`, not both');
+  return hosts.use(database ? { ...options, storage: database } : options, action);
+}
 
 /**
  * Creates a group with a new id. This browser is the only member at first, so commands commit immediately. Share

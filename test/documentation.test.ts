@@ -127,6 +127,8 @@ test.each([
   ['state-machines.md', 'new Table'],
   ['state-machines.md', 'class Tape'],
   ['simulation.md', 'new SimulatedCluster'],
+  ['custom-storage.md', 'const values = new Map'],
+  ['custom-transport.md', 'function transportOn'],
 ])('the code block in %s that contains "%s" runs', async (page, words) => {
   await expect(run(page, words)).resolves.toBeDefined();
 });
@@ -185,4 +187,9 @@ test('every CLI option and npm script used in a documentation code block exists'
 test('the security page explains every refusal reason', () => {
   const page = readFileSync('docs/security.md', 'utf8');
   expect(refusalReasons.filter((reason) => !page.includes(`| \`${reason}\``))).toEqual([]);
+});
+
+test('the WebSocket adapter in the custom transport guide is that of the tested example', () => {
+  const { code } = blocks.find((block) => block.code.includes('function addSocket')) ?? {};
+  expect(code).toBe(readFileSync('examples/custom-transport/socket-channel.ts', 'utf8'));
 });

@@ -32,6 +32,8 @@ const guides = [
   'connection-status',
   'persistence',
   'multi-tab',
+  'custom-storage',
+  'custom-transport',
   'react',
   'testing',
 ].map((name) => `guides/${name}`);

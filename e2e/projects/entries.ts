@@ -14,7 +14,9 @@ await import('flotilla/node');
 await import('flotilla/react');
 await import('flotilla/server');
 await import('flotilla/simulation');
+await import('flotilla/storage');
 await import('flotilla/testing');
+await import('flotilla/transport');
 process.stdout.write(`new globals: ${Object.getOwnPropertyNames(globalThis).length - globals}\n`);
 
 const machine = defineMachine({ name: 'counter', initial: 0, apply: (n) => ({ state: n + 1, result: n + 1 }) });

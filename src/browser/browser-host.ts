@@ -16,6 +16,7 @@ import type { Database } from '../storage/database.ts';
 import { mayStore, storageBlockedMessage } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
 import type { MemoryDatabase } from '../storage/memory.ts';
+import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { limitEvents } from '../transport/network-events.ts';
@@ -74,6 +75,18 @@ export interface BrowserHostOptions {
    * The WebRTC implementation. `simple-peer` (default) is loaded on demand; `bare` uses `RTCPeerConnection` directly.
    */
   readonly webrtc: 'simple-peer' | 'bare';
+  /**
+   * An open database to use instead of `storage`, such as one from `openDatabase` of `flotilla/storage`. One tab can
+   * use it at a time, and `member`, `durability` and `askToPersist` do not apply. Close it after its groups.
+   */
+  readonly database?: Database | undefined;
+  /** Your own channels to other hosts, from `createTransport` of `flotilla/transport`. Preferred over WebRTC. */
+  readonly transport?: CustomTransport | undefined;
+}
+
+/** The options of an open host. A custom database is its `storage`, so that later calls inherit the two as one. */
+export interface HostOptions extends Omit<BrowserHostOptions, 'storage' | 'database'> {
+  readonly storage: BrowserHostOptions['storage'] | Database;
 }
 
 const runBytes = 8;
@@ -105,7 +118,7 @@ function isRefused(signaling: string): boolean {
  * it, the tabs of this browser can still connect.
  * @throws RaftError NOT_SUPPORTED, INVALID_ARGUMENT
  */
-function checkEnvironment(options: BrowserHostOptions, locks: LockManager | null): void {
+function checkEnvironment(options: HostOptions, locks: LockManager | null): void {
   const missing = findMissingFeature(options, locks);
   if (missing !== null) throw new RaftError('NOT_SUPPORTED', missing);
   if (!hasWebRtc()) return;
@@ -118,7 +131,7 @@ const noPage =
   'only on the client';
 
 /** Returns an error message about the first required browser feature that is missing, or null if none is. */
-function findMissingFeature({ storage }: BrowserHostOptions, locks: LockManager | null): string | null {
+function findMissingFeature({ storage }: HostOptions, locks: LockManager | null): string | null {
   if (typeof document === 'undefined') return noPage;
   // The DOM types declare `crypto.subtle` as always present, but insecure pages lack it.
   if (!('subtle' in crypto)) {
@@ -129,7 +142,7 @@ function findMissingFeature({ storage }: BrowserHostOptions, locks: LockManager 
   return locks === null ? "this browser does not support Web Locks: update it, or use `storage: 'memory'`" : null;
 }
 
-function configurationOf({ iceServers, iceTransportPolicy }: BrowserHostOptions): Required<ConnectionConfiguration> {
+function configurationOf({ iceServers, iceTransportPolicy }: HostOptions): Required<ConnectionConfiguration> {
   return { iceServers: fixedServers(iceServers), iceTransportPolicy };
 }
 
@@ -137,7 +150,7 @@ function configurationOf({ iceServers, iceTransportPolicy }: BrowserHostOptions)
  * Opens the host of this tab.
  * @throws RaftError NOT_SUPPORTED, INVALID_ARGUMENT, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
  */
-export async function openBrowserHost(options: BrowserHostOptions, listener: SharedHostListener): Promise<Host> {
+export async function openBrowserHost(options: HostOptions, listener: SharedHostListener): Promise<Host> {
   const locks = await usableLocks();
   checkEnvironment(options, locks);
   const connections = new OpenConnections();
@@ -152,6 +165,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
   const reach: Reach = {
     tabs: tabLocks !== null,
     others: hasWebRtc(),
+    transport: options.transport,
     refuses: isRefused,
     isOffline: () => (navigator as Partial<Navigator>).onLine === false,
   };
@@ -183,6 +197,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
               configuration: configurationOf(options),
               iceServers: options.iceServers,
               webrtc: options.webrtc,
+              transport: options.transport,
               testing,
             });
         },
@@ -240,13 +255,16 @@ interface OpenedDatabase {
 
 async function openDatabase(
   page: PageDatabase,
-  { durability, storage }: BrowserHostOptions,
+  { durability, storage }: HostOptions,
   locks: LockManager | null,
   clock: WorkerClock,
 ): Promise<OpenedDatabase> {
   try {
     if (storage === 'memory') {
       return { database: await openMemory() };
+    }
+    if (storage !== 'indexeddb') {
+      return { database: await (await import('./custom-database.ts').catch(notLoaded)).lockDatabase(storage) };
     }
     const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };

@@ -4,7 +4,8 @@
  */
 import type { HostSigner } from '../identity/host-keys.ts';
 import { serverKeyOf } from '../identity/invite.ts';
-import { Mesh } from '../transport/mesh/mesh.ts';
+import type { CustomTransport } from '../transport/custom/custom-transport.ts';
+import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
 import type { Timers } from '../transport/timers.ts';
 import type { Connector, FrameListener } from '../transport/transport.ts';
 import { nativeConnection } from '../transport/webrtc/native-connection.ts';
@@ -29,6 +30,7 @@ export interface PageLinksInit {
   readonly configuration: ConnectionConfiguration;
   readonly iceServers: IceServers;
   readonly webrtc: 'simple-peer' | 'bare';
+  readonly transport: CustomTransport | undefined;
   readonly testing: TestingHook | undefined;
 }
 
@@ -62,11 +64,12 @@ function watchPermissionPrompt(): () => boolean {
 
 export function connectPage(
   received: FrameListener,
-  { connections, hasWebRtc, webrtc, iceServers, testing, ...deps }: PageLinksInit,
+  { connections, hasWebRtc, webrtc, iceServers, testing, transport, ...deps }: PageLinksInit,
 ): Connector {
   const load = webrtc === 'bare' ? () => Promise.resolve(nativeConnection) : loadSimplePeer;
   const open = (url: string, protocols?: string[]): WebSocket => new WebSocket(url, protocols);
-  return new Mesh(received, {
+  const createMesh = (given: MeshDeps): Connector => new Mesh(received, given);
+  const meshDeps: MeshDeps = {
     ...deps,
     isAsking: watchPermissionPrompt(),
     openWebSocket: (url, protocols) => {
@@ -80,5 +83,6 @@ export function connectPage(
     // Preload the WebRTC code while the two hosts are still exchanging greetings.
     ...(hasWebRtc && { remotePeerFound: () => void load() }),
     ...(testing && { addLayer: testing.addLayer }),
-  });
+  };
+  return transport?.connector(meshDeps, createMesh) ?? createMesh(meshDeps);
 }

@@ -2,10 +2,13 @@
  * Inspects and exports the stores of this origin, inspects exported files, and requests persistent storage. These
  * functions work while other tabs have the stores open, and never modify them.
  */
-import { text } from '../arguments.ts';
+import { callOptions, text, validateSignal } from '../arguments.ts';
 import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import { validateFile } from '../host/opening-options.ts';
 import type { GroupId } from '../ids.ts';
+import { validateCustomDatabase } from '../storage/borrowed-database.ts';
+import { exportCustom, inspectCustom } from '../storage/custom-inspection.ts';
+import type { Database } from '../storage/database.ts';
 import { askToPersist, type Persistence } from '../storage/browser-quota.ts';
 import { indexedDbError } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
@@ -17,7 +20,7 @@ import { isTabDatabase } from './database-names.ts';
 
 /** A report on one group's stored data in this browser. Returned by `inspectStorage`. */
 export interface StoredReport extends StoreReport {
-  /** The name of the IndexedDB database. Pass it to `exportStore`. */
+  /** The name of the IndexedDB database. Pass it to `exportStore`. Empty for a custom database. */
   readonly database: string;
 }
 
@@ -25,6 +28,12 @@ const aName = text(1000);
 
 /** Options of the storage inspection functions. */
 type Options = Pick<CallOptions, 'signal'>;
+
+/** Options of `inspectStorage`. */
+interface InspectOptions extends Options {
+  /** A custom database to inspect instead of Flotilla's own IndexedDB databases. */
+  readonly database?: Database | undefined;
+}
 
 async function databaseNames(): Promise<string[]> {
   try {
@@ -39,10 +48,13 @@ async function databaseNames(): Promise<string[]> {
  * Lists every Flotilla store of this origin and verifies its checksums. Reads all snapshots, so it can be slow.
  * @throws RaftError NOT_SUPPORTED, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED
  */
-export async function inspectStorage(options: Options = {}): Promise<readonly StoredReport[]> {
-  const { signal } = validateSignalOptions(options);
+export async function inspectStorage(options: InspectOptions = {}): Promise<readonly StoredReport[]> {
+  const validate = callOptions<InspectOptions>({ signal: validateSignal, database: validateCustomDatabase });
+  const { signal, database } = validate(options);
   throwIfAborted(signal);
-  return unlessAborted(signal, inspectAll(signal));
+  if (database === undefined) return unlessAborted(signal, inspectAll(signal));
+  const reports = await unlessAborted(signal, inspectCustom(database));
+  return reports.map((report) => ({ ...report, database: '' }));
 }
 
 async function inspectAll(signal: AbortSignal | undefined): Promise<readonly StoredReport[]> {
@@ -78,31 +90,37 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
  * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. Anyone who has
  * the file can read all of the group's data. The file also contains the group's secret, which is enough to join a group
  * without access control.
- * @param database the IndexedDB database name, as reported by `inspectStorage`
+ * @param database the IndexedDB database name, as reported by `inspectStorage`, or an open custom database
  * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if the database does not exist, STORAGE_FAILED, STORAGE_CORRUPT,
  *   ABORTED
  */
-export async function exportStore(database: string, group: GroupId, options: Options = {}): Promise<Blob> {
-  aName(database, 'database');
+export async function exportStore(database: string | Database, group: GroupId, options: Options = {}): Promise<Blob> {
+  (typeof database === 'object' ? validateCustomDatabase : aName)(database, 'database');
   const { signal } = validateSignalOptions(options);
   throwIfAborted(signal);
-  return unlessAborted(signal, exportAll(database, group, signal));
+  const exported =
+    typeof database === 'string' ? exportAll(database, group, signal) : blobOf(exportCustom(database, group), signal);
+  return unlessAborted(signal, exported);
 }
 
 async function exportAll(database: string, group: GroupId, signal: AbortSignal | undefined): Promise<Blob> {
   const opened = await IndexedDbDatabase.open(database, { mustExist: true });
   try {
     await waitForCommitIndex(opened, group);
-    const pieces: BlobPart[] = [];
-    // Wrap each piece in a blob, which the browser can move from memory to disk.
-    for await (const piece of exportGroup(opened, group)) {
-      throwIfAborted(signal);
-      pieces.push(new Blob([piece as Uint8Array<ArrayBuffer>]));
-    }
-    return new Blob(pieces, { type: 'application/octet-stream' });
+    return await blobOf(exportGroup(opened, group), signal);
   } finally {
     await opened.close();
   }
+}
+
+async function blobOf(file: AsyncIterable<Uint8Array>, signal: AbortSignal | undefined): Promise<Blob> {
+  const pieces: BlobPart[] = [];
+  // Wrap each piece in a blob, which the browser can move from memory to disk.
+  for await (const piece of file) {
+    throwIfAborted(signal);
+    pieces.push(new Blob([piece as Uint8Array<ArrayBuffer>]));
+  }
+  return new Blob(pieces, { type: 'application/octet-stream' });
 }
 
 /**

@@ -87,6 +87,8 @@ export function describeCause(cause: Cause, now: number): string {
       return 'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
     case 'insecure-address':
       return insecureAddressProblem;
+    case 'transport-unavailable':
+      return 'waiting for a connection to the others';
     case 'stopped':
       return cause.message.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '');
   }

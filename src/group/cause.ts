@@ -53,6 +53,8 @@ export type Cause =
   | { readonly kind: 'not-loaded' }
   /** The browser blocks the server's `ws:` address on an `https:` page. */
   | { readonly kind: 'insecure-address' }
+  /** The custom transport has no working channel. `status().problem` of the transport has the reason. */
+  | { readonly kind: 'transport-unavailable' }
   /** The group has stopped in this tab. `code` and `message` are the `code` and `forPeople` of `status().stopped`. */
   | { readonly kind: 'stopped'; readonly code: RaftErrorCode; readonly message: string };
 

@@ -23,6 +23,7 @@ export function connectionCause({ signaling, problem, isOffline }: Connectivity)
     case 'permission-prompt':
       return { kind: 'peers-unreachable', mayNeedPermission: problem === 'permission-prompt' };
     case 'insecure-address':
+    case 'transport-unavailable':
       return { kind: problem };
     default: {
       const [, reason = ''] = problem.split(':');

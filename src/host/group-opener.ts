@@ -212,16 +212,18 @@ export class GroupOpener {
    * @throws RaftError NOT_SUPPORTED
    */
   #checkReach(signaling: string | null): void {
-    const { tabs, others, refuses } = this.#groups.connector.reach;
+    const { tabs, others, refuses, transport } = this.#groups.connector.reach;
     // If tabs do not share a database, another tab may have the group even though this one has no record of it.
-    const mayBeInTab = tabs && (signaling === null || this.#platform.shared === undefined);
+    // The same holds for the hosts of a custom transport.
+    const mayBeInTab = transport ?? (tabs && (signaling === null || this.#platform.shared === undefined));
     if (!mayBeInTab && signaling !== null && refuses?.(signaling) === true) {
       throw new RaftError('NOT_SUPPORTED', insecureAddressProblem);
     }
     if (mayBeInTab || (signaling !== null && others) || serverKeyOf(signaling) !== null) return;
     const message =
       signaling === null
-        ? 'the invite is for the tabs of one browser, which this page cannot find: create the group with a signaling server'
+        ? 'the invite is for the tabs of one browser, which this page cannot find: create the group with a signaling server, ' +
+          'or pass its `transport`'
         : noWebRtc;
     throw new RaftError('NOT_SUPPORTED', message);
   }

@@ -172,11 +172,12 @@ interface Opened<Options> {
 
 /**
  * Returns whether two option values are equivalent. Functions are compared by source text, so that inline callbacks
- * match across calls.
+ * match across calls, and arrays by content. Other objects, such as a database, are compared by identity.
  */
 function isSame(one: unknown, other: unknown): boolean {
-  const textOf = (value: unknown): string => (typeof value === 'function' ? String(value) : JSON.stringify(value));
-  return Object.is(one, other) || textOf(one) === textOf(other);
+  const keyOf = (value: unknown): unknown =>
+    typeof value === 'function' ? String(value) : Array.isArray(value) ? JSON.stringify(value) : value;
+  return keyOf(one) === keyOf(other);
 }
 
 export interface SharedHostsInit<Options> {

@@ -45,10 +45,16 @@ export { type NodeHostOptions, openNodeHost } from './open-node-host.ts';
 
 export { type MetricsSource, prometheusContentType, prometheusText } from './prometheus.ts';
 
-/** Options of `createGroup` in Node. Either `signaling` or `server` is required, so that others can join. */
+/** The ways in which a process finds other hosts. */
+type Discovery =
+  | { readonly signaling: string }
+  | { readonly server: string }
+  | { readonly transport: NonNullable<NodeHostOptions['transport']> };
+
+/** Options of `createGroup` in Node. `signaling`, `server` or `transport` is required, so that others can join. */
 export type NodeCreateOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   GroupOptions<State, Command, Result, Value> &
-  ({ readonly signaling: string } | { readonly server: string }) & {
+  Discovery & {
     /** How long to wait for `server` to host the group, in milliseconds; `Infinity` for no limit. Default: 10,000. */
     readonly timeoutMs?: number;
     /** Resolves without waiting for `server`. Keep the group open until `status().server.isKept`. Default: false. */
@@ -59,10 +65,10 @@ export type NodeCreateOptions<State, Command, Result, Value = unknown> = NodeHos
 export type NodeJoinOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   InviteOptions<State, Command, Result, Value>;
 
-/** Options of `openRoom` in Node. Either `signaling` or `server` is required to discover other hosts. */
+/** Options of `openRoom` in Node. `signaling`, `server` or `transport` is required to discover other hosts. */
 export type NodeRoomOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   NamedRoomOptions<State, Command, Result, Value> &
-  ({ readonly signaling: string } | { readonly server: string });
+  Discovery;
 
 const readCreate = callOptions<NodeCreateOptions<unknown, unknown, unknown>>(
   { ...nodeValidators, ...groupValidators, ...callValidators },
@@ -89,8 +95,10 @@ export async function createGroup<State, Command, Result, Value = unknown>(
 ): Promise<Group<State, Command, Result, Value>> {
   const read = checkStore(readCreate(options));
   const signaling = signalingIn(read);
-  if (signaling === null) throw invalid('pass `server` or `signaling`: without either, nobody can join the group');
-  await checkReachable(signaling);
+  if (read.transport === undefined) {
+    if (signaling === null) throw invalid('pass `server` or `signaling`, or a `transport`: otherwise nobody can join');
+    await checkReachable(signaling);
+  }
   const create = async (host: Host): Promise<Group<State, Command, Result, Value>> => {
     const group = await host.create(read.machine, signaling, read);
     if (read.atOnce === true || serverKeyOf(signaling) === null) return group;
@@ -118,9 +126,9 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 ): Promise<Group<State, Command, Result, Value>> {
   const read = checkStore(readRoom(options));
   const signaling = signalingIn(read);
-  validateAddress(signaling ?? undefined, 'signaling');
+  if (read.transport === undefined) validateAddress(signaling ?? undefined, 'signaling');
   const useReachableHost: UseHost = async (action) => {
-    if (signaling !== null) await checkReachable(signaling);
+    if (signaling !== null && read.transport === undefined) await checkReachable(signaling);
     return useHost(read, action);
   };
   return enterRoom(read, useReachableHost, () =>
@@ -158,7 +166,7 @@ type Store = Pick<NodeHostOptions, 'database' | 'directory'>;
 const hostsOn = (store: Store): SharedHosts<NodeHostOptions> =>
   new SharedHosts<NodeHostOptions>({
     open: openNodeHost,
-    defaults: { ...store, iceServers: [], iceTransportPolicy: 'all' },
+    defaults: { ...store, iceServers: [], iceTransportPolicy: 'all', transport: undefined },
     needOneStore: () => true,
   });
 

@@ -8,7 +8,10 @@ import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import { serverKeyOf } from '../identity/invite.ts';
 import type { HostRun } from '../identity/signaling-seal.ts';
+import { borrowDatabase } from '../storage/borrowed-database.ts';
 import type { Database } from '../storage/database.ts';
+import { RecordDatabase } from '../storage/record-storage.ts';
+import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
 import { plainTimers } from '../transport/timers.ts';
 import { ProcessHost } from './process-host.ts';
@@ -65,6 +68,7 @@ export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 
   readonly identified?: (self: HostRun) => void;
   /** See `Platform.isOwner`. */
   readonly isOwner?: () => boolean;
+  readonly transport?: CustomTransport | undefined;
   /** The error with which the host refuses groups that need WebRTC. If omitted, it opens them. */
   readonly missingWebRtc?: RaftError;
 }
@@ -102,16 +106,15 @@ function hostOf(
   const run = toBase64Url(randomBytes(runBytes));
   deps.identified?.({ host: deps.identity.id, run });
   return new ProcessHost({
-    database,
+    database: database instanceof RecordDatabase ? database : borrowDatabase(database),
     clock,
     isOwner: deps.isOwner,
     features: deps.missingWebRtc === undefined ? features : serverGroupsOnly(features, deps.missingWebRtc),
-    connector: (received) =>
-      new Mesh(received, {
-        ...deps,
-        run,
-        timers: plainTimers,
-      }),
+    connector: (received) => {
+      const createMesh = (given: MeshDeps): Mesh => new Mesh(received, given);
+      const meshDeps = { ...deps, run, timers: plainTimers };
+      return deps.transport?.connector(meshDeps, createMesh) ?? createMesh(meshDeps);
+    },
     fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),
     idle: () => listener.idle(),
     release: () => {

@@ -18,6 +18,8 @@ import { makeIdentity } from '../identity/host-keys.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
+import type { CustomTransport } from '../transport/custom/custom-transport.ts';
+import { validateTransport } from '../transport/transport-option.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
 import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
@@ -45,6 +47,8 @@ export interface NodeHostOptions {
    */
   readonly iceServers?: IceServers;
   readonly iceTransportPolicy?: IceTransportPolicy;
+  /** Your own channels to other hosts, from `createTransport` of `flotilla/transport`. Preferred over WebRTC. */
+  readonly transport?: CustomTransport | undefined;
 }
 
 /** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
@@ -59,6 +63,7 @@ export const nodeValidators: Validators<NodeHostOptions> = {
   database: validateDatabase,
   iceServers: validateIceServers,
   iceTransportPolicy: oneOf('all', 'relay'),
+  transport: validateTransport,
 };
 const readOptions = object<NodeHostOptions>(nodeValidators);
 
@@ -87,7 +92,7 @@ export async function openNodeHost(
 ): Promise<ProcessHost> {
   const read: NodeHostOptions = checkStore(readOptions(options));
   readListener(listener, 'listener');
-  const { iceServers = [], iceTransportPolicy = 'all' } = read;
+  const { iceServers = [], iceTransportPolicy = 'all', transport } = read;
   const configuration: ConnectionConfiguration = { iceServers: fixedServers(iceServers), iceTransportPolicy };
   const webRtc = await loadWebRtc();
   const { WebSocket: NodeWebSocket } = await import('ws');
@@ -96,10 +101,10 @@ export async function openNodeHost(
     new NodeWebSocket(url, protocols) as unknown as WebSocket;
   const links =
     webRtc instanceof RaftError
-      ? { connect: socketConnect({ open }), missingWebRtc: webRtc }
+      ? { connect: socketConnect({ open }), ...(transport === undefined && { missingWebRtc: webRtc }) }
       : { connect: socketConnect({ open, webRtc: withServers(webRtc, iceServers) }) };
   const openOn = (database: Database, ownListener = listener): Promise<ProcessHost> =>
-    openHostWith(database, { ...links, openWebSocket: open, configuration }, ownListener);
+    openHostWith(database, { ...links, openWebSocket: open, transport, configuration }, ownListener);
   const { directory, database } = read;
   if (directory === undefined) return openOn(database ?? new MemoryDatabase(await makeIdentity()));
   const path = resolve(directory);

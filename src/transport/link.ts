@@ -97,7 +97,7 @@ export interface LinkProgress {
 /** The network path that a link uses. */
 export interface LinkPath {
   /** The transport that carries the link. */
-  readonly kind: 'memory' | 'broadcast-channel' | 'webrtc' | 'websocket';
+  readonly kind: 'memory' | 'broadcast-channel' | 'webrtc' | 'websocket' | 'custom';
   /** The local ICE candidate in use, for example `host 192.0.2.1:5000`; null if the transport has none. */
   readonly local: string | null;
   /**

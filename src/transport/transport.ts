@@ -119,7 +119,8 @@ export type FrameListener = (link: PeerLink, frame: Uint8Array, lane: Lane) => v
 /**
  * The state of the connection to the signaling server. Established peer connections do not depend on it. `none`: the
  * group has no signaling server, so it is limited to the tabs of one browser. `no-webrtc`: WebRTC is unavailable, so
- * only this browser's tabs are reachable. `not-loaded`: the networking code failed to load, and is being retried.
+ * only this browser's tabs are reachable. `not-loaded`: the networking code failed to load, and is being retried. A
+ * custom transport takes the place of a missing server: the state is `connected` while it has a working channel.
  */
 export type SignalingState = 'none' | 'no-webrtc' | 'not-loaded' | 'connecting' | 'connected' | 'closed';
 
@@ -142,6 +143,7 @@ export type ConnectionProblem =
   | 'server-unreachable'
   | `refused:${string}`
   | 'insecure-address'
+  | 'transport-unavailable'
   | 'peers-connecting'
   | 'peers-unreachable'
   | 'permission-prompt';
@@ -371,8 +373,8 @@ export interface PeerDiagnosis {
   /** The number of failed connection attempts and closed links since the peer last connected. */
   readonly failures: number;
   /**
-   * The route for signaling to this peer: between tabs, through the signaling server, or through another peer (`mesh`).
-   * Null if there is none.
+   * The route for signaling to this peer: between tabs or over a custom transport (`tab`), through the signaling
+   * server, or through another peer (`mesh`). Null if there is none.
    */
   readonly signaling: 'tab' | 'server' | 'mesh' | null;
   /**
@@ -410,6 +412,8 @@ export interface Reach {
    * server that hosts a group.
    */
   readonly others: boolean;
+  /** The host's custom transport, which may reach the members of any group. @internal */
+  readonly transport?: object | undefined;
   /** Returns true if the platform blocks all connections to the given signaling URL. */
   readonly refuses?: (signaling: string) => boolean;
   /** Returns whether the browser reports that it is offline. Absent if the platform cannot tell. */

@@ -20,6 +20,7 @@ export {
   type StorageFault,
   type StorageHarness,
 } from './storage-acceptance.ts';
+export { channelHarness, keyValueHarness } from './adapter-harnesses.ts';
 export { linkAcceptance, type LinkHarness } from './link-acceptance.ts';
 export type {
   ChannelBinding,

@@ -17,6 +17,7 @@ import {
   type AttemptFailure,
   type AttemptListener,
   defaultStageTimeouts,
+  type DirectLinks,
   type LinkAttempt,
   type StageTimeouts,
 } from '../signaling/link-attempt.ts';
@@ -66,6 +67,8 @@ export interface ConnectionDeps {
    * @internal
    */
   readonly tabLocks?: LockManager;
+  /** The host's custom transport, which also handles `tabLocks`. @internal */
+  readonly direct?: DirectLinks;
   readonly connect: Connect;
   readonly configuration: ConnectionConfiguration;
   readonly timeouts?: StageTimeouts;
@@ -350,6 +353,7 @@ export class MeshPeer {
    */
   #startAttempt(number: number, kind: LinkAttempt['kind'], initiator: boolean, target: string | null): void {
     const { connect, configuration, timers, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#deps;
+    const { direct } = this.#deps;
     const listener: AttemptListener = {
       signal: (signal) => this.#signal({ kind: 'signal', attempt: number, signal }),
       opened: (link) => this.#opened(made, link),
@@ -373,8 +377,8 @@ export class MeshPeer {
         { ...common, kind, signalingUrl: target, shared: this.#shared, connect, configuration },
         listener,
       );
-    else if (locks !== undefined && target !== null)
-      made = new TabAttempt({ ...common, channel: target, locks }, listener);
+    else if (direct && target && this.#run) made = direct.attempt(common, target, this.#run, listener);
+    else if (locks && target) made = new TabAttempt({ ...common, channel: target, locks }, listener);
     else return;
     this.#attempt = made;
   }
@@ -393,7 +397,7 @@ export class MeshPeer {
   signaled(path: SignalPath, number: number, signal: ConnectionSignal | TabOffer): void {
     if (signal.type === 'offer' || signal.type === 'tab-offer' || signal.type === 'socket-offer') {
       const kind = offered[signal.type];
-      const isAllowed = mayOffer(kind, path, this.#ownCapability, this.#hasSmallerId, this.#deps.tabLocks);
+      const isAllowed = mayOffer(kind, path, this.#ownCapability, this.#hasSmallerId);
       // Ignore an offer if the remote host is not allowed to send it, or if it is stale.
       if (!isAllowed || number <= this.#lastOffered || this.#isClosed) return;
       this.#lastOffered = number;

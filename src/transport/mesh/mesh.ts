@@ -10,6 +10,7 @@ import type { GroupId, HostId, NodeId } from '../../ids.ts';
 import type { LinkEnd } from '../link.ts';
 import { graceMs, type NetworkEvent, secondProbeMs, transferGraceMs } from '../network-events.ts';
 import { PeerDiscovery, type PeerDiscoveryListener, type SignalPath } from '../signaling/peer-discovery.ts';
+import type { SignalingChannel } from '../signaling/signaling-channel.ts';
 import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-client.ts';
 import type { SignalingMessage } from '../signaling/signals.ts';
 import type { PendingSocket } from '../signaling/token-socket.ts';
@@ -63,7 +64,7 @@ export class Mesh implements Connector {
   /** The entries of `#groups`, from before their signaling connection is dialed. */
   readonly #entries = new Set<GroupEntry>();
   readonly #peers = new Map<HostId, MeshPeer>();
-  readonly #tabs: TabSignaling | null;
+  readonly #tabs: SignalingChannel | null;
   readonly #peerDeps: MeshPeerDeps;
   readonly #signalRelay: SignalRelay;
   readonly #stopTicking: () => void;
@@ -73,7 +74,7 @@ export class Mesh implements Connector {
   constructor(received: FrameListener, deps: MeshDeps) {
     const { identity, owner = identity, run, timers, tabLocks } = deps;
     this.#deps = deps;
-    this.#tabs = tabLocks === undefined ? null : new TabSignaling(run, tabLocks);
+    this.#tabs = deps.direct ?? (tabLocks ? new TabSignaling(run, tabLocks) : null);
     this.#signalRelay = new SignalRelay({
       self: identity.id,
       peers: this.#peers,

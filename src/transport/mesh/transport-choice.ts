@@ -36,17 +36,15 @@ export function selectTransport(
 /**
  * Returns whether the remote host is allowed to offer a link of `kind` on `path`.
  * @param hasSmallerId whether the local host's id is smaller than the remote host's
- * @param tabLocks see `ConnectionDeps.tabLocks`
  */
 export function mayOffer(
   kind: LinkAttempt['kind'],
   path: SignalPath,
   local: TransportCapability,
   hasSmallerId: boolean,
-  tabLocks: LockManager | undefined,
 ): boolean {
   if (kind === 'socket') return local === 'door';
   if (hasSmallerId) return false;
   // Accept a tab offer only if it arrived over the tab-to-tab signaling channel.
-  return kind === 'tab' ? path.kind === 'tab' && tabLocks !== undefined : local === 'webrtc';
+  return kind === 'tab' ? path.kind === 'tab' : local === 'webrtc';
 }

@@ -4,6 +4,7 @@
  */
 import type { Link, LinkListener } from '../link.ts';
 import type { Timers } from '../timers.ts';
+import type { SignalingChannel } from './signaling-channel.ts';
 import type { ConnectionSignal, TabOffer } from './signals.ts';
 
 /** The stage that a connection attempt has reached. */
@@ -62,4 +63,14 @@ export interface LinkAttempt {
   signal(signal: ConnectionSignal | TabOffer): void;
   /** Cancels the attempt. Has no effect once the link has opened. */
   abandon(): void;
+}
+
+/** Discovery and links that need no server. A custom transport supplies them in place of those between tabs. */
+export interface DirectLinks extends SignalingChannel {
+  /**
+   * Starts an attempt to a host that was discovered on this channel.
+   * @param channel the `channel` of the `TabOffer`, or on the offering side a unique name
+   * @param run the id of the remote host's instance
+   */
+  attempt(init: AttemptInit, channel: string, run: string, listener: AttemptListener): LinkAttempt;
 }

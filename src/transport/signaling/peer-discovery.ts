@@ -175,6 +175,7 @@ export class PeerDiscovery {
         const isContacted = (name: PeerName): boolean => contacted.has(name === server ? name : allPeers);
         for (const name of peers) if (!isContacted(name)) greet({ kind, discovery: this, name });
       },
+      found: (name) => greet({ kind, discovery: this, name }),
       // Nothing to do: the joining peer sends the first hello.
       peerJoined: () => undefined,
       peerLeft: (name) => {

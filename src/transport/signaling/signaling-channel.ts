@@ -28,6 +28,8 @@ export interface SignalingChannelListener {
   /** Called each time this host joins or rejoins the topic. `peers` replaces all previously known peers. */
   joined(peers: readonly PeerName[]): void;
   peerJoined(peer: PeerName): void;
+  /** Called for a peer that this host must greet, on a channel that discovers its peers one by one. */
+  found?(peer: PeerName): void;
   /** @param peer null if all peers have left */
   peerLeft(peer: PeerName | null): void;
   relayed(from: PeerName, data: string): void;

@@ -1,0 +1,46 @@
+import { createGroup, defineMachine, type Group, joinGroup } from 'flotilla';
+import { type Channel, createTransport } from 'flotilla/transport';
+import { addPort } from './port-channel.ts';
+
+const machine = defineMachine({
+  name: 'counter',
+  initial: 0,
+  apply: (n, add: number) => ({ state: n + add, result: null }),
+});
+
+const transport = createTransport();
+// Every frame is a member of its own, and has only its port to reach the others.
+const options = { machine, transport, storage: 'memory', tabLinks: false, iceServers: [] } as const;
+
+function show(group: Group<number, number, null>): void {
+  const button = document.querySelector('button')!;
+  group.subscribe((count) => (button.textContent = `Count: ${count}`));
+  button.onclick = () => void group.propose(1).catch(console.warn);
+  button.disabled = false;
+}
+
+function addFrame(invite: string): void {
+  const frame = Object.assign(document.createElement('iframe'), { src: '?frame', title: 'Another member' });
+  let channel: Channel | undefined;
+  frame.onload = () => {
+    channel?.close();
+    const { port1, port2 } = new MessageChannel();
+    channel = addPort(transport, port1);
+    frame.contentWindow!.postMessage(invite, location.origin, [port2]);
+  };
+  document.body.append(frame);
+}
+
+if (location.search === '?frame') {
+  addEventListener('message', ({ origin, data, ports: [port] }: MessageEvent<string>) => {
+    if (origin !== location.origin || port === undefined) return;
+    addPort(transport, port);
+    joinGroup({ ...options, invite: data }).then(show, console.error);
+  });
+} else {
+  const group = await createGroup(options);
+  show(group);
+  // The two frames have no port to each other. This page forwards their encrypted messages.
+  addFrame(group.invite);
+  addFrame(group.invite);
+}

@@ -1,0 +1,43 @@
+import { defineMachine, openRoom, RaftError } from 'flotilla';
+import { openDatabase, openIndexedDbStore } from 'flotilla/storage';
+import { encryptedStore, WrongPassphraseError } from './encrypted-store.ts';
+
+const diary = defineMachine({
+  name: 'diary',
+  initial: [] as string[],
+  apply: (notes, note: string) => ({ state: [...notes, note], result: null }),
+});
+
+const [unlock, write] = [document.forms[0]!, document.forms[1]!];
+const raw = await openIndexedDbStore('diary');
+
+async function open(passphrase: string): Promise<void> {
+  const database = await openDatabase({ name: 'diary', store: encryptedStore(raw, passphrase) });
+  const group = await openRoom({ machine: diary, name: 'my diary', database, outbox: true });
+  group.subscribe((notes) => {
+    const items = notes.map((textContent) => Object.assign(document.createElement('li'), { textContent }));
+    document.querySelector('ul')!.replaceChildren(...items);
+  });
+  write.onsubmit = (event) => {
+    event.preventDefault();
+    group.propose(write.querySelector('input')!.value).catch(showError);
+    write.reset();
+  };
+  [unlock.hidden, write.hidden] = [true, false];
+}
+
+function showError(error: unknown): void {
+  let text = String(error);
+  if (error instanceof RaftError) {
+    if (error.cause instanceof WrongPassphraseError) text = 'Wrong passphrase.';
+    else text = error.code === 'STORAGE_IN_USE' ? 'The diary is open in another tab.' : error.forPeople;
+  }
+  document.querySelector('[role=alert]')!.textContent = text;
+}
+
+unlock.onsubmit = (event) => {
+  event.preventDefault();
+  document.querySelector('[role=alert]')!.textContent = '';
+  open(unlock.querySelector('input')!.value).catch(showError);
+};
+unlock.hidden = false;

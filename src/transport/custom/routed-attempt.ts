@@ -1,0 +1,128 @@
+/**
+ * Opens an end-to-end encrypted link to another host of a custom transport, and then carries that link. The offer and
+ * the answer each have an ephemeral public key, as for a link to a server (`socket/message-seal.ts`). The answering
+ * side waits for the first message, because the offering side cannot decrypt anything before the answer has arrived.
+ */
+import type { LinkPath } from '../link.ts';
+import type { Connection } from '../network/connection.ts';
+import { NetworkLink } from '../network/network-link.ts';
+import type { AttemptFailure, AttemptInit, AttemptListener, LinkAttempt } from '../signaling/link-attempt.ts';
+import type { ConnectionSignal, TabOffer } from '../signaling/signals.ts';
+import { LinkKey, type MessageSeal } from '../socket/message-seal.ts';
+import type { Payload } from './packets.ts';
+
+/** Starts the `channel` of a `TabOffer` that requests a link over a custom transport. The public key follows. */
+export const offerPrefix = 'custom:';
+
+export interface RoutedAttemptInit extends AttemptInit {
+  /** The `channel` of the remote host's offer. Not used by the offering side. */
+  readonly offer: string;
+  readonly send: (payload: Payload) => void;
+  /** Called once, when the attempt has failed or its link has ended. */
+  readonly released: () => void;
+}
+
+const path: LinkPath = { kind: 'custom', local: null, remote: null, rttMs: null };
+
+export class RoutedAttempt implements LinkAttempt {
+  /** To the mesh, this is a link that needs no server, like one between tabs. */
+  readonly kind = 'tab';
+  readonly stage = 'signaling';
+  readonly number: number;
+  readonly initiator: boolean;
+  readonly #init: RoutedAttemptInit;
+  readonly #listener: AttemptListener;
+  readonly #key = LinkKey.make();
+  readonly #stopTimer: () => void;
+  #seal: MessageSeal | null = null;
+  #link: NetworkLink | null = null;
+  #isOver = false;
+
+  constructor(init: RoutedAttemptInit, listener: AttemptListener) {
+    const { number, initiator, offer, timers, timeouts } = init;
+    this.number = number;
+    this.initiator = initiator;
+    this.#init = init;
+    this.#listener = listener;
+    const detail = `the peer did not respond over the custom transport within ${timeouts.signaling} ms`;
+    this.#stopTimer = timers.after(timeouts.signaling, () => this.end(detail, 'no-signaling'));
+    this.#withKey(async (key) => {
+      if (!initiator) this.#seal = await key.sealWith('server', offer.slice(offerPrefix.length));
+      if (this.#isOver) return;
+      listener.signal(
+        initiator
+          ? { type: 'tab-offer', channel: offerPrefix + key.publicKey }
+          : { type: 'socket-answer', key: key.publicKey, url: '' },
+      );
+    });
+  }
+
+  #withKey(action: (key: LinkKey) => Promise<void>): void {
+    this.#key.then(action).catch((error: unknown) => this.end(`the key exchange failed: ${String(error)}`));
+  }
+
+  signal(signal: ConnectionSignal | TabOffer): void {
+    if (!this.initiator || signal.type !== 'socket-answer') return;
+    this.#withKey(async (key) => {
+      const seal = await key.sealWith('page', signal.key);
+      if (this.#isOver || this.#seal !== null) return;
+      this.#seal = seal;
+      // An empty message opens the other end.
+      this.#init.send({ kind: 'data', link: this.number, bytes: seal.seal(new Uint8Array()) });
+      this.#open(seal);
+    });
+  }
+
+  /** Handles an encrypted message of the link. */
+  received(sealed: Uint8Array): void {
+    if (this.#isOver || this.#seal === null) return;
+    let message: Uint8Array;
+    try {
+      message = this.#seal.open(sealed);
+    } catch {
+      this.end('a message failed decryption: the channel has lost, reordered or modified messages');
+      return;
+    }
+    if (this.#link === null) this.#open(this.#seal);
+    else this.#link.handleMessage(message);
+  }
+
+  #open(seal: MessageSeal): void {
+    this.#stopTimer();
+    const { send, timers } = this.#init;
+    const connection: Connection = {
+      facts: { isReachable: true, binding: seal.binding, path: () => Promise.resolve(path) },
+      signal: () => undefined,
+      destroy: () => this.#release(),
+    };
+    const channel = {
+      send: (message: Uint8Array): void => {
+        if (this.#isOver) throw new Error('the link has ended');
+        send({ kind: 'data', link: this.number, bytes: seal.seal(message) });
+      },
+    };
+    const link = new NetworkLink({ connection, channels: { control: channel, bulk: channel }, timers });
+    this.#link = link;
+    link.listen(this.#listener.opened(link));
+  }
+
+  /** Fails the attempt or its link. Only the encrypted close message of the link counts as a graceful departure. */
+  end(detail: string, reason: AttemptFailure['reason'] = 'channels-failed'): void {
+    if (this.#isOver) return;
+    this.#release();
+    if (this.#link === null) this.#listener.failed({ reason, detail });
+    else this.#link.ended({ reason: 'failed', detail });
+  }
+
+  abandon(): void {
+    if (this.#link === null) this.#release();
+  }
+
+  #release(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#stopTimer();
+    this.#init.send({ kind: 'reset', link: this.number });
+    this.#init.released();
+  }
+}
