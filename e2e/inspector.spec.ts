@@ -1,6 +1,9 @@
 /** Tests the `<raft-inspector>` element in a standalone application. */
+import { AxeBuilder } from '@axe-core/playwright';
 import { version } from '../signaling-server/version.ts';
 import { expect, test } from './fixtures.ts';
+
+declare const propose: (text: string) => Promise<unknown>;
 
 test('the inspector shows the role, the log entries and the reason for a commit, and survives being reattached', async ({
   browserContext,
@@ -19,4 +22,38 @@ test('the inspector shows the role, the log entries and the reason for a commit,
     document.body.append(element);
   });
   await expect(inspector).toContainText(/leader, term \d/);
+});
+
+test('the inspector shows the state and each command as text, and keeps the keyboard focus while they change', async ({
+  openTab,
+  harness,
+}) => {
+  const page = await openTab(`${harness}inspector.html`);
+  const inspector = page.locator('raft-inspector');
+  const [state, commands] = [page.getByLabel('State'), page.getByLabel('Commands').getByRole('listitem')];
+  await expect(state).toContainText('Table(20000)');
+  await page.evaluate(() => Promise.all([propose('<img src=x>'), propose('')]));
+  await expect(commands).toHaveText([
+    '#3 <i>Ann</i> (you) ""Rejected: Error: A note needs <b>text</b>.',
+    '#2 <i>Ann</i> (you) "<img src=x>"Result: 1~ state.count: 0 → 1~ state.notes.get(0).text: "Note 0" → "<img src=x>"',
+  ]);
+  await expect(inspector.locator('img, i')).toHaveCount(0);
+
+  await page.getByLabel('Pause').focus();
+  for (const key of ['Tab', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
+  await expect(state).toContainText('1 to 50 of 20000');
+  await page.evaluate(() => propose('second'));
+  await expect(state).toContainText('1: {text: "second"}');
+  for (const key of ['Tab', 'Tab', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
+  await expect(state).toContainText('19999: {text: "Note 19999"}');
+  const { violations } = await new AxeBuilder({ page }).include('raft-inspector').setLegacyMode().analyze();
+  expect(violations).toEqual([]);
+
+  await page.getByLabel('Pause').check();
+  await page.evaluate(() => Promise.all(Array.from({ length: 200 }, (_, i) => propose(`Edit ${i}`))));
+  await expect(inspector).toContainText('applied204');
+  await expect(commands).toHaveCount(3);
+  await page.getByLabel('Pause').uncheck();
+  await expect(commands).toHaveCount(50);
+  await expect(commands.first()).toContainText('"Note 201" → "Edit 199"');
 });

@@ -1,6 +1,6 @@
 /**
- * `<raft-inspector>`: a custom element that shows a group's Raft state in this tab. It needs no framework or
- * stylesheet.
+ * `<raft-inspector>`: a custom element that shows a group's state, its newest commands and its Raft state in this tab.
+ * It needs no framework or stylesheet.
  */
 import { version } from '../../signaling-server/version.ts';
 import type { Decision } from '../../src/core/safety-rules.ts';
@@ -10,8 +10,12 @@ import { newestDecisions } from '../trace/explanations.ts';
 import { lastOf, type MemberPicture } from '../trace/picture.ts';
 import { Recording } from '../trace/recording.ts';
 import { eventRecord } from '../trace/records.ts';
+import type { AnyGroup } from './earlier-commands.ts';
+import { element, parent } from './elements.ts';
+import { StatePanel } from './state-panel.ts';
+import { textOf } from './value-text.ts';
 
-/** The subset of `Group` that the inspector uses. */
+/** The subset of `Group` that the inspector needs. It shows the state and the commands only for a real `Group`. */
 export interface InspectedGroup {
   readonly id: string;
   readonly memberId: NodeId;
@@ -42,6 +46,10 @@ const shownEntries = 12;
 const shownDecisions = 6;
 /** The number of trace records after which the recording restarts. Only the newest records are displayed. */
 const mostRecords = 5000;
+/** The shortest time between two draws, in milliseconds. */
+const drawIntervalMs = 100;
+/** After a slow draw, the next one waits for this many times its duration. */
+const pauseFactor = 10;
 /** Rules that are evaluated on every heartbeat. Their decisions are not displayed. */
 const routine: ReadonlySet<string> = new Set([
   'isLeaderOfTerm',
@@ -64,21 +72,25 @@ ol, ul { margin: 0; padding: 0; list-style: none; }
   text-overflow: ellipsis; white-space: nowrap; background: color-mix(in srgb, CanvasText 12%, Canvas); }
 .log .open { outline: 1px dashed CanvasText; background: none; }
 .away { opacity: 0.55; }
-cite { opacity: 0.7; font-style: normal; }`;
-
-/** Creates an element. `text` is set as text, never as HTML, because commands and names come from other members. */
-function element(name: string, text: string, className = ''): HTMLElement {
-  const made = document.createElement(name);
-  made.textContent = text;
-  made.className = className;
-  return made;
-}
-
-function list(name: 'ol' | 'ul', className: string, items: readonly HTMLElement[]): HTMLElement {
-  const made = element(name, '', className);
-  made.append(...items);
-  return made;
-}
+cite { opacity: 0.7; font-style: normal; }
+.heading { display: flex; justify-content: space-between; align-items: baseline; }
+.heading label { font-size: 12px; }
+.heading input { margin: 0 4px 0 0; vertical-align: -2px; }
+.scroll { max-height: 18rem; overflow: auto; overflow-wrap: anywhere; }
+.tree, .code { font: 12px/1.5 ui-monospace, monospace; white-space: pre-wrap; }
+.tree li { padding-left: 1.2em; }
+.tree summary { margin-left: -1.2em; list-style: none; white-space: pre; overflow: hidden; text-overflow: ellipsis; }
+.tree summary::before { content: '▸' / ''; display: inline-block; width: 1.2em; }
+.tree [open] > summary::before { content: '▾' / ''; }
+summary { cursor: pointer; }
+:focus-visible { outline: 2px solid light-dark(#0550ae, #79c0ff); outline-offset: -2px; }
+.key, .author { color: light-dark(#0550ae, #79c0ff); }
+.pager { margin: 2px 0; font-family: system-ui, sans-serif; }
+.pager button { font: inherit; margin-right: 4px; min-height: 24px; }
+.commands > li { padding: 4px 0; border-top: 1px solid color-mix(in srgb, CanvasText 12%, Canvas); }
+.added { color: light-dark(#116329, #7ee787); }
+.removed { color: light-dark(#a40e26, #ffa198); }
+.note { margin: 0; opacity: 0.7; }`;
 
 function facts(values: Readonly<Record<string, string | number>>): HTMLElement {
   const made = element('dl', '');
@@ -98,8 +110,13 @@ function inspectorClass(): CustomElementConstructor {
     #group: InspectedGroup | null = null;
     #recording = new Recording();
     #stop: (() => void) | null = null;
-    #isDue = false;
+    #panel: StatePanel | null = null;
+    #timer: ReturnType<typeof setTimeout> | null = null;
+    #delayMs = drawIntervalMs;
     readonly #root = this.attachShadow({ mode: 'open' });
+    /** The parts above and below the panel. They contain nothing that takes the focus, so each draw replaces them. */
+    readonly #summary = element('div');
+    readonly #details = element('div');
 
     get group(): InspectedGroup | null {
       return this.#group;
@@ -112,32 +129,48 @@ function inspectorClass(): CustomElementConstructor {
 
     connectedCallback(): void {
       this.disconnectedCallback();
-      this.#recording = new Recording();
       const group = this.#group;
-      if (group !== null) {
-        this.#stop = group.on('trace', (event) => {
-          const record = eventRecord(event, performance.now());
-          this.#recording.add([record], record.at);
-          this.#drawSoon();
-        });
-      }
+      this.#record();
+      if (group !== null && 'internals' in group)
+        this.#panel = new StatePanel(group as AnyGroup, () => this.#drawSoon());
+      const panel = this.#panel === null ? [] : [this.#panel.element];
+      this.#root.replaceChildren(element('style', style), this.#summary, ...panel, this.#details);
       this.#draw();
     }
 
     disconnectedCallback(): void {
       this.#stop?.();
       this.#stop = null;
+      this.#panel?.close();
+      this.#panel = null;
+      if (this.#timer !== null) clearTimeout(this.#timer);
+      this.#timer = null;
     }
 
+    /** Starts a new recording. A new trace listener first receives the whole Raft state. */
+    #record(): void {
+      this.#stop?.();
+      this.#recording = new Recording();
+      this.#stop =
+        this.#group?.on('trace', (event) => {
+          const record = eventRecord(event, performance.now());
+          this.#recording.add([record], record.at);
+          this.#drawSoon();
+        }) ?? null;
+    }
+
+    /** Uses a timer, because a hidden tab gets no animation frames and its records would pile up. */
     #drawSoon(): void {
-      if (this.#isDue) return;
-      this.#isDue = true;
-      requestAnimationFrame(() => {
-        this.#isDue = false;
-        // Resubscribe to discard old records. A new trace listener first receives the whole state.
-        if (this.#recording.records.length > mostRecords) this.connectedCallback();
-        else this.#draw();
-      });
+      this.#timer ??= setTimeout(() => {
+        const start = performance.now();
+        try {
+          if (this.#recording.records.length > mostRecords) this.#record();
+          this.#draw();
+        } finally {
+          this.#timer = null;
+          this.#delayMs = Math.max(drawIntervalMs, pauseFactor * (performance.now() - start));
+        }
+      }, this.#delayMs);
     }
 
     #draw(): void {
@@ -146,9 +179,12 @@ function inspectorClass(): CustomElementConstructor {
         group === null ? undefined : this.#recording.pictureAt(Number.POSITIVE_INFINITY).members.get(group.memberId);
       const parts =
         group === null || member === undefined ? [element('p', 'No group yet.')] : this.#parts(group, member);
-      this.#root.replaceChildren(element('style', style), ...parts);
+      this.#summary.replaceChildren(...parts.slice(0, 2));
+      this.#details.replaceChildren(...parts.slice(2));
+      this.#panel?.draw();
     }
 
+    /** Returns the two elements of the summary, followed by the details. */
     #parts(group: InspectedGroup, member: MemberPicture): HTMLElement[] {
       const { role, term, vote, leader, commit, applied, durable, log, progress } = member;
       const { members } = group.status().member;
@@ -157,7 +193,7 @@ function inspectorClass(): CustomElementConstructor {
         .map(({ index, term: of, command }) =>
           element(
             'li',
-            `${index} · ${of}${command === null ? '' : ` ${JSON.stringify(command)}`}`,
+            `${index} · ${of}${command === null ? '' : ` ${textOf(command, 40)}`}`,
             index > commit ? 'open' : '',
           ),
         );
@@ -178,11 +214,11 @@ function inspectorClass(): CustomElementConstructor {
           Flotilla: version,
         }),
         element('h3', 'Log'),
-        list('ol', 'log', entries),
+        parent('ol', 'log', entries),
         element('h3', 'Members'),
-        list('ul', '', others),
+        parent('ul', '', others),
         element('h3', 'Why?'),
-        list('ol', '', this.#decisions()),
+        parent('ol', '', this.#decisions()),
       ];
     }
 

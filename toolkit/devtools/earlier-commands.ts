@@ -1,0 +1,95 @@
+/**
+ * Reads the newest commands that a member applied before the inspector watched it. The member retains no earlier
+ * states, so they are computed by replaying its history, if that is complete and the machine is a reducer.
+ */
+import type { RaftError } from '../../src/errors.ts';
+import type { Group } from '../../src/group/group.ts';
+import { type CommittedCommand, reasonOf } from '../../src/machine/committed-command.ts';
+import { CommandContext, type MachineDefinition, type MachineInstance } from '../../src/machine/machine.ts';
+import { diffStates } from './state-diff.ts';
+
+export type AnyGroup = Group<unknown, unknown, unknown>;
+type AnyCommand = CommittedCommand<unknown, unknown>;
+
+export interface SeenCommand {
+  readonly committed: AnyCommand;
+  /** The states before and after the command; null if they are unknown. */
+  readonly states: readonly [before: unknown, after: unknown] | null;
+}
+
+/** The replay yields to the page after this many milliseconds. */
+const sliceMs = 8;
+
+/** Returns up to `count` commands, oldest first. Stops early if `signal` is aborted. */
+export async function earlierCommands(group: AnyGroup, count: number, signal: AbortSignal): Promise<SeenCommand[]> {
+  const { machine, replica } = group.internals;
+  const { member } = replica();
+  const { state, appliedIndex } = member;
+  function* history(from: number): Generator<AnyCommand> {
+    for (let next = member.committed(from); next && next.index <= appliedIndex; next = member.committed(next.index + 1))
+      yield next;
+  }
+  if (member.history.needsReplay(1)) await new Promise<void>((resolve) => member.history.replayHistory(resolve));
+  // Entries that are not commands are rare.
+  let from = Math.max(1, appliedIndex - 2 * count);
+  try {
+    const replayed = 'apply' in machine ? await replay(machine, history(1), count, signal) : null;
+    // A reducer that is not deterministic reaches another state, and its replay would mislead.
+    const last = replayed?.at(-1)?.states;
+    if (replayed && last && diffStates(last[1], state).changes.length === 0) return replayed;
+  } catch {
+    // The history is incomplete, or a migration has failed.
+  }
+  for (;;) {
+    try {
+      return [...history(from)].slice(-count).map((committed) => ({ committed, states: null }));
+    } catch (error) {
+      // COMPACTED. The error may belong to another copy of the library, so `instanceof` would miss it.
+      const firstIndex = (error as Partial<RaftError>).firstIndex ?? 0;
+      if (firstIndex <= from) throw error;
+      from = firstIndex;
+    }
+  }
+}
+
+async function replay(
+  machine: MachineDefinition<unknown, unknown, unknown>,
+  commands: Iterable<AnyCommand>,
+  count: number,
+  signal: AbortSignal,
+): Promise<SeenCommand[]> {
+  const seen: SeenCommand[] = [];
+  let instance: MachineInstance<unknown, unknown> | undefined;
+  let version = 0;
+  let sliceEnd = performance.now() + sliceMs;
+  for (const recorded of commands) {
+    // In development mode, a fork logs no warnings.
+    instance ??= machine.create((version = recorded.version)).fork?.();
+    if (instance === undefined || signal.aborted) return [];
+    if (recorded.version > version) instance.upgrade((version = recorded.version));
+    const before = instance.state;
+    // Only edited code can accept a command that was rejected.
+    const isSettled = recorded.kind === 'rejected' && machine.onEdit === undefined;
+    const committed = isSettled ? recorded : applyAgain(machine, instance, recorded);
+    if (seen.push({ committed, states: [before, instance.state] }) > count) seen.shift();
+    if (performance.now() < sliceEnd) continue;
+    await new Promise((resolve) => setTimeout(resolve));
+    sliceEnd = performance.now() + sliceMs;
+  }
+  return seen;
+}
+
+function applyAgain(
+  machine: MachineDefinition<unknown, unknown, unknown>,
+  instance: MachineInstance<unknown, unknown>,
+  recorded: AnyCommand,
+): AnyCommand {
+  const { command, time, wallTime, proposer, version, author } = recorded;
+  try {
+    const body = machine.forProposals(version).encode(command);
+    const { result } = instance.apply(body, new CommandContext(recorded, time, wallTime, proposer, version, author));
+    return { ...recorded, kind: 'applied', result };
+  } catch (cause) {
+    return { ...recorded, kind: 'rejected', reason: reasonOf(cause) };
+  }
+}
