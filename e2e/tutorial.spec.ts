@@ -76,6 +76,15 @@ test('following the tutorial produces an application in which two browsers share
     const again = (await browsers[0]?.newPage()) ?? ann;
     await again.goto(link);
     for (const page of [ben, again]) await expect(page.getByRole('listitem')).toContainText(['bread', 'eggs']);
+
+    // One browser reloads with an edited reducer, while the other still runs the old one.
+    const reducer = join(folder, 'public/list.js');
+    writeFileSync(reducer, readFileSync(reducer, 'utf8').replace(/\[\.\.\.others, (.*?)]/, '[$1, ...others]'));
+    await again.reload();
+    await add(ben, 'tea');
+    await expect(again.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
+    await ben.reload();
+    await expect(ben.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
   } finally {
     await Promise.all(browsers.map((browser) => browser.close()));
     const exit = server && once(server, 'exit');

@@ -35,6 +35,7 @@ const guides = [
   'custom-storage',
   'custom-transport',
   'react',
+  'development',
   'testing',
 ].map((name) => `guides/${name}`);
 const backend = ['backend', 'accounts', 'change-feed', 'postgresql', 'edge'].map((name) => `guides/${name}`);

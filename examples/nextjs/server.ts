@@ -5,10 +5,13 @@ import { createServer, type FlotillaServer, postgres } from 'flotilla/server';
 import next from 'next';
 import { openDatabase } from './lib/database';
 import { roleOf } from './lib/members';
-import { mirror } from './lib/mirror';
 import { Sessions } from './lib/sessions';
 
 const dev = process.argv.includes('--dev');
+// `developmentMode` reads this variable when the machine's module is loaded, and Next.js sets it only later.
+Object.assign(process.env, { NODE_ENV: dev ? 'development' : 'production' });
+const { mirror } = await import('./lib/mirror');
+
 const port = Number(process.env.PORT ?? 3000);
 const { origin } = new URL(process.env.URL ?? `http://localhost:${port}`);
 const data = process.env.DATA_DIRECTORY ?? 'data';

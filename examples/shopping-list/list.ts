@@ -1,8 +1,10 @@
-import { defineMachine, type MachineDefinition } from 'flotilla';
+import { defineMachine, developmentMode, type MachineDefinition } from 'flotilla';
 
-/** A shopping list. A command is an item to add. */
-export const list: MachineDefinition<readonly string[], string, number> = defineMachine({
-  name: 'shopping list',
-  initial: [] as readonly string[],
-  apply: (items: readonly string[], item: string) => ({ state: [...items, item], result: items.length + 1 }),
-});
+/** A shopping list. A command is an item to add. Edit `apply` while the page is open: the commands are replayed. */
+export const list: MachineDefinition<readonly string[], string, number> = developmentMode(
+  defineMachine({
+    name: 'shopping list',
+    initial: [] as readonly string[],
+    apply: (items: readonly string[], item: string) => ({ state: [...items, item], result: items.length + 1 }),
+  }),
+);

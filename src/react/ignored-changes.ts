@@ -9,44 +9,36 @@ const isSameSource = (one: unknown, other: unknown): boolean =>
   Object.is(one, other) || (typeof one === 'function' && typeof other === 'function' && String(one) === String(other));
 
 export class IgnoredChanges {
-  readonly #open: unknown;
-  readonly #options: object | null;
+  readonly #options: object;
+  readonly #edition: object;
   readonly #warned = new Set<string>();
   /** Whether the group is open with a machine that is not in development mode. */
   #hasFixedCode = false;
 
-  /** Takes the arguments with which the hook has opened the group. */
-  constructor(open: unknown, options: object | null) {
-    this.#open = open;
-    this.#options = options;
+  /**
+   * @param options those with which the hook has opened the group
+   * @param edition an object that each hot update of the component replaces
+   */
+  constructor(options: object | null, edition: object) {
+    this.#options = options ?? {};
+    this.#edition = edition;
   }
 
   opened({ internals }: { readonly internals?: { readonly machine: { readonly onEdit?: unknown } } }): void {
     this.#hasFixedCode = internals?.machine.onEdit === undefined;
   }
 
-  /** Compares the options of a render with the first ones. */
-  rendered(options: object | null): void {
-    const first = this.#options;
-    if (first === null || options === null) return;
+  /** Compares a render with the one that has opened the group. */
+  rendered(given: object | null, edition: object): void {
+    const [first, options] = [this.#options, given ?? {}];
     const names = Object.keys(options).filter((name) => name !== 'machine' && !followed.includes(name));
     for (const name of ignoredOptions(first, options, names, isSameSource)) {
       warnOnce(this.#warned, `useOpenGroup keeps its first \`${name}\`: change \`key\` to open the group again`);
     }
-    if (ignoredOptions(first, options, ['machine']).length > 0) this.#warnAboutMachine();
-  }
-
-  /**
-   * Called whenever the hook's effect runs. Only a hot update runs it again for an open group with another function.
-   * The hook cannot see which machine that function would pass, unless the machine is among the options.
-   */
-  mounted(open: unknown): void {
-    const isVisible = this.#options !== null && 'machine' in this.#options;
-    if (this.#hasFixedCode && !isVisible && open !== this.#open) this.#warnAboutMachine();
-  }
-
-  #warnAboutMachine(): void {
-    const remedy = 'if the new one differs, reload, or use developmentMode';
-    warnOnce(this.#warned, `useOpenGroup keeps its first \`machine\`: ${remedy}`);
+    // If `open` supplies the machine itself, any hot update of the component may have changed it.
+    const mayBeEdited = !('machine' in first) && this.#hasFixedCode && edition !== this.#edition;
+    if (mayBeEdited || ignoredOptions(first, options, ['machine']).length > 0) {
+      warnOnce(this.#warned, 'useOpenGroup keeps its first `machine`: reload if it differs, or use developmentMode');
+    }
   }
 }

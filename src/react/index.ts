@@ -303,10 +303,12 @@ export function useOpenGroup<State, Command, Result, Value>(
   // Store the key with the outcome: after a key change, the component renders once before the effect resets it.
   const [known, setKnown] = useState<{ readonly key: string; readonly outcome: Outcome } | null>(null);
   const attempts = useRef(new Map<string, OpenAttempt<OpenedGroup>>());
+  // Only a hot update computes this again. Under StrictMode, it does not run the effects again.
+  const edition = useMemo(() => ({}), []);
   const newest = useRef({ open, options, key });
   useEffect(() => {
     newest.current = { open, options, key };
-    attempts.current.get(key)?.ignored.rendered(options);
+    attempts.current.get(key)?.ignored.rendered(options, edition);
   });
   useEffect(() => {
     const all = attempts.current;
@@ -324,13 +326,12 @@ export function useOpenGroup<State, Command, Result, Value>(
       return {
         opened: callOpen(call as (given?: object) => Promise<OpenedGroup>, passed, { waiting, signal }),
         ending,
-        ignored: new IgnoredChanges(call, ofCall),
+        ignored: new IgnoredChanges(ofCall, edition),
         users: 0,
       };
     };
     const attempt = all.get(key) ?? start();
     all.set(key, attempt);
-    attempt.ignored.mounted(newest.current.open);
     attempt.users++;
     let isWanted = true;
     attempt.opened.then(

@@ -1,5 +1,5 @@
 /** The state machine of a board. Browsers, server rendering and the SQL mirror all run it. */
-import { defineMachine } from 'flotilla';
+import { defineMachine, developmentMode } from 'flotilla';
 
 export const cards = ['1', '2', '3', '5', '8', '13', '21', '?'];
 
@@ -17,22 +17,24 @@ export type Command =
 
 const initial: Round = { story: '', votes: {}, isRevealed: false };
 
-export const poker = defineMachine({
-  name: 'planning-poker',
-  initial,
-  // A facilitator reveals only after voting, so as not to follow the others. A `reader` can propose nothing.
-  may: (round: Round, { op }: Command, { id, role }) =>
-    op === 'vote' || (role === 'facilitator' && (op === 'start' || id in round.votes)),
-  apply(round: Round, command: Command, { author }) {
-    switch (command.op) {
-      case 'start':
-        return { state: { ...initial, story: String(command.story).slice(0, 200) }, result: null };
-      case 'vote':
-        if (!cards.includes(command.card)) throw new Error('There is no such card.');
-        if (round.isRevealed) throw new Error('The cards are already revealed.');
-        return { state: { ...round, votes: { ...round.votes, [author.id]: command.card } }, result: null };
-      case 'reveal':
-        return { state: { ...round, isRevealed: true }, result: null };
-    }
-  },
-});
+export const poker = developmentMode(
+  defineMachine({
+    name: 'planning-poker',
+    initial,
+    // A facilitator reveals only after voting, so as not to follow the others. A `reader` can propose nothing.
+    may: (round: Round, { op }: Command, { id, role }) =>
+      op === 'vote' || (role === 'facilitator' && (op === 'start' || id in round.votes)),
+    apply(round: Round, command: Command, { author }) {
+      switch (command.op) {
+        case 'start':
+          return { state: { ...initial, story: String(command.story).slice(0, 200) }, result: null };
+        case 'vote':
+          if (!cards.includes(command.card)) throw new Error('There is no such card.');
+          if (round.isRevealed) throw new Error('The cards are already revealed.');
+          return { state: { ...round, votes: { ...round.votes, [author.id]: command.card } }, result: null };
+        case 'reveal':
+          return { state: { ...round, isRevealed: true }, result: null };
+      }
+    },
+  }),
+);

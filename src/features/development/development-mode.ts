@@ -1,5 +1,5 @@
 /** `developmentMode`: hot reloading of a state machine. Pages that do not import it do not download this folder. */
-import { callOptions, validator } from '../../arguments.ts';
+import { callOptions, invalid, validator } from '../../arguments.ts';
 import { type MachineDefinition, validateMachine } from '../../machine/machine.ts';
 import { EditableMachine } from './editable-machine.ts';
 import type { AnyDefinition } from './edition.ts';
@@ -33,7 +33,7 @@ function editableMachines(): Map<string, EditableMachine> {
  * In production, this function returns `machine` itself. It is active only in a page on `localhost` that is not a
  * production build, and in a process with `NODE_ENV=development`. The machine's name then ends with ` (development)`,
  * so it opens only groups that were created in development mode: any other group fails with WRONG_MACHINE.
- * @throws RaftError INVALID_ARGUMENT
+ * @throws RaftError INVALID_ARGUMENT, also for a machine that keeps its state in a database of its own
  */
 export function developmentMode<Machine extends MachineDefinition<unknown, unknown, unknown>>(
   machine: Machine,
@@ -46,6 +46,8 @@ export function developmentMode<Machine extends MachineDefinition<unknown, unkno
       (given) => Array.isArray(given) && given.every(isHostName),
     ),
   })(options);
+  if ('openStore' in code)
+    throw invalid('`developmentMode` cannot replay commands into the database of a persistent machine');
   if (code.onEdit !== undefined || !isDevelopment(hosts)) return machine;
   const machines = editableMachines();
   if (machines.get(code.name)?.edit(code) !== true) machines.set(code.name, new EditableMachine(code));

@@ -7,10 +7,14 @@ import { append, type Journal, readStep } from './journal.ts';
 import { ReplayingInstance } from './replaying-instance.ts';
 
 /**
- * Ends the name of the machine. Members refuse a machine with another name, so development groups and other groups
- * never share a member, even with released code or a server.
+ * Returns the name of a machine in development mode. Members refuse a machine with another name, so development groups
+ * and other groups never share a member, even with released code or a server. An edit that adds or removes `may`
+ * changes the name too, because members would then ignore the group's earlier entries.
  */
-const suffix = ' (development)';
+function nameOf({ name, hasPeople }: AnyDefinition): string {
+  const suffix = `${hasPeople?.(1) === true ? ' with access control' : ''} (development)`;
+  return name.slice(0, maxMachineNameLength - suffix.length) + suffix;
+}
 
 /** Describes what cannot change in an open group: the version, and which versions have access control. */
 const fixedPartOf = ({ version, hasPeople }: AnyDefinition): string =>
@@ -26,7 +30,7 @@ export class EditableMachine implements AnyDefinition {
   #edition: Edition;
 
   constructor(code: AnyDefinition) {
-    this.name = code.name.slice(0, maxMachineNameLength - suffix.length) + suffix;
+    this.name = nameOf(code);
     this.version = code.version;
     this.hasPeople = code.hasPeople;
     this.#edition = new Edition(code);

@@ -167,6 +167,16 @@ test('a new version asks for a reload, and its upgrade is replayed in order', as
   expect(group.state).toEqual(['a', 'edited', 'B']);
 });
 
+test('adding `may` needs a new group, and a machine with its own database is refused', async () => {
+  const tabs = new Tabs();
+  const host = tabs.open(0);
+  const { invite } = await tabs.opened(host.create(edit(), signalingUrl));
+  host.close();
+  const guarded = edit(undefined, { may: 'editor' });
+  await expect(tabs.outcome(tabs.open(0).join(guarded, invite))).rejects.toMatchObject({ code: 'WRONG_MACHINE' });
+  expect(() => developmentMode(Object.assign(plain(), { openStore: () => null }))).toThrow('persistent machine');
+});
+
 test('a byte machine is replayed too', async () => {
   const times = (factor: number) =>
     developmentMode(
