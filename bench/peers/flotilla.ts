@@ -55,9 +55,12 @@ const group =
     ? new ThreeCores()
     : await ThreeMembers.found(counter, layer === 'wire' ? throughWireFormat : undefined);
 
-await group.commit(newCommands(workload['warm-up']), workload['in-flight']);
 if (globalThis.gc === undefined) throw new Error('the benchmark needs --expose-gc');
-globalThis.gc();
+// V8 specializes its code for the callbacks of the first `commit`, and compiles it again during the second.
+for (let i = 0; i < 2; i++) {
+  await group.commit(newCommands(workload['warm-up'] / 2), workload['in-flight']);
+  globalThis.gc();
+}
 const before = process.cpuUsage();
 await group.commit(newCommands(workload.commands), workload['in-flight']);
 const { user, system } = process.cpuUsage(before);

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { middleOf, progress, quantile } from '../../scripts/shared/figures.ts';
 import type { Measure } from '../measure.ts';
 
-const workload = ['--warm-up=50000', '--commands=200000', '--in-flight=256', '--command-bytes=128'];
+const workload = ['--warm-up=100000', '--commands=200000', '--in-flight=256', '--command-bytes=128'];
 
 const folder = fileURLToPath(new URL('.', import.meta.url));
 /** Where Debian's packages install the sources of Go libraries. */

@@ -27,8 +27,10 @@ type Group interface {
 // Run prints the processor time of all threads per command, in microseconds.
 func Run(group Group) {
 	flag.Parse()
-	group.Commit(*warmUp, *inFlight)
-	runtime.GC()
+	for i := 0; i < 2; i++ {
+		group.Commit(*warmUp/2, *inFlight)
+		runtime.GC()
+	}
 	before := processorMicroseconds()
 	group.Commit(*commands, *inFlight)
 	spent := processorMicroseconds() - before
