@@ -172,6 +172,9 @@ export function byteCodec<State>(
   };
 }
 
+/** The stored form of every empty result. Applications only receive copies of it. */
+const emptyResult = new Uint8Array(0);
+
 function instanceOf<State>(
   machine: PeopleByteMachine<State>,
   may: May<State, Uint8Array> | undefined,
@@ -188,7 +191,8 @@ function instanceOf<State>(
       checkPermission(may, machine.state, body, context.author);
       const result = machine.apply(body, context as AuthoredContext);
       // Copy the result twice: it may be a view into the machine's memory, and the application may mutate `result`.
-      return { result: new Uint8Array(result), value: new Uint8Array(result) };
+      const copy = new Uint8Array(result);
+      return { result: copy, value: copy.length === 0 ? emptyResult : new Uint8Array(result) };
     },
     upgrade: (version) => machine.upgrade?.(version),
     snapshot: () => machine.snapshot(),

@@ -27,6 +27,8 @@ export type SequenceCheck =
   | { readonly kind: 'early'; readonly expected: number }
   | { readonly kind: 'forgotten' };
 
+const nextInOrder: SequenceCheck = { kind: 'next' };
+
 /** The outcome of a proposal and its log index. The value stays encoded, so that callers cannot mutate it. */
 export interface SessionOutcome {
   readonly index: Index;
@@ -146,7 +148,7 @@ export class Sessions {
     const last = this.#sessions.get(session)?.last ?? 0;
     if (last === 0 && this.isForgotten(session)) return { kind: 'forgotten' };
     if (sequence <= last) return { kind: 'repeated' };
-    return sequence > last + 1 ? { kind: 'early', expected: last + 1 } : { kind: 'next' };
+    return sequence > last + 1 ? { kind: 'early', expected: last + 1 } : nextInOrder;
   }
 
   /**
