@@ -52,7 +52,7 @@ export function transportOver(router: Router): CustomTransport {
     addChannel: (options) => {
       const read = validateChannelOptions(options);
       if (isClosed) throw new RaftError('CLOSED', 'this transport is closed: create a new one');
-      return router.addChannel(read);
+      return router.addChannel({ ...read, send: read.send.bind(options) });
     },
     status: () => router.status(),
     close: () => {

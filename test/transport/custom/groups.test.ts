@@ -90,6 +90,22 @@ test('messages wait for the promise of `send`', async () => {
   expect(overlaps).toBe(0);
 });
 
+test('`send` may be a method', async () => {
+  class Sink {
+    readonly #messages: Uint8Array[] = [];
+    send(message: Uint8Array): void {
+      this.#messages.push(message);
+    }
+    get count(): number {
+      return this.#messages.length;
+    }
+  }
+  const [transport, sink] = [newTransport(), new Sink()];
+  transport.addChannel(sink);
+  await until(() => sink.count > 0 || transport.status().problem);
+  expect(transport.status().problem).toBeNull();
+});
+
 test('invalid channels and transports are rejected', async () => {
   const transport = newTransport();
   const send = (): void => undefined;
