@@ -10,7 +10,7 @@ import { checkMayChangeMembers, type SomeReplica } from './replica.ts';
 
 type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'withMembership'>;
 
-/** Returns the code that sends membership requests. A page downloads it at the first request. @internal */
+/** Returns the code that sends membership requests. A page downloads it at the first request. */
 export type LoadMembership = () => typeof requestChange | Promise<typeof requestChange>;
 
 /** Options of a membership change. */
