@@ -264,7 +264,7 @@ async function openDatabase(
       return { database: await openMemory() };
     }
     if (storage !== 'indexeddb') {
-      return { database: await (await import('./custom-database.ts').catch(notLoaded)).lockDatabase(storage) };
+      return { database: await import('./custom-database.ts').then((code) => code.lockDatabase(storage), notLoaded) };
     }
     const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };
