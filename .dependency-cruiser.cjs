@@ -41,7 +41,7 @@ const tools = {
   testing: [...belowFeatures, 'features', 'world', 'linearizability', 'simulation', 'trace'],
   'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'server', 'world'],
   devtools: ['core', 'encoding', 'machine', 'group', 'browser', 'trace', 'testing'],
-  playwright: [...belowHost, 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
+  playwright: [...belowHost, 'identity', 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
 };
 
 /** The same within `transport`: the contracts at its top know none of its folders. */

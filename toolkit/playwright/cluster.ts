@@ -1,15 +1,27 @@
 /** A test cluster in real tabs: the members' pages, and the servers and browsers that they need. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright';
+import { invalid } from '../../src/arguments.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { HostId } from '../../src/ids.ts';
-import { type AppliedState, bandwidthOf, Cluster, namesOf, type PathFault, type Undo } from '../testing/cluster.ts';
+import {
+  type AppliedState,
+  bandwidthOf,
+  Cluster,
+  type ClusterServer,
+  namesOf,
+  type PathFault,
+  type Undo,
+} from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import type { BrowserProfile } from './browser.ts';
 import { TabMember } from './member.ts';
 import { announceName, type PageFaults } from './pages/protocol.ts';
 import { addressOf, type ClusterOptions, type ClusterSurroundings, type JoinOptions } from './options.ts';
+import { readServerOption } from './server-options.ts';
+import { ServerProcess } from './server-process.ts';
 import { type PageServer, readScript, servePage, SignalingUnderTest } from './servers.ts';
+import { checkServerOf, TabServer } from './tab-server.ts';
 
 /**
  * The range of the polling interval, in milliseconds. The interval backs off, because each poll uses CPU in the pages.
@@ -32,6 +44,9 @@ export class TabCluster<State, Command, Result> extends Cluster<
   override timeoutMs: number;
   /** The test's signaling server. Use `url` to connect Node members or to open rooms, and `down()` to stop it. */
   declare readonly signaling: Cluster<State, Command, Result>['signaling'] & { readonly url: string };
+  /** The server that hosts the group, if it has one. Network faults accept it in place of a member. */
+  readonly server: TabServer;
+  readonly #process: ServerProcess | null;
   readonly #options: ClusterOptions<State, Command, Result>;
   readonly #surroundings: ClusterSurroundings;
   readonly #signaling: SignalingUnderTest;
@@ -39,12 +54,17 @@ export class TabCluster<State, Command, Result> extends Cluster<
   readonly #hook: string;
   readonly #profiles: BrowserProfile[] = [];
   /** The members that are disconnected from all hosts. A member is listed once per active fault. */
-  readonly #isolated: Member<State, Command, Result>[] = [];
+  readonly #isolated: (Member<State, Command, Result> | ClusterServer)[] = [];
 
   private constructor(
     options: ClusterOptions<State, Command, Result>,
     surroundings: ClusterSurroundings,
-    parts: { readonly signaling: SignalingUnderTest; readonly pages: PageServer | null; readonly hook: string },
+    parts: {
+      readonly signaling: SignalingUnderTest;
+      readonly pages: PageServer | null;
+      readonly hook: string;
+      readonly process: ServerProcess | null;
+    },
   ) {
     super();
     this.#options = options;
@@ -53,6 +73,13 @@ export class TabCluster<State, Command, Result> extends Cluster<
     this.#signaling = parts.signaling;
     this.#pages = parts.pages;
     this.#hook = parts.hook;
+    this.#process = parts.process;
+    this.server = new TabServer({
+      process: parts.process,
+      timeoutMs: () => this.timeoutMs,
+      strike: (what, act) => this.step(what, act),
+      inflict: (what, begin) => this.inflict(what, begin),
+    });
     Object.assign(this.signaling, { url: parts.signaling.url });
   }
 
@@ -61,23 +88,35 @@ export class TabCluster<State, Command, Result> extends Cluster<
     options: ClusterOptions<State, Command, Result>,
     surroundings: ClusterSurroundings,
   ): Promise<TabCluster<State, Command, Result>> {
+    const server = readServerOption(options.server);
+    const servesPage = server !== null && ('command' in server || server.files !== undefined);
+    if (options.server === 'external' && options.url === undefined) {
+      throw invalid("{ server: 'external' } needs the `url` of a page that uses that server");
+    }
     const [signaling, pages, hook] = await Promise.all([
       SignalingUnderTest.start(),
-      options.url === undefined ? servePage() : null,
+      options.url === undefined && !servesPage ? servePage() : null,
       readScript('hook'),
     ]);
-    return new TabCluster(options, surroundings, { signaling, pages, hook });
+    return new TabCluster(options, surroundings, {
+      signaling,
+      pages,
+      hook,
+      process: server && new ServerProcess(server),
+    });
   }
 
-  /** Opens the initial members, and resolves when they all follow one leader. */
+  /** Starts the server, opens the initial members, and resolves when they all follow one leader. */
   begin(): Promise<void> {
     return this.step('open the group', async () => {
-      const { members: count = 3 } = this.#options;
+      const { members: count = 3, server } = this.#options;
+      await this.#process?.start(this.timeoutMs);
       const [first, ...others] = Array.from({ length: count }, () => this.addMember());
       if (first === undefined) return;
       await first.reopen();
+      if (server !== undefined) checkServerOf(this.#invite ?? '', this.server.address);
       await Promise.all(others.map((member) => member.reopen()));
-      await this.untilFormed();
+      await this.untilFormed(server !== undefined);
     });
   }
 
@@ -96,10 +135,16 @@ export class TabCluster<State, Command, Result> extends Cluster<
     const member: Member<State, Command, Result> = new TabMember({
       name,
       browser: () => this.#profileOf(member).open(),
-      group: () => ({ signaling: this.#signaling.url, invite: this.#invite }),
+      group: () => ({
+        signaling: this.#signaling.url,
+        invite: this.#invite,
+        ...(this.server.address && { server: this.server.address }),
+      }),
       address: (to) => {
         const site = `${isolation === 'none' ? 'all' : name}-${this.#profileOf(member).uses}`;
-        return addressOf(this.#options as ClusterOptions<never, never, never>, site, this.#pages?.url ?? '', to);
+        const served = this.#pages === null && { url: `http://localhost:${this.#process?.port}/` };
+        const options = { ...this.#options, ...(this.#options.url === undefined && served) };
+        return addressOf(options as ClusterOptions<never, never, never>, site, this.#pages?.url ?? '', to);
       },
       timeoutMs: () => this.timeoutMs,
       enter,
@@ -108,6 +153,16 @@ export class TabCluster<State, Command, Result> extends Cluster<
       disconnect: () => this.disconnect(member),
     });
     return member;
+  }
+
+  /** The recent output of the server; undefined if the cluster has not started one. @internal */
+  get serverLog(): string | undefined {
+    return this.#process?.log;
+  }
+
+  /** @internal */
+  protected override awakeServer(): ClusterServer | null {
+    return this.server.isAwake ? this.server : null;
   }
 
   /** The group's invite; null until the first member has opened the group. */
@@ -156,14 +211,15 @@ export class TabCluster<State, Command, Result> extends Cluster<
       links[other.host] = linkFaults(this.faultsBetween(member, other), this.faultsBetween(other, member));
     }
     const isIsolated = this.#isolated.includes(member);
-    return { links, isIsolated, clockMs: member.clockMs, seed: seed + this.members.indexOf(member) };
+    const server = linkFaults(this.faultsBetween(member, this.server), this.faultsBetween(this.server, member));
+    return { links, server, isIsolated, clockMs: member.clockMs, seed: seed + this.members.indexOf(member) };
   }
 
   /**
    * Disconnects a member from all other members, and also from processes outside the cluster, such as a server.
    * @internal
    */
-  protected override async disconnect(member: Member<State, Command, Result>): Promise<Undo> {
+  protected override async disconnect(member: Member<State, Command, Result> | ClusterServer): Promise<Undo> {
     this.#isolated.push(member);
     const undo = await super.disconnect(member);
     return async () => {
@@ -241,7 +297,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
       this.#profiles.map((profile) => (this.#isReusing ? browsers.giveBack(profile, origins) : profile.remove())),
     );
     this.#pages?.close();
-    await this.#signaling.close();
+    await Promise.all([this.#signaling.close(), this.#process?.remove()]);
   }
 }
 

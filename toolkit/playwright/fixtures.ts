@@ -13,6 +13,8 @@ import { BrowserPool } from './browser.ts';
 import { TabCluster } from './cluster.ts';
 import type { TabMember } from './member.ts';
 import type { ClusterOptions } from './options.ts';
+import type { ServerOption } from './server-options.ts';
+import type { TabServer } from './tab-server.ts';
 
 /** A tuple of at least `Count` members, so that a test can destructure them: `const [a, b, c] = group.members`. */
 type AtLeast<Count extends number, Member, Found extends readonly Member[] = readonly []> = number extends Count
@@ -26,15 +28,21 @@ export type OpenedCluster<State, Command, Result, Count extends number> = TabClu
   readonly members: AtLeast<Count, TabMember<State, Command, Result>>;
 };
 
+/** What differs in a cluster with a server: the leader is usually that server, and not a member. */
+export interface ServerLed<Member> {
+  /** Waits until the members follow one leader, and returns it. */
+  untilLeader(among?: readonly Member[]): Promise<Member | TabServer>;
+}
+
 /** The type of the `cluster` fixture: opens a group in real tabs. */
-export type OpenCluster = <
-  const Count extends number = 3,
-  State = Registers,
-  Command = RegisterCommand,
-  Result = KeyValueOutput,
->(
-  options?: ClusterOptions<State, Command, Result, Count>,
-) => Promise<OpenedCluster<State, Command, Result, Count>>;
+export interface OpenCluster {
+  <const Count extends number = 3, State = Registers, Command = RegisterCommand, Result = KeyValueOutput>(
+    options: ClusterOptions<State, Command, Result, Count> & { readonly server: ServerOption },
+  ): Promise<ServerLed<TabMember<State, Command, Result>> & OpenedCluster<State, Command, Result, Count>>;
+  <const Count extends number = 3, State = Registers, Command = RegisterCommand, Result = KeyValueOutput>(
+    options?: ClusterOptions<State, Command, Result, Count>,
+  ): Promise<OpenedCluster<State, Command, Result, Count>>;
+}
 
 /** The test-scoped fixtures of `test`. */
 export interface ClusterFixtures {
@@ -80,6 +88,8 @@ export const test: TestType<
       if (testInfo.status !== testInfo.expectedStatus) {
         await testInfo.attach('members.txt', { body: await cluster.describe(), contentType: 'text/plain' });
         await testInfo.attach('trace.jsonl', { body: await cluster.trace(), contentType: 'application/jsonl' });
+        const log = cluster.serverLog;
+        if (log !== undefined) await testInfo.attach('server.log', { body: log, contentType: 'text/plain' });
       }
       await cluster.end();
     }

@@ -9,8 +9,11 @@ export {
   type ClusterWorkerFixtures,
   type OpenCluster,
   type OpenedCluster,
+  type ServerLed,
 } from './fixtures.ts';
 export type { TabCluster } from './cluster.ts';
 export type { ClusterOptions, Enter, JoinOptions, PageAddress } from './options.ts';
 export type { TabMember } from './member.ts';
-export type { Cluster, ClusterMember, Fault } from '../testing/cluster.ts';
+export type { ServeOptions, ServerCommand, ServerOption } from './server-options.ts';
+export type { TabServer } from './tab-server.ts';
+export type { Cluster, ClusterMember, ClusterServer, Fault } from '../testing/cluster.ts';

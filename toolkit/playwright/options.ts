@@ -2,6 +2,7 @@
 import type { Page } from 'playwright';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { BrowserPool } from './browser.ts';
+import type { ServerOption } from './server-options.ts';
 
 /** Options of the `cluster` fixture. */
 export interface ClusterOptions<State, Command, Result, Count extends number = number> {
@@ -18,11 +19,17 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly isolation?: 'tab' | 'browser' | 'none';
   /**
    * The URL of your application. With a string, every member after the first gets the invite as the URL fragment. A
-   * function receives the invite and the URL of the test's signaling server, and returns the page URL. Unless
+   * function receives the invite and the addresses of the test's servers, and returns the page URL. Unless
    * `isolation` is `browser`, the host must be a localhost address, and is replaced with a subdomain of `localhost`.
    * Default: a built-in page with a machine of registers and lists.
    */
   readonly url?: string | ((to: PageAddress) => string);
+  /**
+   * The server that hosts the group. `true` or `{ files, port, data, args }` starts `flotilla serve`, and
+   * `{ command, port }` starts your own server. `external` uses the server that your page names, which is also what
+   * happens without this option.
+   */
+  readonly server?: ServerOption;
   /** Performs the steps that a user must take before your application opens its group, such as signing in. */
   readonly enter?: Enter;
   /** Your application's machine. Used only for type inference. */
@@ -52,6 +59,8 @@ export interface JoinOptions {
 export interface PageAddress {
   /** The WebSocket URL of the test's signaling server. */
   readonly signaling: string;
+  /** The address of the cluster's `flotilla serve`, if it has started one. It contains `#`, so encode it in a URL. */
+  readonly server?: string;
   /** The invite of the group; null for the first member, which creates it. */
   readonly invite: string | null;
 }
@@ -81,6 +90,7 @@ export function addressOf(
   if (typeof url !== 'function' && to.invite !== null) address.hash = to.invite;
   if (url === undefined) {
     address.searchParams.set('signaling', to.signaling);
+    if (to.server !== undefined) address.searchParams.set('server', to.server);
     if (outbox) address.searchParams.set('outbox', '');
     if (snapshotEntries !== undefined) address.searchParams.set('snapshotEntries', String(snapshotEntries));
   }

@@ -10,6 +10,7 @@ import type { Index } from '../../src/core/types.ts';
 import type { GroupMetrics } from '../../src/group/metrics.ts';
 import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
+import { anyVersion } from '../../src/machine/log-command.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 
 /** An injected fault. It stays active until it is undone. */
@@ -79,6 +80,12 @@ export interface ClusterMember<State, Command, Result> {
   jumpClock(milliseconds: number): Promise<Fault>;
 }
 
+/** The server that hosts a group in real tabs. Network faults accept it in place of a member. */
+export interface ClusterServer {
+  /** The server's name in reports. */
+  readonly name: 'server';
+}
+
 /** Removes a fault. */
 export type Undo = () => Promise<void> | void;
 
@@ -118,6 +125,24 @@ export function votersAmong(members: number): number {
   return members <= 2 ? Math.min(members, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
 }
 
+/** Returns the members that only store the log: servers and always-on members. */
+const serversIn = ({ member }: GroupStatus): GroupStatus['member']['members'] =>
+  member.members.filter(({ machineVersion }) => machineVersion === anyVersion);
+
+/**
+ * Returns whether the group has the voters that the default policy settles on. Beside one server, one browser votes.
+ * @param needsServer whether to wait for the group's server even if it is unreachable or refuses the group
+ */
+function hasTargetVoters(status: GroupStatus, needsServer: boolean): boolean {
+  const { members } = status.member;
+  const servers = serversIn(status).length;
+  const mayBeHosted = status.server?.problem === null && status.signalingProblem === undefined;
+  if (status.server?.isKept === false && (needsServer || mayBeHosted)) return false;
+  const withServers = Math.min(members.length, defaultVoterPolicy.voters, Math.max(2, 2 * servers - 1));
+  const voters = members.filter(({ kind }) => kind === 'voter').length;
+  return voters === (servers === 0 ? votersAmong(members.length) : withServers);
+}
+
 /**
  * A group under test, with fault injection and wait helpers. `flotilla/testing` implements it in memory with virtual
  * time, and `flotilla/playwright` in real tabs, so one test scenario can run on both.
@@ -132,7 +157,7 @@ export abstract class Cluster<
   readonly members: readonly Member[] = [];
   /** The timeout of every wait, in milliseconds. A test can change it at any time. */
   abstract timeoutMs: number;
-  readonly #networkFaults = new Set<NetworkFault<Member>>();
+  readonly #networkFaults = new Set<NetworkFault<Member | ClusterServer>>();
   readonly #activeFaults = new Set<Fault>();
 
   /** Creates a member without opening it. */
@@ -148,6 +173,11 @@ export abstract class Cluster<
   /** Stops the signaling server, and returns a function that restarts it. */
   protected abstract stopSignaling(): Undo;
 
+  /** Returns the server that may lead the group; null if there can be none, or it is stopped or frozen. @internal */
+  protected awakeServer(): ClusterServer | null {
+    return null;
+  }
+
   /** Runs an action as a named step of the test report, if the runner has one. */
   protected step(_name: string, act: () => Promise<void>): Promise<void> {
     return act();
@@ -160,14 +190,17 @@ export abstract class Cluster<
     return member;
   }
 
-  /** Waits until the initial members have joined, follow one leader, and have the target number of voters. */
-  protected async untilFormed(): Promise<void> {
+  /**
+   * Waits until the initial members have joined, follow one leader, and have the target number of voters.
+   * @param needsServer whether the group's server must host it
+   */
+  protected async untilFormed(needsServer = false): Promise<void> {
     await this.#wait('all members have joined and the target number of voters is reached', this.#awake, (statuses) =>
       statuses.every(
-        ({ phase, member: { members } }) =>
-          phase === 'running' &&
-          members.length === statuses[0]?.member.members.length &&
-          members.filter(({ kind }) => kind === 'voter').length === votersAmong(members.length),
+        (status) =>
+          status.phase === 'running' &&
+          status.member.members.length === statuses[0]?.member.members.length &&
+          hasTargetVoters(status, needsServer),
       ),
     );
     await this.untilLeader();
@@ -211,7 +244,7 @@ export abstract class Cluster<
     return fault;
   }
 
-  async #disturb(fault: NetworkFault<Member>): Promise<Undo> {
+  async #disturb(fault: NetworkFault<Member | ClusterServer>): Promise<Undo> {
     this.#networkFaults.add(fault);
     await this.networkChanged();
     return () => {
@@ -221,21 +254,21 @@ export abstract class Cluster<
   }
 
   /** Returns the active network faults on the path from `from` to `to`. */
-  protected faultsBetween(from: Member, to: Member): readonly PathFault[] {
+  protected faultsBetween(from: Member | ClusterServer, to: Member | ClusterServer): readonly PathFault[] {
     return [...this.#networkFaults].filter((fault) => fault.concerns(from, to));
   }
 
   /** Disconnects a member from all others. */
-  protected disconnect(member: Member): Promise<Undo> {
+  protected disconnect(member: Member | ClusterServer): Promise<Undo> {
     return this.#disturb({ isCut: true, concerns: (from, to) => from === member || to === member });
   }
 
   /**
    * Partitions the network so that members on different sides cannot reach each other. Unlisted members are unaffected.
    */
-  partition(...sides: readonly (readonly Member[])[]): Promise<Fault> {
-    const sideOf = (member: Member): number => sides.findIndex((side) => side.includes(member));
-    const concerns = (from: Member, to: Member): boolean => {
+  partition(...sides: readonly (readonly (Member | ClusterServer)[])[]): Promise<Fault> {
+    const sideOf = (member: Member | ClusterServer): number => sides.findIndex((side) => side.includes(member));
+    const concerns = (from: Member | ClusterServer, to: Member | ClusterServer): boolean => {
       const [one, other] = [sideOf(from), sideOf(to)];
       return one >= 0 && other >= 0 && one !== other;
     };
@@ -246,18 +279,18 @@ export abstract class Cluster<
    * Blocks everything that `from` sends to `to`. The opposite direction keeps working until the link times out, after
    * about 5 s. If the fault is undone before that, the blocked messages are delivered.
    */
-  cut(from: Member, to: Member): Promise<Fault> {
-    const concerns = (sender: Member, receiver: Member): boolean => sender === from && receiver === to;
+  cut(from: Member | ClusterServer, to: Member | ClusterServer): Promise<Fault> {
+    const concerns = (sender: unknown, receiver: unknown): boolean => sender === from && receiver === to;
     return this.inflict(`cut ${from.name} → ${to.name}`, () => this.#disturb({ isCut: true, concerns }));
   }
 
   /** Disconnects a member from all other members, in both directions. */
-  isolate(member: Member): Promise<Fault> {
+  isolate(member: Member | ClusterServer): Promise<Fault> {
     return this.inflict(`isolate ${member.name}`, () => this.disconnect(member));
   }
 
   /** Adds `milliseconds` of latency between two members, in each direction. */
-  slow(one: Member, other: Member, milliseconds: number): Promise<Fault> {
+  slow(one: Member | ClusterServer, other: Member | ClusterServer, milliseconds: number): Promise<Fault> {
     return this.inflict(`slow ${one.name} ↔ ${other.name} by ${milliseconds} ms`, () =>
       this.#disturb({ delayMs: milliseconds, concerns: between(one, other) }),
     );
@@ -267,7 +300,7 @@ export abstract class Cluster<
    * Simulates packet loss between two members. Links are reliable, so loss appears as retransmission delay.
    * @param share the fraction of packets that are lost, from 0 to 1
    */
-  lossy(one: Member, other: Member, share: number): Promise<Fault> {
+  lossy(one: Member | ClusterServer, other: Member | ClusterServer, share: number): Promise<Fault> {
     return this.inflict(`lose ${100 * share} % of the packets ${one.name} ↔ ${other.name}`, () =>
       this.#disturb({ loss: share, concerns: between(one, other) }),
     );
@@ -278,7 +311,7 @@ export abstract class Cluster<
    * transfers, as on a real link. If several limits apply, the lowest is used.
    * @param bytesPerSecond a positive whole number; 16,000 is 128 kbit/s
    */
-  async throttle(one: Member, other: Member, bytesPerSecond: number): Promise<Fault> {
+  async throttle(one: Member | ClusterServer, other: Member | ClusterServer, bytesPerSecond: number): Promise<Fault> {
     integerInRange(1)(bytesPerSecond, 'bytesPerSecond');
     return this.inflict(`throttle ${one.name} ↔ ${other.name} to ${bytesPerSecond} bytes/s`, () =>
       this.#disturb({ bytesPerSecond, concerns: between(one, other) }),
@@ -308,20 +341,25 @@ export abstract class Cluster<
 
   /**
    * Waits until one of the given members is the leader and the others follow it, and returns the leader. By default it
-   * considers all members that are open and not frozen.
+   * considers all members that are open and not frozen. If they follow the group's server, the result is that server.
    */
   async untilLeader(among: readonly Member[] = this.#awake): Promise<Member> {
-    let leader: Member | undefined;
+    let leader: Member | ClusterServer | undefined;
     await this.#wait(`${namesOf(among)} follow one leader`, among, (statuses) => {
       const place = statuses.findIndex(({ member }) => member.role === 'leader');
       const found = statuses[place]?.member;
       leader = among[place];
+      const server = this.awakeServer();
+      if (server !== null && followServer(statuses)) {
+        leader = server;
+        return true;
+      }
       return statuses.every(
         ({ phase, member }) => phase === 'running' && member.leader === found?.id && member.term === found.term,
       );
     });
     if (leader === undefined) throw new Error('untilLeader needs at least one member');
-    return leader;
+    return leader as Member;
   }
 
   /** Waits until the given members (default: all open, unfrozen members) have committed the log up to `index`. */
@@ -375,10 +413,20 @@ export abstract class Cluster<
     if (!one.isAwake) return `${one.name}  ${one.isOpen ? 'frozen' : 'closed'}`;
     const answer = await this.statusOf(one).catch(String);
     if (typeof answer === 'string') return `${one.name}  ${answer}`;
-    const { phase, member, noLeader } = answer;
+    const { phase, member, noLeader, server } = answer;
     const place = `${member.role} of term ${member.term}, log ${member.lastIndex}, applied ${member.applied}`;
-    return `${one.name}  ${[phase, place, noLeader].filter((part) => part !== null).join('; ')}`;
+    return `${one.name}  ${[phase, place, noLeader, server?.problem ?? null].filter((part) => part !== null).join('; ')}`;
   }
+}
+
+/** Returns whether there are members, and all are in contact with the same server as their leader. */
+function followServer(statuses: readonly GroupStatus[]): boolean {
+  const [first] = statuses;
+  if (first === undefined || !serversIn(first).some(({ id }) => id === first.member.leader)) return false;
+  return statuses.every(
+    ({ phase, quorum, member: { leader, term } }) =>
+      phase === 'running' && quorum.reached && leader === first.member.leader && term === first.member.term,
+  );
 }
 
 export function namesOf(members: readonly { readonly name: string }[]): string {

@@ -10,7 +10,7 @@ type Member = RegisterCluster['members'][number];
 export interface Scene {
   /** The cluster under test. */
   readonly cluster: RegisterCluster;
-  /** The current leader. */
+  /** The current leader. If a server leads the group, a member stands in for it, preferably the one that votes. */
   readonly leader: Member;
   /** The open members other than the leader. */
   readonly others: readonly Member[];
@@ -19,8 +19,18 @@ export interface Scene {
 }
 
 export async function sceneOf(cluster: RegisterCluster, random: Random): Promise<Scene> {
-  const leader = await cluster.untilLeader();
+  const found = await cluster.untilLeader();
+  const leader = cluster.members.includes(found) ? found : await votingMember(cluster);
   return { cluster, leader, others: cluster.members.filter((member) => member.isOpen && member !== leader), random };
+}
+
+async function votingMember({ members }: RegisterCluster): Promise<Member> {
+  const awake = members.filter(({ isAwake }) => isAwake);
+  const statuses = await Promise.all(awake.map((member) => member.status()));
+  const place = statuses.findIndex(({ member }) =>
+    member.members.some(({ id, kind }) => id === member.id && kind === 'voter'),
+  );
+  return awake[place] ?? first(awake);
 }
 
 /** Injects a fault into a cluster. `restore` removes it. */

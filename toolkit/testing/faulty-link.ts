@@ -1,8 +1,8 @@
 /**
  * A link layer that simulates a bad network: it cuts one or both directions, adds latency, loses packets, and limits
  * the bandwidth. Links are reliable, so no frame is lost from the middle of a lane: frames are held in order until the
- * fault allows them or the link closes. Each end's layer holds that end's outgoing frames. It can also hold incoming
- * frames, which cuts off a peer that has no layer, such as a server.
+ * fault allows them or the link closes. Each end's layer holds that end's outgoing frames. For a peer that has no
+ * layer, such as a server, it also holds and delays incoming frames.
  *
  * A bandwidth limit delays frames at the receiver, which must notice their parts arriving. The sender runs the same
  * limit only to count the frames as buffered for that time.
@@ -21,6 +21,7 @@ import {
   type LinkProgress,
 } from '../../src/transport/link.ts';
 import type { Timers } from '../../src/transport/timers.ts';
+import { RemoteEnd } from './remote-end.ts';
 import { Throttle } from './throttle.ts';
 
 /** The network faults on a link, as seen from one end. */
@@ -50,6 +51,8 @@ export interface FaultyLinkInit {
   /** Decides which packets are lost. */
   readonly random: Random;
   readonly faults: LinkFaults;
+  /** Whether the other end has no layer, so that this one must delay both directions. Default: false. */
+  readonly isOnlyLayer?: boolean;
 }
 
 /** Bytes of a frame that fit in one packet. */
@@ -96,6 +99,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   readonly #stopTimers: Record<Lane, (() => void) | null> = { control: null, bulk: null };
   readonly #outgoing: Throttle;
   readonly #incoming: Throttle;
+  readonly #remoteEnd: RemoteEnd | null;
   #faults: LinkFaults;
   /** The progress of the underlying link as last seen while receiving was not cut. */
   #visibleProgress: LinkProgress | undefined;
@@ -104,12 +108,13 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   /** This end's close reason, withheld from the other end while sending is cut; null if none is pending. */
   #heldLocalClose: LinkEnd | null = null;
 
-  constructor(link: Link, { timers, random, faults }: FaultyLinkInit) {
+  constructor(link: Link, { timers, random, faults, isOnlyLayer = false }: FaultyLinkInit) {
     super();
     this.#link = link;
     this.#timers = timers;
     this.#random = random;
     this.#faults = faults;
+    this.#remoteEnd = isOnlyLayer ? new RemoteEnd(timers) : null;
     const limit = (): number => (this.state === 'open' ? this.#faults.bytesPerSecond : Infinity);
     this.#outgoing = new Throttle(timers, limit);
     this.#incoming = new Throttle(timers, limit);
@@ -174,11 +179,16 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
 
   protected override transmit(frame: Uint8Array, lane: Lane): void {
     const held = this.#held[lane];
-    const { delayMs, loss } = this.#faults;
-    const due =
-      this.#timers.now() + delayMs + resendingMs(this.#random, loss, Math.ceil((frame.byteLength + 1) / packetBytes));
+    const transmissionMs = this.#remoteEnd?.transmissionMs(frame.byteLength, lane, this.#faults.bytesPerSecond) ?? 0;
+    const due = this.#timers.now() + transmissionMs + this.#latencyOf(frame);
     held.push({ frame: frame.slice(), due: Math.max(due, held.at(-1)?.due ?? 0) });
     this.#passOn(lane);
+  }
+
+  /** Returns the delay of a frame through latency and packet loss, in milliseconds. */
+  #latencyOf({ byteLength }: Uint8Array): number {
+    const { delayMs, loss } = this.#faults;
+    return delayMs + resendingMs(this.#random, loss, Math.ceil((byteLength + 1) / packetBytes));
   }
 
   #passOn(lane: Lane): void {
@@ -194,7 +204,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
         return;
       }
       held.shift();
-      this.#outgoing.send(first.frame.byteLength, lane, () => undefined);
+      if (this.#remoteEnd === null) this.#outgoing.send(first.frame.byteLength, lane, () => undefined);
     }
   }
 
@@ -204,12 +214,16 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
       if (this.#faults.isReceivingCut) this.#heldIncoming.push({ frame: copy, lane });
       else this.receive(copy, lane);
     };
-    this.#incoming.send(copy.byteLength, lane, deliver, () => this.progressed());
+    const arrive = (): void => this.#incoming.send(copy.byteLength, lane, deliver, () => this.progressed());
+    if (this.#remoteEnd === null) arrive();
+    else this.#remoteEnd.delay(this.#latencyOf(copy), arrive);
   }
 
   /** Handles the close of the underlying link, after the frames that the bandwidth limit still delays. */
   closed(end: LinkEnd): void {
-    this.#incoming.afterQueued(() => this.#closeUnlessCut(end));
+    const arrive = (): void => this.#incoming.afterQueued(() => this.#closeUnlessCut(end));
+    if (this.#remoteEnd === null) arrive();
+    else this.#remoteEnd.delay(0, arrive);
   }
 
   /** Closes this end. While receiving is cut, it stays open until the consent timeout. */

@@ -17,7 +17,10 @@ const options = {
   settings: { snapshots: { ...snapshots, entries }, raft: { ...raft, trailingEntries: Math.min(entries, 1000) } },
 };
 
+const server = given.get('server');
+const address = server === null ? { signaling: given.get('signaling') ?? '' } : { server };
+
 const group = hasInvite(location.href)
   ? await joinGroup({ ...options, invite: location.href })
-  : await createGroup({ ...options, signaling: given.get('signaling') ?? '' });
+  : await createGroup({ ...options, ...address });
 location.hash = group.invite;

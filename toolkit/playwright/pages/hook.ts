@@ -32,7 +32,7 @@ let random: Random = seededRandom(0);
 let group: AnyGroup | null = null;
 let groupFound: (opened: OpenedGroup) => void;
 const opened = new Promise<OpenedGroup>((resolve) => (groupFound = resolve));
-const layers: { readonly peer: HostId; readonly layer: FaultyLink }[] = [];
+const layers: { readonly peer: HostId; readonly isServer: boolean; readonly layer: FaultyLink }[] = [];
 const trace: { readonly at: number; readonly event: TraceEvent }[] = [];
 /** The number of oldest events that have been evicted from `trace`. */
 let forgotten = 0;
@@ -45,7 +45,8 @@ globalThis.Date = new Proxy(RealDate, {
   get: (target, name, receiver): unknown => (name === 'now' ? now : Reflect.get(target, name, receiver)),
 });
 
-function faultsTo(peer: HostId): LinkFaults {
+function faultsTo(peer: HostId, isServer: boolean): LinkFaults {
+  if (isServer && faults.server !== undefined) return faults.server;
   const cut = faults.isIsolated === true;
   return faults.links[peer] ?? { ...noFaults, isSendingCut: cut, isReceivingCut: cut };
 }
@@ -89,8 +90,10 @@ const agent: PageAgent & TestingHook = {
     agent.setFaults(given);
   },
   addLayer(link, peer, timers) {
-    const layer = new FaultyLink(link, { timers, random, faults: faultsTo(peer) });
-    layers.push({ peer, layer });
+    // Only a link to a server is bound to this kind of key. See `message-seal.ts`.
+    const isServer = link.binding.remote.startsWith('p-256 ');
+    const layer = new FaultyLink(link, { timers, random, faults: faultsTo(peer, isServer), isOnlyLayer: isServer });
+    layers.push({ peer, isServer, layer });
     return layer;
   },
   groupOpened(found) {
@@ -112,7 +115,7 @@ const agent: PageAgent & TestingHook = {
   },
   setFaults(given) {
     faults = given;
-    for (const { peer, layer } of layers) layer.setFaults(faultsTo(peer));
+    for (const { peer, isServer, layer } of layers) layer.setFaults(faultsTo(peer, isServer));
   },
   opened: () => opened,
   async call(name, ...given) {

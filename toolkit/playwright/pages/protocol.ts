@@ -16,6 +16,8 @@ export const announceName = 'flotillaTestingAnnounce';
 export interface PageFaults {
   /** The network faults, keyed by the id of the remote host. */
   readonly links: Readonly<Record<HostId, LinkFaults>>;
+  /** The network faults on the page's links to servers. */
+  readonly server?: LinkFaults;
   /** Whether the page is disconnected from all other hosts, including servers. */
   readonly isIsolated?: boolean;
   /** The offset added to the page's wall clock, in milliseconds. */

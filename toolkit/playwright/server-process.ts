@@ -1,0 +1,187 @@
+/** Runs the server of a `TabCluster` as a child process: `flotilla serve`, or the application's own command. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { RaftError } from '../../src/errors.ts';
+import type { ServeOptions, ServerCommand } from './server-options.ts';
+
+/** The arguments with which Node runs the `flotilla` command. Its sources, unlike the package, need a loader. */
+const flotilla = import.meta.url.endsWith('.ts')
+  ? ['--import', 'tsx', fileURLToPath(new URL('../../src/node/cli.ts', import.meta.url))]
+  : [fileURLToPath(new URL('../../src/node/cli.js', import.meta.url))];
+
+const maxLogLines = 1000;
+const pollMs = 50;
+const hasSignals = process.platform !== 'win32';
+
+interface Running {
+  readonly child: ChildProcess;
+  /** Resolves when the process has ended, and so has every process that shares its output. */
+  readonly ended: Promise<void>;
+}
+
+export class ServerProcess {
+  readonly #options: ServeOptions | ServerCommand;
+  readonly #log: string[] = [];
+  #running: Running | null = null;
+  #starting: Promise<void> | null = null;
+  #temporaryData: string | null = null;
+  #isRemoved = false;
+  /** The address that `flotilla serve` has printed, with its key. Empty for the application's own command. */
+  address = '';
+
+  constructor(options: ServeOptions | ServerCommand) {
+    this.#options = options;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  /** The server's port; 0 until `flotilla serve` has picked one. It stays the same after a restart. */
+  get port(): number {
+    return this.#options.port ?? (this.address === '' ? 0 : Number(new URL(this.address).port));
+  }
+
+  /** The most recent output of all runs of the server. */
+  get log(): string {
+    return this.#log.join('\n');
+  }
+
+  /**
+   * Starts the server unless it is running, and resolves when it accepts connections.
+   * @throws Error with the server's output if it exits first, or takes longer than `timeoutMs`
+   */
+  start(timeoutMs: number): Promise<void> {
+    return (this.#starting ??= this.#start(timeoutMs).finally(() => (this.#starting = null)));
+  }
+
+  async #start(timeoutMs: number): Promise<void> {
+    if (this.#running !== null) return;
+    const isOwnCommand = 'command' in this.#options;
+    if (this.port !== 0 && (await isListening(this.port))) {
+      throw new Error(`port ${this.port} is in use: stop that server, or test against it with { server: 'external' }`);
+    }
+    let hasPrintedAddress = false;
+    const command = await this.#command();
+    // A test that has timed out continues to run.
+    if (this.#isRemoved) throw new RaftError('CLOSED', 'the test has ended');
+    this.#spawn(command, (line) => {
+      const [, address] = /"event":"listening","address":"([^"]+)"/.exec(line) ?? [];
+      if (address === undefined || isOwnCommand) return;
+      this.address = address;
+      hasPrintedAddress = true;
+    });
+    const end = performance.now() + timeoutMs;
+    while (!(isOwnCommand ? await isListening(this.port) : hasPrintedAddress)) {
+      if (!this.isRunning || performance.now() > end) {
+        const why = this.isRunning ? `did not listen within ${timeoutMs} ms` : 'did not start';
+        await this.end('SIGKILL');
+        throw new Error(`the server ${why}:\n${this.log}`);
+      }
+      await sleep(pollMs);
+    }
+  }
+
+  async #command(): Promise<readonly string[]> {
+    if ('command' in this.#options) return this.#options.command;
+    const { files, data, args = [] } = this.#options;
+    const hasStore = args.some((argument) => /^--(postgres|data)(=|$)/.test(argument));
+    if (!hasStore && data === undefined) this.#temporaryData ??= await mkdtemp(join(tmpdir(), 'flotilla-server-'));
+    const directory = data ?? this.#temporaryData;
+    return [
+      ...[process.execPath, ...flotilla, 'serve', '--json', '--port', String(this.port)],
+      ...(directory === null ? [] : ['--data', directory]),
+      ...(files === undefined ? [] : ['--files', files]),
+      ...args,
+    ];
+  }
+
+  #spawn([program = '', ...args]: readonly string[], printed: (line: string) => void): void {
+    const isOwnCommand = 'command' in this.#options;
+    // The developer's database must not become the store of a test by accident.
+    const env = isOwnCommand ? process.env : { ...process.env, FLOTILLA_POSTGRES_URL: undefined };
+    const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: this.#hasProcessGroup });
+    const record = (line: string): void => {
+      if (this.#log.push(line) > maxLogLines) this.#log.shift();
+      printed(line);
+    };
+    for (const output of [child.stdout, child.stderr]) createInterface(output).on('line', record);
+    child.on('error', (error) => record(String(error)));
+    // Node does not kill child processes when it exits.
+    const kill = (): void => this.#signal('SIGKILL');
+    process.once('exit', kill);
+    const ended = new Promise<void>((resolve) => {
+      child.once('close', () => {
+        process.off('exit', kill);
+        this.#running = null;
+        resolve();
+      });
+    });
+    this.#running = { child, ended };
+  }
+
+  /** Whether signals go to a process group, because a command such as `npm start` runs the server as its child. */
+  get #hasProcessGroup(): boolean {
+    return hasSignals && 'command' in this.#options;
+  }
+
+  #signal(signal: NodeJS.Signals): void {
+    const pid = this.#running?.child.pid;
+    try {
+      if (pid !== undefined) process.kill(this.#hasProcessGroup ? -pid : pid, signal);
+    } catch {
+      // The process has just ended.
+    }
+  }
+
+  /**
+   * Suspends the process, and returns a function that resumes it.
+   * @throws RaftError NOT_SUPPORTED on Windows, CLOSED if the server is not running
+   */
+  freeze(): () => void {
+    const frozen = this.#running;
+    if (!hasSignals) throw new RaftError('NOT_SUPPORTED', 'Windows cannot freeze a process: use `isolate(server)`');
+    if (frozen === null) throw new RaftError('CLOSED', 'the server is not running: restart it first');
+    this.#signal('SIGSTOP');
+    return () => {
+      if (this.#running === frozen) this.#signal('SIGCONT');
+    };
+  }
+
+  /** Sends a signal, and resolves when the server has ended. A server that outlasts `timeoutMs` is killed. */
+  async end(signal: 'SIGTERM' | 'SIGKILL', timeoutMs?: number): Promise<void> {
+    const ended = this.#running?.ended;
+    this.#signal(signal);
+    // A frozen process handles the signal only when it resumes.
+    if (hasSignals) this.#signal('SIGCONT');
+    const timer = timeoutMs === undefined ? undefined : setTimeout(() => this.#signal('SIGKILL'), timeoutMs);
+    await ended;
+    clearTimeout(timer);
+  }
+
+  /** Kills the server, and deletes its data unless the test has supplied the directory. */
+  async remove(): Promise<void> {
+    this.#isRemoved = true;
+    await this.end('SIGKILL');
+    if (this.#temporaryData !== null) await rm(this.#temporaryData, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+async function isListening(port: number): Promise<boolean> {
+  const socket = connect({ host: 'localhost', port, autoSelectFamily: true });
+  try {
+    await once(socket, 'connect');
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
+}
