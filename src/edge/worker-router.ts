@@ -1,6 +1,7 @@
 /** The Worker's `fetch`: authorizes the requests of pages, and passes those that it accepts to the object of a name. */
 import { networkOf, type Refusal, unauthorized } from '../../signaling-server/admission.ts';
 import { RaftError } from '../errors.ts';
+import { encodeResponse, requestIn, requestProtocol } from '../features/server/socket-request.ts';
 import { NodeClock } from '../node/node-host.ts';
 import { type Advise, messageOf } from '../node/serve/server-settings.ts';
 import { pathOfName, type Route, routeOf } from '../server/names.ts';
@@ -11,7 +12,7 @@ import { checkedKeyOf, isSigned, namespaceOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
 import { ObjectClient } from './object-client.ts';
 import { refusedSocket } from './signaling-socket.ts';
-import { upgraded, type WorkerSocket } from './workers-runtime.ts';
+import { closeSocket, socketPair, upgraded, type WorkerSocket } from './workers-runtime.ts';
 
 /** One request, with what is needed to answer it. */
 interface Exchange {
@@ -49,7 +50,11 @@ export class WorkerRouter {
     const objects = new ObjectClient({ env, binding, clock: this.#clock, url: () => urlOf(this.#config, request) });
     const exchange = { request, env, name: route.name, access: this.#accessFor(env), objects };
     const isUpgrade = request.headers.get('upgrade')?.toLowerCase() === 'websocket';
-    if (route.kind === 'keep' || route.kind === 'join') return this.#pageRequest(exchange, route);
+    if (route.kind === 'keep' || route.kind === 'join') {
+      const carried = isUpgrade ? requestIn(request) : null;
+      if (carried === null) return this.#pageRequest(exchange, route);
+      return overSocket(await this.#pageRequest({ ...exchange, request: carried }, route));
+    }
     if (route.kind === 'link') return isUpgrade ? this.#link(exchange, route.ticket) : notFound();
     return isUpgrade ? this.#signaling(exchange) : this.#address(exchange);
   }
@@ -130,6 +135,15 @@ export class WorkerRouter {
     this.#advise('requests', `the name "${name}" failed a request: ${messageOf(error)}`);
     return 'this server cannot open its data at the moment';
   }
+}
+
+/** Answers a request that a page has sent as a WebSocket handshake. */
+async function overSocket(response: Response): Promise<Response> {
+  const { client, server } = socketPair();
+  server.accept();
+  server.send(await encodeResponse(response));
+  closeSocket(server);
+  return upgraded(client, { 'sec-websocket-protocol': requestProtocol });
 }
 
 /** A page with a token offers subprotocols, and a browser fails the connection unless the server selects one. */

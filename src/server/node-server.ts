@@ -254,7 +254,8 @@ export class NodeServer implements FlotillaServer {
       return true;
     }
     const route = routeOf(path);
-    if (route?.kind !== 'signaling' && route?.kind !== 'link') return false;
+    if (route === null) return false;
+    if (route.kind === 'keep' || route.kind === 'join') return this.#router.requestOverSocket(route, request, head);
     this.#router.upgrade(route, request, head);
     return true;
   }

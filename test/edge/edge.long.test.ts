@@ -11,6 +11,7 @@ import { openRoom } from '../../src/node/index.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { released } from '../released/released-code.ts';
+import { requestOverSocket } from '../server/socket-requests.ts';
 import { list, listBy, signedList } from './machines.ts';
 import { browser, createHosted, type List, open } from './pages.ts';
 import type { Mirrored } from './test-worker.ts';
@@ -192,4 +193,14 @@ test.each(['3c4d2b2', 'c04ba8e1'])('objects of the example of %s keep their data
   const foreign = moved(old.unused).replace('unused', 'board');
   const statuses = await Promise.all([moved(old.board), address, foreign].map((each) => register(each, invite)));
   expect(statuses).toEqual([204, 204, 400]);
+});
+
+test('hosts a group that a page registers over a WebSocket', async () => {
+  const workerd = await Workerd.start({ entry: example });
+  const address = await workerd.address('/g/board');
+  const [url = '', key = ''] = address.split('#');
+  const { invite } = await createHosted(address);
+  const body = await sealForServer(key, new TextEncoder().encode(invite));
+  expect((await requestOverSocket(`${url}/keep`, body))?.status).toBe(204);
+  expect((await requestOverSocket(`${url}/keep`, body.slice(1)))?.status).toBe(400);
 });

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
+import { PolicyFailure } from './policy-fallback.ts';
 import { sealForServer } from './server-public-key.ts';
 import { postToServer } from './server-request.ts';
 import { TokenFailure } from '../../transport/signaling/access-token.ts';
@@ -56,6 +57,7 @@ export function registerWithServer(
     stopTimer = clock.every(timeoutMs, () => request.abort());
     const problem = await post(request).catch((error: unknown) => {
       if (error instanceof TokenFailure) return 'this page could not get an access token';
+      if (error instanceof PolicyFailure) return "this site's Content Security Policy (connect-src) blocks the request";
       return error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached';
     });
     if (isCancelled) return;

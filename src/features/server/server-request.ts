@@ -2,6 +2,7 @@
 import { after, type Clock } from '../../clock.ts';
 import { askToken, tokenFor, withQueryToken } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
+import { unlessBlocked } from './policy-fallback.ts';
 
 export interface ServerRequest {
   /** The server's WebSocket address. */
@@ -17,7 +18,7 @@ export interface ServerRequest {
 
 /**
  * Sends an authenticated POST, and resolves with the response, whatever its status.
- * @throws TokenFailure if the `token` function fails, and any error of `fetch`
+ * @throws TokenFailure if the `token` function fails, PolicyFailure, and any error of `fetch`
  */
 export async function postToServer(request: ServerRequest): Promise<Response> {
   const { signaling, route, body, options, clock, signal } = request;
@@ -40,11 +41,14 @@ export async function postToServer(request: ServerRequest): Promise<Response> {
   const post = (credentials: 'include' | 'same-origin'): Promise<Response> =>
     fetch(url, { method: 'POST', headers, body, signal, credentials });
   const { location } = globalThis as { readonly location?: { readonly origin: string } };
-  if (location === undefined || location.origin === url.origin) return post('same-origin');
-  // A request with cookies fails its CORS preflight unless the server accepts them from this origin, and the browser
-  // logs an error. A page with a token therefore tries without them first.
-  if (token === undefined && !url.searchParams.has('access_token'))
-    return post('include').catch(() => post('same-origin'));
-  const response = await post('same-origin');
-  return response.status === 401 ? post('include').catch(() => response) : response;
+  const send = async (): Promise<Response> => {
+    if (location === undefined || location.origin === url.origin) return post('same-origin');
+    // A request with cookies fails its CORS preflight unless the server accepts them from this origin, and the browser
+    // logs an error. A page with a token therefore tries without them first.
+    if (token === undefined && !url.searchParams.has('access_token'))
+      return post('include').catch(() => post('same-origin'));
+    const response = await post('same-origin');
+    return response.status === 401 ? post('include').catch(() => response) : response;
+  };
+  return unlessBlocked({ url, body, token: isInHeader ? token : undefined, clock, signal }, send);
 }

@@ -6,6 +6,7 @@ import { type ChooseTopics, SignalingEndpoint } from '../../../signaling-server/
 import type { SignalingServerOptions } from '../../../signaling-server/options.ts';
 import type { Topics } from '../../../signaling-server/topics.ts';
 import { RaftError } from '../../errors.ts';
+import { requestIn } from '../../features/server/socket-request.ts';
 import { type Advise, messageOf } from '../../node/serve/server-settings.ts';
 import type { OwnerRouter } from '../cluster/owner-router.ts';
 import type { NamedServer } from '../named-server.ts';
@@ -13,6 +14,7 @@ import type { Route } from '../names.ts';
 import { handlePageRequest, type PageResponse, refusal } from '../page-requests.ts';
 import type { VisitorAccess } from '../visitor-access.ts';
 import { LinkSockets } from './link-sockets.ts';
+import { respondOverSocket } from './request-sockets.ts';
 import type { SocketForwarder } from './socket-forwarder.ts';
 import { refuseUpgrade, sendResponse, webRequestOf } from './web-request.ts';
 
@@ -47,13 +49,33 @@ export class HttpRouter {
   }
 
   /** Answers a page's HTTP request. */
-  async request({ name, kind }: Route, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { owners, access, url } = this.#init;
+  async request(route: Route, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    await sendResponse(await this.#answer(route, webRequestOf(incoming, this.#init.url()), incoming), response);
+  }
+
+  /** Answers a request that a page has sent as a WebSocket handshake. Returns false if the handshake has none. */
+  requestOverSocket(route: Route, incoming: IncomingMessage, head: Buffer): boolean {
+    let request: Request | null = null;
+    try {
+      request = requestIn(webRequestOf(incoming, this.#init.url()));
+    } catch {
+      // The handshake has a target or a header that `Request` refuses.
+    }
+    if (request === null) return false;
+    incoming.socket.on('error', () => undefined);
+    this.#answer(route, request, incoming)
+      .then((response) => respondOverSocket(response, incoming, head))
+      .catch(() => incoming.socket.destroy());
+    return true;
+  }
+
+  #answer({ name, kind }: Route, given: Request, incoming: IncomingMessage): Promise<Response> {
+    const { owners, access } = this.#init;
     const unavailable = (error: unknown): PageResponse => {
       this.#report(name, error);
       return refusal(503, 'unavailable', unavailableMessage);
     };
-    const answer = await handlePageRequest(webRequestOf(incoming, url()), {
+    return handlePageRequest(given, {
       ...{ access, name, incoming },
       async deliver(request) {
         // A visitor without an account opens an ordinary room, which needs no claim of the name yet.
@@ -61,7 +83,6 @@ export class HttpRouter {
         return owners.call(name, kind === 'join' ? kind : 'keep', request).catch(unavailable);
       },
     });
-    await sendResponse(answer, response);
   }
 
   upgrade(route: Route, incoming: IncomingMessage, head: Buffer): void {
