@@ -28,6 +28,7 @@ export async function serve(folder: string, plugins: PluginOption[] = []): Promi
     root,
     plugins: [onlyPagesOf(root), uncompressed, plugins],
     build: { outDir, emptyOutDir: true, minify: false, reportCompressedSize: false },
+    worker: { plugins: () => [smallSimplePeer] },
     // Allow cross-origin module loads, from sandboxed frames and from pages under other host names.
     preview: { host: '127.0.0.1', port: 0, cors: true, allowedHosts: true },
     logLevel: 'warn',

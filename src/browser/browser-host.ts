@@ -8,7 +8,7 @@ import { toBase64Url } from '../encoding/base64url.ts';
 import { notLoaded, RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
-import type { SharedStores } from '../host/platform.ts';
+import type { SharedStores, StoreLocks } from '../host/platform.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
@@ -21,7 +21,7 @@ import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { limitEvents } from '../transport/network-events.ts';
 import type { Timers } from '../transport/timers.ts';
-import { type Reach } from '../transport/transport.ts';
+import { isWorker, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
@@ -127,12 +127,12 @@ function checkEnvironment(options: HostOptions, locks: LockManager | null): void
 }
 
 const noPage =
-  "not running in a browser: in Node, import from 'flotilla/node'; with server-side rendering, open the group " +
+  "not running in a browser (shared and service workers are unsupported): in Node, import from 'flotilla/node'; with server-side rendering, open the group " +
   'only on the client';
 
 /** Returns an error message about the first required browser feature that is missing, or null if none is. */
 function findMissingFeature({ storage }: HostOptions, locks: LockManager | null): string | null {
-  if (typeof document === 'undefined') return noPage;
+  if (typeof document === 'undefined' && !isWorker) return noPage;
   // The DOM types declare `crypto.subtle` as always present, but insecure pages lack it.
   if (!('subtle' in crypto)) {
     return 'Web Crypto is unavailable because this page is not a secure context: use https: or http://localhost';
@@ -269,7 +269,9 @@ async function openDatabase(
     const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };
     if (page.database !== null || locks === null) return { database };
-    return { database, shared: { database, durability: database.durability, locks: new WebLocks(locks, clock) } };
+    let stores: StoreLocks = new WebLocks(locks, clock);
+    if (isWorker) stores = new (await import('./worker-locks.ts').catch(notLoaded)).WorkerLocks(stores, locks, clock);
+    return { database, shared: { database, durability: database.durability, locks: stores } };
   } catch (error) {
     clock.close();
     page.release();
@@ -305,7 +307,7 @@ function requestPersistenceOnce(): void {
     if (localStorage.getItem(askedKey) !== null) return;
     localStorage.setItem(askedKey, new Date().toISOString());
   } catch {
-    // `localStorage` is full or blocked. Skip the request, or the user would be prompted at every command.
+    // `localStorage` is full, blocked or missing. Skip the request, or the user would be prompted at every command.
     return;
   }
   void askToPersist();
@@ -326,7 +328,7 @@ let isPhone: boolean | null = null;
  */
 function pageFacts(): PageFacts {
   isPhone ??= isOnPhone(navigator);
-  return { isHidden: document.visibilityState === 'hidden', isPhone };
+  return { isHidden: (globalThis as Partial<typeof globalThis>).document?.visibilityState === 'hidden', isPhone };
 }
 
 function isOnPhone({ userAgentData, userAgent }: AnyNavigator): boolean {

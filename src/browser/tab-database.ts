@@ -16,6 +16,9 @@ const reloadGraceMs = 2000;
 /** The maximum number of per-tab databases, chosen to exceed any realistic number of tabs. */
 const maxTabDatabases = 1000;
 
+/** The global object. A worker has neither `sessionStorage` nor `localStorage`, and takes the first free database. */
+const scope = globalThis as Partial<typeof globalThis>;
+
 export interface LockedDatabase {
   readonly name: string;
   readonly lock: StoreLock;
@@ -38,7 +41,7 @@ export async function takeDatabase(lost: (reason: RaftError) => void): Promise<L
 }
 
 async function lockFirstFree(): Promise<LockedDatabase> {
-  const remembered = readNumber(sessionStorage, rememberedKey);
+  const remembered = readNumber(scope.sessionStorage, rememberedKey);
   if (remembered !== null) {
     const database = await lock(remembered, { signal: AbortSignal.timeout(reloadGraceMs) });
     if (database !== null) return database;
@@ -46,28 +49,28 @@ async function lockFirstFree(): Promise<LockedDatabase> {
   for (const number of candidates()) {
     const database = await lock(number, { ifAvailable: true });
     if (database === null) continue;
-    sessionStorage.setItem(rememberedKey, String(number));
+    scope.sessionStorage?.setItem(rememberedKey, String(number));
     return database;
   }
   throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are in use: close some tabs`);
 }
 
 function* candidates(): Generator<number> {
-  const closedLast = readNumber(localStorage, closedLastKey);
+  const closedLast = readNumber(scope.localStorage, closedLastKey);
   if (closedLast !== null) yield closedLast;
   for (let number = 1; number <= maxTabDatabases; number++) yield number;
 }
 
 function rememberClosed(number: number): void {
   try {
-    localStorage.setItem(closedLastKey, String(number));
+    scope.localStorage?.setItem(closedLastKey, String(number));
   } catch {
     // `localStorage` is full. The next tab then takes the first free database.
   }
 }
 
-function readNumber(storage: Storage, key: string): number | null {
-  const number = Number(storage.getItem(key) ?? 0);
+function readNumber(storage: Storage | undefined, key: string): number | null {
+  const number = Number(storage?.getItem(key) ?? 0);
   return Number.isSafeInteger(number) && number > 0 ? number : null;
 }
 

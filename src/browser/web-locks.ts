@@ -23,14 +23,15 @@ const announceMs = 250;
 /** How long a reloaded page waits for a lock that the previous page may still be releasing. */
 const reloadGraceMs = 300;
 
-const nameOf = (store: GroupId): string => `flotilla.store.${store}`;
+/** Returns the name of a store's lock, which is also that of the channel for its pings. */
+export const nameOf = (store: GroupId): string => `flotilla.store.${store}`;
 
 /** Records in `sessionStorage` that this tab held the lock, so that it waits briefly for it after a reload. */
 function remember(store: GroupId): void {
   try {
     sessionStorage.setItem(nameOf(store), '');
   } catch {
-    // `sessionStorage` is full. After a reload, the tab then starts as a secondary until the lock is free.
+    // `sessionStorage` is full or missing. After a reload, the tab then starts as a secondary until the lock is free.
   }
 }
 
@@ -47,7 +48,8 @@ export class WebLocks implements StoreLocks {
 
   async take(store: GroupId): Promise<StoreLock | null> {
     const lock = await this.#request(store, { ifAvailable: true });
-    const wasHere = sessionStorage.getItem(nameOf(store)) !== null;
+    // A worker has no `sessionStorage`.
+    const wasHere = (globalThis as Partial<typeof globalThis>).sessionStorage?.getItem(nameOf(store)) === '';
     return lock ?? (wasHere ? this.#request(store, { signal: AbortSignal.timeout(reloadGraceMs) }) : null);
   }
 

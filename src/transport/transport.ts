@@ -166,9 +166,13 @@ export interface TokenOptions {
 /** The first minor version of the wire format that supports access control. */
 export const minorWithAccessControl = 3;
 
-/** The end-user message for a browser without WebRTC. */
-export const noWebRtc =
-  'this browser cannot connect to the others: enable WebRTC in its settings, or use another browser';
+/** Whether this code runs in a dedicated Web Worker. */
+export const isWorker: boolean = 'DedicatedWorkerGlobalScope' in globalThis;
+
+/** The end-user message for a browser without WebRTC, or for a worker, which never has it. */
+export const noWebRtc: string = isWorker
+  ? 'a worker can only reach other browsers through a tab or a server'
+  : 'this browser cannot connect to the others: enable WebRTC in its settings, or use another browser';
 
 /** The end-user message for an `https:` page whose signaling server has an insecure `ws:` URL. */
 export const insecureAddressProblem =
