@@ -329,6 +329,11 @@ export class RaftCore {
     return this.#replica.mayForward(from);
   }
 
+  /** The replicas that pull committed entries from this one, each with a token for its subscription. @internal */
+  get subscribers(): ReadonlyMap<NodeId, object> {
+    return this.#replica.subscribers;
+  }
+
   /**
    * Reports that the transport refused a message. The driver must also drop the later messages of the same kind to that
    * replica in this `Ready`. Their data is resent later: to a member, once it responds.

@@ -6,6 +6,7 @@ import type { LoadMembership } from '../group/members.ts';
 import type { LoadUpgrade } from '../group/proposing.ts';
 import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
 import type { OpeningGroup } from '../host/feature.ts';
+import type { LoadCopies } from '../host/group-replica.ts';
 import type { LoadOutbox } from '../host/pending-proposals.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
@@ -26,6 +27,7 @@ import { type LoadOrphans, TabFailover } from './tabs/tab-failover.ts';
 export interface OptionalCode {
   readonly outbox: LoadOutbox;
   readonly orphans: LoadOrphans;
+  readonly copies: LoadCopies;
   readonly recovery: LoadRecovery;
   readonly rooms: LoadRooms;
   readonly server: LoadServer;
@@ -91,6 +93,7 @@ function createFeatures(
 /** Returns the features that a platform passes to its hosts. */
 export const featuresWith = (code: OptionalCode): Features => ({
   loadOutbox: code.outbox,
+  loadCopies: code.copies,
   async prepareNewGroup(machine, group, random) {
     if (machine.hasPeople?.(machine.version) !== true) return {};
     const { firstKeys } = await import('./access-control/access-control-feature.ts');

@@ -5,6 +5,7 @@
 import { Upgrade } from '../group/upgrade.ts';
 import type { Features } from '../host/feature-context.ts';
 import * as outbox from '../host/tab-outbox.ts';
+import { DurableCopies } from '../member/durable-copies.ts';
 import { requestChange } from '../member/membership-requests.ts';
 import { featuresWith, type OptionalCode } from './feature-set.ts';
 import { recoveryCode } from './recovery/generation-changes.ts';
@@ -16,6 +17,7 @@ import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
 export const optionalCode: OptionalCode = {
   outbox: () => Promise.resolve(outbox),
   orphans: () => Promise.resolve({ OrphanedOutboxes }),
+  copies: () => Promise.resolve({ DurableCopies }),
   recovery: () => Promise.resolve(recoveryCode),
   rooms: () => Promise.resolve({ GroupRooms }),
   server: () => Promise.resolve({ serverFeatures }),

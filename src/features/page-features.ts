@@ -6,6 +6,7 @@ import { featuresWith } from './feature-set.ts';
 export const pageFeatures: Features = featuresWith({
   outbox: () => import('../host/tab-outbox.ts').catch(notLoaded),
   orphans: () => import('./tabs/orphaned-outboxes.ts').catch(notLoaded),
+  copies: () => import('../member/durable-copies.ts').catch(notLoaded),
   recovery: () => import('./recovery/generation-changes.ts').then(({ recoveryCode }) => recoveryCode, notLoaded),
   rooms: () => import('./rooms/group-rooms.ts').catch(notLoaded),
   server: () => import('./server/server-features.ts'),

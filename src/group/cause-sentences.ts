@@ -77,6 +77,8 @@ export function describeCause(cause: Cause, now: number): string {
       return describeMissingVoters(cause.missing, cause.needed, now);
     case 'electing':
       return 'reconnecting to the others';
+    case 'too-few-copies':
+      return 'waiting for more devices to save the changes: open this page on another device to continue';
     case 'stalled':
       return stalls[cause.reason];
     case 'stale-data':

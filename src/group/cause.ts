@@ -40,6 +40,11 @@ export type Cause =
   | { readonly kind: 'no-quorum'; readonly missing: readonly AbsentMember[]; readonly needed: number }
   /** A majority of the voters is connected, and is electing a leader. */
   | { readonly kind: 'electing' }
+  /**
+   * The group has a quorum, but `minDurableCopies` requires `required` disks, and only `available` are connected to the
+   * leader.
+   */
+  | { readonly kind: 'too-few-copies'; readonly required: number; readonly available: number }
   /** The group has a quorum, but has made no progress for three seconds. */
   | { readonly kind: 'stalled'; readonly reason: StallCause }
   /**

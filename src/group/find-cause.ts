@@ -32,7 +32,7 @@ export function connectionCause({ signaling, problem, isOffline }: Connectivity)
   }
 }
 
-export type CauseReplica = SomeReplica<'hasQuorum' | 'isMajorityLinked' | 'stallProblem'>;
+export type CauseReplica = SomeReplica<'hasQuorum' | 'isMajorityLinked' | 'stallProblem' | 'disks'>;
 
 /**
  * Returns the cause for `status()`; undefined if commands can be committed. If several causes hold, the result is the
@@ -51,13 +51,16 @@ export function groupCause(
   const { stopped, member } = facts;
   if (stopped !== null) return { kind: 'stopped', code: stopped.code, message: stopped.forPeople };
   if (replica.isCopy) return connection ?? { kind: 'stale-data' };
-  const { hasQuorum, isMajorityLinked, stallProblem: stall } = replica.member;
+  const { hasQuorum, isMajorityLinked, stallProblem: stall, disks } = replica.member;
   const { progress } = replica.catchUp;
   // The slow replication that the leader reports may be this tab's own download.
   const isStalled = stall !== null && (stall !== 'replication' || progress === null);
   if (isStalled && (hasQuorum || !replica.hasJoined)) return { kind: 'stalled', reason: stall };
   if (progress !== null && connection?.kind !== 'offline') return { kind: 'loading', progress };
-  if (hasQuorum) return replica.hasJoined ? undefined : { kind: 'connecting', to: 'peers' };
+  if (hasQuorum) {
+    if (!replica.hasJoined) return { kind: 'connecting', to: 'peers' };
+    return disks.available < disks.required ? { kind: 'too-few-copies', ...disks } : undefined;
+  }
   if (isMajorityLinked && member.members.length > 0) {
     // A link looks open for a few seconds after the network or the server has gone.
     const hasServer = member.members.some(({ machineVersion }) => machineVersion === anyVersion);

@@ -590,6 +590,24 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
+   * The group's minimum durability: `propose` reports a command's outcome only once this many disks have stored the
+   * command. 0 if the group has no minimum. It is replicated, like `state`.
+   */
+  get minDurableCopies(): number {
+    return this.#member.disks.required;
+  }
+
+  /**
+   * Sets `minDurableCopies` for the whole group, to a number from 0 to 9. Any member with write access can call it
+   * (with access control, only an owner). The call does not wait for disks itself, so it can lower the minimum while
+   * commands wait. Tabs with an earlier release of Flotilla halt with UPGRADE_REQUIRED. Rejects like `propose`, and
+   * with REJECTED while the leader runs such a release.
+   */
+  setMinDurableCopies(copies: number, options: CallOptions = {}): Proposed<void> {
+    return this.#proposing.setMinimum(copies, options);
+  }
+
+  /**
    * Reads the state, or a value selected from it, together with the log index that it reflects. The read is
    * linearizable by default; see `ReadOptions.consistency`. Rejects with a RaftError (INVALID_ARGUMENT, TIMEOUT,
    * ABORTED, BUSY, or the error of the `stopped` or `outgrown` event), or with the error thrown by the selector.

@@ -4,11 +4,11 @@
  * with a result, definitely not committed, or unknown. A command with an unknown outcome keeps its sequence number and
  * is retried until it settles, even if no caller is waiting.
  */
-import { callOptions, milliseconds } from '../arguments.ts';
+import { callOptions, integerInRange, milliseconds, type Validator } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { convertPayload } from '../machine/command-conversion.ts';
-import { decodeCommand } from '../machine/log-command.ts';
+import { decodeCommand, maxMinimum } from '../machine/log-command.ts';
 import { mergeByTime, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
 import type { Member } from '../member/member.ts';
 import { type Cancellation, type CallOptions, callValidators, type Calls } from './calls.ts';
@@ -25,6 +25,7 @@ export interface CommandOptions extends CallOptions {
   readonly expiresInMs?: number;
 }
 
+export const validateMinimum: Validator = integerInRange(0, maxMinimum);
 const validateOptions = callOptions<CommandOptions>({ ...callValidators, expiresInMs: milliseconds });
 
 /** The promise returned by `group.propose`. It resolves with the command's result, or rejects on error or timeout. */
@@ -127,6 +128,15 @@ export class Proposing<Command, Result> {
       return loaded instanceof Promise
         ? whenStarted(loaded, start, (error) => settle({ kind: 'failed', error }))
         : start(loaded);
+    });
+  }
+
+  /** Proposes to set `minDurableCopies`. The change does not appear in `pending` or `restored`. */
+  setMinimum(copies: number, options: CallOptions): Proposed<void> {
+    return this.#call(options, (settle: (outcome: ProposalOutcome<void>) => void) => {
+      const replica = this.#init.replica() as Replica<unknown, Command, unknown> as Replica<unknown, Command, void>;
+      checkMayPropose(replica);
+      return replica.member.proposeMinimum(validateMinimum(copies, 'copies'), settle);
     });
   }
 

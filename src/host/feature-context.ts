@@ -10,6 +10,7 @@ import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import type { AnyGroup, AnyMachine, GroupFeature, OpeningGroup } from './feature.ts';
 import type { GroupAttachment } from './group-attachment.ts';
 import type { ReplicaContext } from './group-replica.ts';
+import type { LoadCopies } from './group-replica.ts';
 import type { LoadOutbox, PendingProposals } from './pending-proposals.ts';
 import type { ReplicaSwitch } from './replica-switch.ts';
 
@@ -73,4 +74,5 @@ export interface Features {
   chooseAddress(stored: GroupRecord | null, invite: Invite | null, given: GivenAddress): Promise<Address>;
   load(opening: OpeningGroup): Promise<LoadedFeatures>;
   readonly loadOutbox: LoadOutbox;
+  readonly loadCopies: LoadCopies;
 }

@@ -77,6 +77,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'Join':
     case 'Report':
     case 'Stalled':
+    case 'Copies':
     case 'Presence':
     case 'AppendEntriesResponse':
     case 'HeartbeatResponse':

@@ -121,7 +121,16 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     const { list, capabilities, createPolicy } = loaded.features.create(this);
     this.features = list;
     this.attachment = new GroupAttachment(this, list);
-    const replicaContext = { machine, options, platform, random, createPolicy, storedMember: record.member };
+    const { loadCopies } = container.features;
+    const replicaContext = {
+      machine,
+      options,
+      platform,
+      random,
+      createPolicy,
+      loadCopies,
+      storedMember: record.member,
+    };
     this.replicas = new ReplicaSwitch(this, replicaContext, first, loaded.lock);
     const { visible: replica } = this.replicas;
     this.group = new Group({ id: record.group, clock: platform.clock, machine, replica, capabilities, owner: this });
@@ -142,8 +151,16 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     // Resynchronize an abandoned store in a secondary tab too, which would otherwise serve the outdated log to other
     // replicas as committed (I3).
     if (replicas.networked.record.isCopy === true) await replicas.resync();
+    // A new group gets its minimum before another member can join. The state decides, and not the call that opened the
+    // group, because a page can close between storing a new group and this step.
+    const { minDurableCopies } = this.options;
+    const { role, configuration, machine } = replicas.networked.member;
+    if (minDurableCopies && role === 'leader' && configuration.version === 0 && machine.minDurableCopies === null) {
+      await this.group.setMinDurableCopies(minDurableCopies);
+    }
     this.attachment.attach();
     for (const feature of features) await feature.whenReady?.();
+    await replicas.networked.copiesLoading;
     replicas.checkOpen();
     replicas.networked.open();
     // Ignore a failed write: `usedAt` only serves to list groups and clean up unused ones.

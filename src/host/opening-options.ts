@@ -22,6 +22,7 @@ import {
   defaultVoterPolicy,
 } from '../member/member-options.ts';
 import { validatePresenceDefinition, type PresenceDefinition } from '../group/presence.ts';
+import { validateMinimum } from '../group/proposing.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 import type { TokenOptions } from '../transport/transport.ts';
 
@@ -40,6 +41,11 @@ export interface OpeningOptions<Value> {
    * `members.promote` and `members.demote`. Use the same value on all members, since the leader's setting applies.
    */
   readonly autopilot?: AutopilotOption | undefined;
+  /**
+   * The minimum durability of a group that this call creates: the number of disks, from 0 to 9, that must store a
+   * command before it is acknowledged. Default: 0, no minimum. Use `group.setMinDurableCopies` for an existing group.
+   */
+  readonly minDurableCopies?: number | undefined;
 }
 
 /** Authenticates this host to its server. */
@@ -128,6 +134,7 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   outbox: validateOutbox,
   settings: validateSettings,
   autopilot: validateAutopilot,
+  minDurableCopies: validateMinimum,
 };
 export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOptions> = {
   ...openOptionValidators,

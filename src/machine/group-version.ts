@@ -11,7 +11,7 @@
  */
 import { RaftError } from '../errors.ts';
 import { reasonOf } from './committed-command.ts';
-import type { DecodedPayload } from './log-command.ts';
+import { type DecodedPayload, minimumOf } from './log-command.ts';
 
 /** Creates the error for a member whose machine version (`own`) is older than the `version` that the group runs. */
 export function upgradeRequired(version: number, own: number): RaftError {
@@ -38,7 +38,8 @@ export function migrationFailed(from: number, to: number, cause: unknown): RaftE
  */
 export function versionAfter(running: number | null, limit: number, payload: DecodedPayload): number {
   const version = running ?? limit;
-  return payload.kind === 'upgrade' && payload.version <= limit ? Math.max(version, payload.version) : version;
+  const upgrades = payload.kind === 'upgrade' && payload.version <= limit && minimumOf(payload.version) === null;
+  return upgrades ? Math.max(version, payload.version) : version;
 }
 
 export class VersionNotInForce extends Error {

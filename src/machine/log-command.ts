@@ -222,7 +222,36 @@ export function versionOf(payload: Uint8Array): number {
 }
 
 export function isUpgrade(payload: Uint8Array): boolean {
-  return payload[0] === codes.upgrade;
+  return payload[0] === codes.upgrade && minimumIn(payload) === null;
+}
+
+/** Returns whether a payload encoded by `encodePayload` is a command of the application. */
+export function isCommand(payload: Uint8Array): boolean {
+  return payload[0] === codes.command;
+}
+
+/** The highest value of `minDurableCopies`. */
+export const maxMinimum = 9;
+
+/**
+ * An upgrade to this version plus n sets `minDurableCopies` to n (D16). Released code would acknowledge commands too
+ * early, so it must halt at that entry, and it halts only at an upgrade.
+ */
+const minimumBase = 0xfff0;
+
+export function encodeMinimum(copies: number): Uint8Array {
+  return encodeUpgrade({ version: minimumBase + copies });
+}
+
+/** Returns the `minDurableCopies` that an upgrade to `version` sets; null for a real upgrade. */
+export function minimumOf(version: number): number | null {
+  return version >= minimumBase && version <= minimumBase + maxMinimum ? version - minimumBase : null;
+}
+
+/** Returns the `minDurableCopies` that a payload sets, which may be signed; null for any other payload. */
+export function minimumIn(payload: Uint8Array): number | null {
+  const at = payload[0] === signedMarker ? 1 + proofBytes : 0;
+  return payload[at] === codes.upgrade ? minimumOf(versionAt(payload, at + 1)) : null;
 }
 
 function versionAt(bytes: Uint8Array, at: number): number {

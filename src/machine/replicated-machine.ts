@@ -31,6 +31,7 @@ import {
   encodeCommand,
   encodeUpgrade,
   maxVersion,
+  minimumOf,
   openedAt,
   type SessionId,
 } from './log-command.ts';
@@ -78,6 +79,7 @@ export interface KnownOutcome<Result> {
  * entries by installing a snapshot.
  */
 export interface SessionLookup<Result> {
+  readonly minDurableCopies?: number | null;
   lastOf(session: SessionId): number;
   outcomeOf(session: SessionId, sequence: number): KnownOutcome<Result> | null;
   isForgotten(session: SessionId): boolean;
@@ -116,6 +118,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    * initializes it.
    */
   #time: number | null = null;
+  /** The number of disks that must store a command before it is acknowledged (D15); null if it was never set. */
+  minDurableCopies: number | null = null;
 
   constructor(
     definition: MachineDefinition<State, Command, Result>,
@@ -328,7 +332,12 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     }
     const { version } = payload;
     if (payload.kind === 'upgrade') {
-      if (version > running) {
+      const minimum = minimumOf(version);
+      if (minimum !== null) {
+        // D16: released code has halted only if the leader raised the limit.
+        if (version > versionLimit) throw new Error('the leader runs an earlier release of Flotilla: update it');
+        this.minDurableCopies = minimum;
+      } else if (version > running) {
         if (version > versionLimit) throw upgradeTooEarly(version, `a majority supports only version ${versionLimit}`);
         this.#instance.upgrade(version);
         this.#version = version;
@@ -371,8 +380,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     const state = this.policy.snapshot();
     const policy = state === null ? [] : [state];
     const { form } = this.#instance;
-    // P20: released code halts at a form that it does not know. The true form then follows the policy's state.
-    const rest = this.policy.haltsReleasedCode ? [maxVersion, state, form] : [form, ...policy];
+    const minimum = this.minDurableCopies === null ? [] : [this.minDurableCopies];
+    // P20, D16: released code halts at a form that it does not know. The true form then follows the policy's state.
+    const halts = this.policy.haltsReleasedCode === true || minimum.length > 0;
+    const rest = halts ? [maxVersion, ...policy, form, ...minimum] : [form, ...policy];
     const head = encode([snapshotVersion + policy.length, this.#time, this.#version, ...rest]);
     return [head, this.#sessions.encode()];
   }
@@ -415,6 +426,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
         this.#instance = instance;
         this.#version = head.version;
         this.#time = head.time;
+        this.minDurableCopies = head.minimum;
       },
     };
   }
@@ -442,6 +454,7 @@ interface SnapshotHeader {
   readonly version: number | null;
   readonly form: number;
   readonly policy: Uint8Array | null;
+  readonly minimum: number | null;
 }
 
 function readSnapshotHeader(section: Uint8Array, own: number, canRestorePolicy: boolean): SnapshotHeader {
@@ -453,7 +466,7 @@ function readSnapshotHeader(section: Uint8Array, own: number, canRestorePolicy: 
   const newest = Math.max(version ?? 0, form);
   // Also halt if the snapshot uses access control but this code's machine does not define `may`.
   if (newest > own || (hasPolicy && !canRestorePolicy)) throw upgradeRequired(newest, own);
-  return { time, version, form, policy };
+  return { time, version, form, policy, minimum: fields.remaining > 0 ? fields.integer() : null };
 }
 
 function unlessExhausted<Value>(read: () => Value): Value {

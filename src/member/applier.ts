@@ -166,7 +166,7 @@ export class Applier<State, Command, Result> {
       }
       // A history that has evicted a command has no room for earlier ones.
       if (this.#skipped !== null && !this.needsReplay(this.#history.first - 1)) this.#skipped = null;
-      proposals?.observe(effect, entry.index);
+      proposals?.observe(effect, entry.index, machine.minDurableCopies);
     }
   }
 

@@ -306,8 +306,8 @@ export class Driver<State, Command, Result> implements TickTarget {
   #notify(): void {
     const { raft, policy, applier, proposals, peerServices, meter } = this.#deps;
     meter.observeLeader(raft.contact?.leader ?? null, raft.term);
-    // The host also reads these through `Member`: `hasQuorum`, `exclusion`, `proposals`, `people`, `awaitsVote` and
-    // `stallProblem`. Fields of `MemberStatus` need no entry here.
+    // The host also reads these through `Member`: `hasQuorum`, `exclusion`, `proposals`, `people`, `awaitsVote`,
+    // `stallProblem` and `disks`. Fields of `MemberStatus` need no entry here.
     const others = [
       raft.upstream,
       raft.isRemoved,
@@ -315,6 +315,7 @@ export class Driver<State, Command, Result> implements TickTarget {
       policy.revision,
       peerServices.autopilot.awaitsVote,
       peerServices.stallWatch.problem,
+      peerServices.copies?.available,
     ];
     if (this.#changeNotifier.notify(applier.state, this.stopped, others)) this.#pacer.wake();
   }

@@ -5,7 +5,15 @@
  */
 import type { RaftCore } from '../core/raft-core.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
-import { encodeLogCommands, encodeUpgrade, maxElapsedMs, type SessionId, sessionId } from '../machine/log-command.ts';
+import {
+  encodeLogCommands,
+  encodeUpgrade,
+  maxElapsedMs,
+  maxVersion,
+  minimumIn,
+  type SessionId,
+  sessionId,
+} from '../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import { AcceptedSequences, maxSessions } from './accepted-sequences.ts';
@@ -65,6 +73,8 @@ export interface ForwardingInit<Result> {
   readonly versionLimit: () => number;
   /** Returns whether large commands must wait until the log has been compacted. See `Snapshots.isOutrun`. */
   readonly isLogFull: () => boolean;
+  /** See `PeerServices.isShortOfDisks`. */
+  readonly isShortOfDisks: () => boolean;
   /**
    * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
    * failed.
@@ -117,6 +127,9 @@ export class Forwarding<Result> {
     if (probe !== null && this.#sendTo(to, probe)) this.#retries.sent(to, true);
     if (!this.#init.signing.prepare((batch) => this.#sendTo(to, batch))) return;
     if (this.#init.isProvisional || !this.#init.isVersionKnown()) return;
+    // D15: unsent commands can still be withdrawn, and stay out of the state. An operation of the library must not
+    // wait, and takes the commands before it along.
+    if (this.#init.isShortOfDisks() && this.#init.proposals.mayWait) return;
     if (this.#init.proposals.wantsToContinue) {
       this.#catchUp();
       return;
@@ -231,6 +244,10 @@ export class Forwarding<Result> {
     const fresh = payloads.slice(known, this.#init.machine.isForgotten(session) ? known + 1 : undefined);
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
+    // The entry that sets `minDurableCopies` has the highest limit, which must not become the group's first version.
+    if (this.#guard.newest === null && fresh.some((payload) => minimumIn(payload) !== null)) {
+      if (this.#setFirstVersion(versionLimit) !== null) return 'busy';
+    }
     if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
       if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
       return 'busy';
@@ -245,7 +262,8 @@ export class Forwarding<Result> {
       return {
         elapsedMs,
         wallTime,
-        versionLimit,
+        // D16: released code halts only at an upgrade within the limit.
+        versionLimit: minimumIn(payload) === null ? versionLimit : maxVersion,
         proposer,
         session,
         sequence: sequence + known + i,
@@ -277,11 +295,11 @@ export class Forwarding<Result> {
    * Proposes an upgrade entry that sets the initial machine version of a new group. Used when the first command is
    * written for an older version and is refused: its proposer learns the group's version from this entry.
    */
-  #setFirstVersion(version: number): void {
+  #setFirstVersion(version: number): ProposeRefusalReason | null {
     const { id, raft } = this.#init;
     const session = sessionId(`version-${raft.term}-${raft.lastIndex}`, raft.commit);
     const payloads = [encodeUpgrade({ version })];
-    this.#appendAsLeader({ session, sequence: 1, known: 0, payloads, checkedAt: raft.appliedIndex }, id, id);
+    return this.#appendAsLeader({ session, sequence: 1, known: 0, payloads, checkedAt: raft.appliedIndex }, id, id);
   }
 
   /**

@@ -200,6 +200,7 @@ export function createComponents<State, Command, Result>(
     maxCommandBytes: limits.maxCommandBytes,
     versionLimit: () => peers.versionLimit,
     isLogFull: () => snapshots.isOutrun,
+    isShortOfDisks: () => peerServices.isShortOfDisks,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
   });
   const parts: Omit<DriverDeps<State, Command, Result>, 'peerServices'> = {

@@ -20,23 +20,28 @@ export const defaultProposalLimits: ProposalLimits = {
   maxCommandBytes: 1024 * 1024,
 };
 
+/** The room for one access-control operation, in bytes. */
+const spareBytes = 1024;
+
 /**
  * Throws unless another command is within the limits. `maxPendingBytes` does not apply if no command is pending.
  * @param size the size of the command's payload, in bytes
  * @param pending the number and total bytes of the pending commands
+ * @param spare the number of small proposals that must still fit afterwards
  * @throws RaftError TOO_LARGE, BUSY
  */
 export function checkCapacity(
   { maxPending, maxPendingBytes, maxCommandBytes }: ProposalLimits,
   size: number,
   pending: { readonly length: number; readonly bytes: number },
+  spare = 0,
 ): void {
   if (size > maxCommandBytes) {
     const message = `the command has ${size} bytes, more than ${maxCommandBytes}: split it into smaller commands`;
     throw new RaftError('TOO_LARGE', message);
   }
   const { length, bytes } = pending;
-  if (length >= maxPending || (length > 0 && bytes + size > maxPendingBytes)) {
+  if (length + spare >= maxPending || (length > 0 && bytes + size + spare * spareBytes > maxPendingBytes)) {
     throw new RaftError('BUSY', `${length} commands are already pending: retry after some have completed`);
   }
 }

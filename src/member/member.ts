@@ -12,12 +12,13 @@ import { isQuorum, quorumIndex } from '../core/quorum.ts';
 import type { RoleName, TraceListener } from '../core/trace.ts';
 import type { Configuration, Index, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { encodePayload } from '../machine/log-command.ts';
+import { encodeMinimum, encodePayload } from '../machine/log-command.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { MemberMessage, StallCause } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
 import type { LearnerKind } from './autopilot.ts';
+import type { DurableCopies } from './durable-copies.ts';
 import type { MemberMetrics } from './member-metrics.ts';
 import { type GroupStateDigest, type LogEntry, logTail, memberStatus, type MemberStatus } from './member-status.ts';
 import type { MembershipService } from './membership-service.ts';
@@ -166,16 +167,35 @@ export class Member<State, Command, Result> {
     return this.#propose(() => encodePayload({ kind: 'people', version: 1, body }), settle, null);
   }
 
+  /**
+   * Proposes to set `minDurableCopies`, and calls `settle` once with the outcome.
+   * @throws RaftError BUSY, or the error that stopped or halted the member. The change was then not proposed.
+   */
+  proposeMinimum(copies: number, settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
+    return this.#propose(() => encodeMinimum(copies), settle, null);
+  }
+
+  /** The number of disks that must store a command (D15), and the number that are connected to the leader. */
+  get disks(): { readonly required: number; readonly available: number } {
+    const { machine, peerServices } = this.#components;
+    return { required: machine.minDurableCopies ?? 0, available: peerServices.copies?.available ?? 0 };
+  }
+
+  /** Supplies the code that counts disks. In a group with `minDurableCopies`, commands wait until this is called. */
+  enableCopies(Copies: typeof DurableCopies): void {
+    this.#components.driver.react(() => this.#components.peerServices.enableCopies(Copies));
+  }
+
   #propose(
     payload: () => Uint8Array,
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null,
   ): ProposalHandle {
     // A failed migration does not block proposals, because one of them may repair the state.
-    const { driver, proposals, applier } = this.#components;
+    const { driver, proposals, applier, machine } = this.#components;
     const refusal = this.stopped ?? applier.refusal;
     if (refusal !== null) throw refusal;
-    return driver.call(() => proposals.add(payload(), this.time ?? 0, settle, expiresInMs));
+    return driver.call(() => proposals.add(payload(), this.time ?? 0, settle, expiresInMs, machine.minDurableCopies));
   }
 
   /**
@@ -406,7 +426,10 @@ export class Member<State, Command, Result> {
   }
 
   /** The sessions and commands of this member's machine, for comparing it with another replica's log. @internal */
-  get machine(): Pick<ReplicatedMachine<State, Command, Result>, 'sessionProgress' | 'lastOf' | 'commandOf'> {
+  get machine(): Pick<
+    ReplicatedMachine<State, Command, Result>,
+    'sessionProgress' | 'lastOf' | 'commandOf' | 'minDurableCopies'
+  > {
     return this.#components.machine;
   }
 

@@ -58,7 +58,7 @@ export class OptimisticState<State> {
       const remedy = 'define `fork` on the machine, or use `state`';
       throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied for optimistic updates: ${remedy}`);
     }
-    const { list } = proposals;
+    const list = proposals.list.filter(({ held }) => held === undefined);
     if (list.length === 0) {
       this.#previewed = null;
       return machine.state;

@@ -13,11 +13,13 @@ import type { Applier } from './applier.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { RaftError } from '../errors.ts';
 import { Autopilot } from './autopilot.ts';
+import type { DurableCopies } from './durable-copies.ts';
 import type { Forwarding } from './forwarding.ts';
 import { JobRunner } from './job-runner.ts';
 import type { MemberOptions } from './member-options.ts';
 import { MembershipService } from './membership-service.ts';
 import type { PeerDeps } from './peer-reports.ts';
+import type { Proposals } from './proposals.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -29,7 +31,8 @@ interface PeerServicesDeps extends PeerDeps {
   readonly clock: Pick<Clock, 'now'>;
   readonly snapshots: Pick<Snapshots, 'copies' | 'isOutrun'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest' | 'minDurableCopies'>;
+  readonly proposals: Pick<Proposals<unknown>, 'acknowledge' | 'pending'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;
   readonly electionTicks: number;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive' | 'receiveRefusal' | 'payloads'>;
@@ -57,6 +60,8 @@ export class PeerServices {
   readonly stateComparison: StateComparison;
   readonly jobRunner: JobRunner;
   readonly stallWatch: StallWatch;
+  /** Null until the group has a minimum durability, and `enableCopies` has supplied the code. */
+  copies: DurableCopies | null = null;
   readonly #syncSource: SyncSource;
   readonly #deps: PeerServicesDeps;
   readonly #isReadOnly: () => boolean;
@@ -76,7 +81,7 @@ export class PeerServices {
     });
     this.stateComparison = new StateComparison({ ...parts, isReadOnly, diverged });
     this.jobRunner = new JobRunner(parts);
-    this.stallWatch = new StallWatch(parts);
+    this.stallWatch = new StallWatch({ ...parts, lagsAt: () => this.copies?.lagsAt });
     this.#syncSource = new SyncSource({
       id,
       raft,
@@ -87,12 +92,22 @@ export class PeerServices {
     });
   }
 
+  enableCopies(Copies: typeof DurableCopies): void {
+    this.copies ??= new Copies(this.#deps);
+  }
+
+  /** Whether fewer disks are connected to the leader than `minDurableCopies` requires. */
+  get isShortOfDisks(): boolean {
+    return (this.copies?.available ?? 0) < (this.#deps.machine.minDurableCopies ?? 0);
+  }
+
   tick(ticks: number): void {
     this.membership.own?.tick(ticks);
     this.autopilot.tick(ticks);
     this.#syncSource.tick(ticks);
     this.stateComparison.tick(ticks);
     this.jobRunner.tick();
+    this.copies?.tick(ticks);
     this.stallWatch.tick(ticks);
     this.#deps.snapshots.copies.tick(ticks);
   }
@@ -104,6 +119,9 @@ export class PeerServices {
     this.autopilot.proposeAdmissions();
     this.autopilot.changeVotersIfDue();
     this.membership.own?.forward();
+    const { machine, proposals, applier } = this.#deps;
+    if (machine.minDurableCopies) this.copies?.update();
+    else proposals.acknowledge(applier.appliedIndex);
     this.stallWatch.review();
   }
 
@@ -172,6 +190,9 @@ export class PeerServices {
         break;
       case 'Stalled':
         this.stallWatch.receive(message);
+        break;
+      case 'Copies':
+        this.copies?.receive(message);
         break;
       default: {
         // A host that is being added gets its entries in the first append, which it would discard after a fetch.

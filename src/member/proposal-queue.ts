@@ -33,6 +33,8 @@ interface SendLimits {
 export class ProposalQueue<Result> {
   #assigned: Queue<Proposal<Result>> = new Queue();
   #unassigned: Proposal<Result>[] = [];
+  /** The committed commands that wait for more disks (D15), in log order. They are listed, but never sent again. */
+  readonly held: Queue<Proposal<Result>> = new Queue();
   #settledTo = 0;
   /** The number of commands at the head of the queue that are in flight. The rest still have to be sent. */
   #inFlight = 0;
@@ -82,7 +84,7 @@ export class ProposalQueue<Result> {
   /** All pending proposals, in order. Returns the same array until the queue changes. */
   get list(): readonly RestoredProposal<Result>[] {
     if (this.#listedAt !== this.changes) {
-      this.#list = [...this.#assigned, ...this.#unassigned];
+      this.#list = [...this.held, ...this.#assigned, ...this.#unassigned];
       this.#listedAt = this.changes;
     }
     return this.#list;

@@ -12,6 +12,12 @@ export type ProposalOutcome<Result> =
 /** Whether a command is persisted in the outbox, and so survives a restart: not stored, being written, or durable. */
 export type OutboxState = 'not-kept' | 'on-its-way' | 'kept';
 
+/** An outcome that is reported once the log up to `index` is stored on enough disks. */
+interface HeldOutcome<Result = unknown> {
+  readonly index: Index;
+  readonly outcome: ProposalOutcome<Result>;
+}
+
 /** A caller's view of a pending command. */
 export interface ProposalHandle {
   /** The encoded command, as `encodePayload` returns it. */
@@ -25,6 +31,8 @@ export interface ProposalHandle {
   readonly outboxState: OutboxState;
   /** The index of the entry that applied the command; null while it is pending, and if it failed. */
   readonly appliedAt: Index | null;
+  /** The outcome of a committed command while it waits for more disks (D15). The state already reflects it. */
+  readonly held?: HeldOutcome | undefined;
   /**
    * Withdraws an unsent command, which fails with `error` as soon as it is removed from the outbox.
    * @returns false if the command has already settled or may have been sent. A sent command still settles normally.
@@ -95,6 +103,7 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   outboxNumber: number | null = null;
   /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */
   isSentAhead = false;
+  held: HeldOutcome<Result> | undefined;
   proposedAt: number | null = null;
   sentAt: number | null = null;
   readonly #owner: ProposalOwner;

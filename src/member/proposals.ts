@@ -9,7 +9,7 @@ import type { Index } from '../core/types.ts';
 import { type Outcome, RaftError } from '../errors.ts';
 import type { HostId } from '../ids.ts';
 import { reasonForPeople } from '../machine/committed-command.ts';
-import { type SessionId, sessionId } from '../machine/log-command.ts';
+import { isCommand, type SessionId, sessionId } from '../machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../machine/replicated-machine.ts';
 import type { BoundOutbox, OutboxSync } from './outbox-sync.ts';
 import type { PendingUpgrades } from './pending-upgrades.ts';
@@ -61,6 +61,7 @@ export class Proposals<Result> {
   readonly refusals: WeakMap<Uint8Array, RaftError> = new WeakMap();
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = -1;
+  #heldBytes = 0;
   meter: ProposalMeter | null = null;
   /** The driver's callbacks. Replaced when another replica takes over the proposals. */
   listener: ProposalsListener = { changed: () => undefined, failed: () => undefined };
@@ -134,7 +135,12 @@ export class Proposals<Result> {
   }
 
   get pending(): number {
-    return this.#queue.length;
+    return this.#queue.length + this.#queue.held.length;
+  }
+
+  /** Whether there are only unsent commands of the application, which may wait for more disks before they are sent. */
+  get mayWait(): boolean {
+    return this.#queue.assignedLength === 0 && this.#queue.unassigned.every(({ payload }) => isCommand(payload));
   }
 
   /** All pending proposals in order, including those added by `include`. Returns the same array until it changes. */
@@ -180,6 +186,8 @@ export class Proposals<Result> {
    * @param payload the result of `encodePayload`
    * @param time the current group time; 0 if it is unknown
    * @param expiresInMs milliseconds after which the command is withdrawn if it is still unsent; null for no expiry
+   * @param minimum the group's `minDurableCopies`. Commands that wait for disks leave room for one operation of the
+   *   library, which may be needed to end their wait.
    * @throws RaftError TOO_LARGE, BUSY
    */
   add(
@@ -187,8 +195,11 @@ export class Proposals<Result> {
     time: number,
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null = null,
+    minimum?: number | null,
   ): ProposalHandle {
-    checkCapacity(this.#limits, payload.length, this.#queue);
+    const { pending: length } = this;
+    const spare = minimum && length > 0 && isCommand(payload) ? 1 : 0;
+    checkCapacity(this.#limits, payload.length, { length, bytes: this.#queue.bytes + this.#heldBytes }, spare);
     const proposal = this.#newProposal(payload, time, this.#clock.wallTime(), expiresInMs);
     this.meter?.proposed(proposal);
     proposal.whenSettled(settle);
@@ -223,7 +234,7 @@ export class Proposals<Result> {
 
   /** Whether there are commands to send, but no open session. */
   get wantsSession(): boolean {
-    return this.#session === null && this.pending > 0;
+    return this.#session === null && this.#queue.length > 0;
   }
 
   /**
@@ -240,11 +251,14 @@ export class Proposals<Result> {
    */
   pauseUntilCaughtUp(): void {
     this.#isBehind = this.#session !== null;
+    // The group's log may have other entries at the indexes of the held commands.
+    const message = "this member's store was replaced: check the state";
+    this.acknowledge(Infinity, (outcome) => new RaftError('COPIED', message, { outcome }));
   }
 
   /** Whether pending commands are waiting for this member to catch up and call `continueSession`. */
   get wantsToContinue(): boolean {
-    return this.#isBehind && this.pending > 0;
+    return this.#isBehind && this.#queue.length > 0;
   }
 
   /**
@@ -304,8 +318,11 @@ export class Proposals<Result> {
     return this.#session && { session: this.#session, sequence: this.#queue.nextSequence, known: 0, payloads: [] };
   }
 
-  /** Processes the effect of an applied entry. If it is this member's oldest pending command, settles the proposal. */
-  observe({ session, sequence, verdict }: EntryEffect<Result>, index: Index): void {
+  /**
+   * Processes the effect of an applied entry. If it is this member's oldest pending command, settles the proposal.
+   * @param minimum the group's `minDurableCopies`. Above 0, a command is settled only by `acknowledge`.
+   */
+  observe({ session, sequence, verdict }: EntryEffect<Result>, index: Index, minimum?: number | null): void {
     if (session !== this.#session) return;
     if (verdict.kind === 'early') {
       this.#queue.retry();
@@ -317,7 +334,7 @@ export class Proposals<Result> {
       return;
     }
     if (verdict.kind === 'repeated' || sequence !== this.#queue.settledTo + 1) return;
-    this.#settle({ index, verdict });
+    this.#settle({ index, verdict }, minimum);
   }
 
   /**
@@ -330,7 +347,7 @@ export class Proposals<Result> {
     while (this.#queue.assignedLength > 0) {
       const outcome = memory.outcomeOf(session, this.#queue.settledTo + 1);
       if (outcome === null) break;
-      this.#settle(outcome);
+      this.#settle(outcome, memory.minDurableCopies);
     }
     if (!memory.isForgotten(session)) return;
     this.#outboxSync?.unassignUnsent();
@@ -342,16 +359,17 @@ export class Proposals<Result> {
     this.#abandonSession();
   }
 
-  #settle({ index, verdict }: KnownOutcome<Result>): void {
+  #settle({ index, verdict }: KnownOutcome<Result>, minimum?: number | null): void {
     const proposal = this.#queue.settle();
     if (proposal === undefined) return;
     this.#outboxSync?.removeSettled(proposal);
+    let outcome: ProposalOutcome<Result>;
     if (verdict.kind === 'applied') {
-      proposal.settle({ kind: 'applied', result: verdict.result, index });
+      outcome = { kind: 'applied', result: verdict.result, index };
     } else if (verdict.reason.startsWith('NotInForce:')) {
       const message = 'the command was written for a machine version that the group does not run';
       const error = this.refusals.get(proposal.payload) ?? new RaftError('VERSION_NOT_IN_FORCE', message);
-      proposal.settle({ kind: 'failed', error });
+      outcome = { kind: 'failed', error };
     } else {
       const { reason, cause, isForbidden = false } = verdict;
       const error = isForbidden
@@ -360,9 +378,31 @@ export class Proposals<Result> {
             forPeople: reasonForPeople(reason, cause),
             cause,
           });
-      proposal.settle({ kind: 'failed', error });
+      outcome = { kind: 'failed', error };
+    }
+    // D15: the library's own operations do not wait, because they admit further disks and lower the minimum.
+    if ((minimum || this.#queue.held.length > 0) && isCommand(proposal.payload)) {
+      proposal.held = { index, outcome };
+      this.#queue.held.push(proposal);
+      this.#heldBytes += proposal.payload.byteLength;
+    } else {
+      proposal.settle(outcome);
     }
     if (this.#isSessionRestored && this.#queue.assignedLength === 0) this.#endSession();
+  }
+
+  /**
+   * Settles the held commands up to the log index `upTo`.
+   * @param error if given, they fail with an unknown outcome instead of reporting their own
+   */
+  acknowledge(upTo: Index, error?: (outcome: Outcome) => RaftError): void {
+    const { held } = this.#queue;
+    for (let first = held.at(0); first?.held !== undefined && first.held.index <= upTo; first = held.at(0)) {
+      held.shift();
+      this.#heldBytes -= first.payload.byteLength;
+      this.#queue.changes++;
+      first.settle(error ? { kind: 'failed', error: error('unknown') } : first.held.outcome);
+    }
   }
 
   /**
@@ -387,6 +427,7 @@ export class Proposals<Result> {
    * @param mayRestart whether the member may restart and send the commands in its outbox
    */
   failAll(error: (outcome: Outcome) => RaftError, mayRestart = true): void {
+    this.acknowledge(Infinity, error);
     const { assigned, unassigned } = this.#queue.clear();
     const unsent = [...(this.#outboxSync?.takeWithdrawn() ?? []), ...unassigned];
     // End the session, so that the sequence numbers of sent commands are never reused.

@@ -16,6 +16,8 @@ interface StallWatchInit extends PeerDeps {
   readonly storage: Pick<Storage, 'problem'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;
   readonly snapshots: { readonly isOutrun: boolean };
+  /** See `DurableCopies.lagsAt`. */
+  readonly lagsAt?: () => Index | null | undefined;
   readonly electionTicks: number;
 }
 
@@ -64,9 +66,11 @@ export class StallWatch {
 
   tick(ticks: number): void {
     const { raft, electionTicks } = this.#init;
-    const { role, commit, durableIndex, lastIndex } = raft;
+    const { role, durableIndex, lastIndex } = raft;
     const limit = timeoutsUntilStall * electionTicks;
-    const { policy, snapshots } = this.#init;
+    const { policy, snapshots, lagsAt } = this.#init;
+    // D15: a command that is committed, but on too few disks, waits too.
+    const commit = lagsAt?.() ?? raft.commit;
     const isWaiting =
       role === 'leader' && (commit < lastIndex || policy.membership.hasRemovedVoter || snapshots.isOutrun);
     const isCommitStalled = this.#commit.measure(isWaiting ? commit : null, ticks) >= limit;

@@ -245,6 +245,18 @@ export interface Stalled extends Route {
   readonly cause: StallCause | 'none';
 }
 
+/**
+ * Reports the leader's count of disks, in a group with `minDurableCopies` (D15), or requests it from the leader or a
+ * sync source.
+ */
+export interface Copies extends Route {
+  readonly kind: 'Copies';
+  /** The log up to this index is committed and stored on enough disks. */
+  readonly index: Index;
+  /** The number of disks that are connected to the leader; null in a request. */
+  readonly available: number | null;
+}
+
 /** All messages that a member handles. */
 export type MemberMessage =
   | Message
@@ -258,7 +270,8 @@ export type MemberMessage =
   | StateDigest
   | GroupDigest
   | RunJobs
-  | Stalled;
+  | Stalled
+  | Copies;
 
 /** The maximum size of a presence value after MessagePack encoding, in bytes. */
 export const maxPresenceBytes = 4096;

@@ -23,6 +23,7 @@ const opening = {
   machine: list,
   presence: flotilla.definePresence(),
   outbox: { maxCommands: 5, maxBytes: 1000 },
+  minDurableCopies: 0,
 };
 const id = 'G'.repeat(22);
 /** Returns a signal that aborts after 100 ms, because these calls wait for groups that do not exist. */

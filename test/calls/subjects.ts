@@ -43,6 +43,7 @@ export function ofGroup(group: List): Subject[] {
         runInOneTab: { right: [listener] },
         setFindable: { right: [true], isAsync: true },
         select: { right: [(state: readonly string[]) => state.length, { isEqual: Object.is, optimistic: true }] },
+        setMinDurableCopies: { right: [0, later], isAsync: true },
         status: { right: [] },
         upgrade: { right: [later], isAsync: true },
         time: { right: [] },

@@ -78,6 +78,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     signing: unsignedCommands,
     versionLimit: () => 1,
     isLogFull: () => false,
+    isShortOfDisks: () => false,
     untilCaughtUp: () => undefined,
   });
   const payloads = Array.from({ length: 20_000 }, () => Uint8Array.of(1, 0, 1));

@@ -58,6 +58,8 @@ export interface Plan {
   readonly people?: readonly PresenceChange[];
   /** The maximum size to which some commands are padded, in bytes. Only plans with slow links have it. */
   readonly paddingBytes?: number;
+  /** Whether the group sets and changes `minDurableCopies`. Default: false. */
+  readonly minimumDurability?: boolean;
 }
 
 export interface PlanOptions {
@@ -70,6 +72,8 @@ export interface PlanOptions {
   readonly people?: boolean | undefined;
   /** Whether links have limited bandwidth, and some commands are large. Default: false. */
   readonly slowLinks?: boolean | undefined;
+  /** Whether the group sets and changes `minDurableCopies`. Default: false. */
+  readonly minimumDurability?: boolean | undefined;
 }
 
 const planStream = 0;
@@ -93,6 +97,9 @@ const pairMs = 60_000;
 const pairGap = 9;
 
 export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
+  if (given.minimumDurability === true) {
+    return { ...drawPlan(seed, { ...given, minimumDurability: false }), minimumDurability: true };
+  }
   if (given.slowLinks === true) return withSlowLinks(drawPlan(seed, { ...given, slowLinks: false }));
   const drawn = drawAnyPlan(seed, given);
   const isHidden = given.faults === undefined && seededRandom(seed, hiddenStream).below(runsForHidden) === 0;

@@ -24,6 +24,7 @@ import { Visitors } from './faults/visitors.ts';
 import type { Operation } from '../linearizability/history.ts';
 import { keyValueModel, type KeyValueInput, type KeyValueOutput } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
+import { MinimumDurability } from './minimum-durability.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import type { Plan } from './plan.ts';
 import type { RunRecorder } from './report/run-recorder.ts';
@@ -159,6 +160,10 @@ export function runApplication<State, Command, Result>(
   try {
     workload = new Workload(group, plan, script);
     faults.schedule(plan.faults);
+    if (plan.minimumDurability === true) {
+      const minimum = new MinimumDurability(anyGroup, plan);
+      workload.onWritten = (index) => minimum.acknowledged(index);
+    }
     application.prepare?.(group);
     if (plan.people === undefined) group.pass(plan.chaosMs);
     else passWith(plan.people, anyGroup, plan.chaosMs);

@@ -209,7 +209,7 @@ export class Backend {
    * @param onUnavailable called each time that no process has served the name, before the next attempt
    */
   async findOrCreate(
-    { name, id, machine, create }: AnyOpenOptions,
+    { name, id, machine, create, minDurableCopies }: AnyOpenOptions,
     signal: AbortSignal,
     onUnavailable?: (error: RaftError) => void,
   ): Promise<FoundGroup> {
@@ -226,7 +226,8 @@ export class Backend {
       if (found.kind === 'pending') await pause(clock, pollMs);
       else if (found.kind === 'empty' && create === true) {
         // The owner refuses the group if another caller was first, or if the name was discarded and has a new key.
-        await owner.call(name, 'createGroup', await newGroup(machine, found.hostKey, clock, signal)).catch(pending);
+        const created = await newGroup(machine, found.hostKey, clock, signal, minDurableCopies);
+        await owner.call(name, 'createGroup', created).catch(pending);
       } else if (found.kind === 'several') {
         const message = `the name "${name}" has ${found.count} groups: pass the \`id\` of the one to open`;
         throw new RaftError('INVALID_ARGUMENT', message);

@@ -179,6 +179,10 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
       const refusal = own.closed ?? lackOfRole(group, 'owner');
       return refusal === null ? group.upgrade(options) : refused(refusal);
     },
+    setMinDurableCopies(copies, options) {
+      const refusal = own.closed ?? lackOfRole(group, 'owner');
+      return refusal === null ? group.setMinDurableCopies(copies, options) : refused(refusal);
+    },
     read: whileOpen(group.read.bind(group)) as AnyGroup['read'],
     barrier: whileOpen(group.barrier.bind(group)),
     waitFor: whileOpen(group.waitFor.bind(group)),

@@ -21,11 +21,12 @@ export async function newGroup(
   hostKey: KeyBytes,
   clock: Clock,
   signal: AbortSignal,
+  minDurableCopies?: number,
 ): Promise<NewGroup> {
   const database = new MemoryDatabase(await identityOf(hostKey));
   const host = await openBackendHost({ database, clock, connect: refuseToConnect });
   try {
-    const group = await host.create(machine, null);
+    const group = await host.create(machine, null, { minDurableCopies });
     // Commit the machine version. With `may`, this also waits until access control is enabled.
     await group.upgrade({ signal });
     if (machine.hasPeople?.(machine.version) === true) {

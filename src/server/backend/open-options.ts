@@ -1,6 +1,7 @@
 /** The options of `FlotillaServer.open`, and their validation. */
 import { callOptions, flag, type Validator, type Validators } from '../../arguments.ts';
 import { type CallOptions, callValidators } from '../../group/calls.ts';
+import { validateMinimum } from '../../group/proposing.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { type MachineDefinition, validateMachine } from '../../machine/machine.ts';
 import { validateName } from '../names.ts';
@@ -15,6 +16,8 @@ export interface BackendOpenOptions<State, Command, Result> extends CallOptions 
   readonly id?: GroupId | undefined;
   /** Whether to create the group if the name has none. With false, the call fails with NO_SUCH_GROUP. Default: true. */
   readonly create?: boolean | undefined;
+  /** The minimum durability of a group that this call creates, from 0 to 9 disks. The server is one. Default: 0. */
+  readonly minDurableCopies?: number | undefined;
 }
 
 export type AnyOpenOptions = BackendOpenOptions<unknown, never, unknown>;
@@ -25,6 +28,7 @@ const validators: Validators<AnyOpenOptions> = {
   machine: validateMachine,
   id: validateGroupId,
   create: flag,
+  minDurableCopies: validateMinimum,
 };
 
 export const validateBackendOpenOptions: Validator = callOptions<AnyOpenOptions>(validators, 'name', 'machine');

@@ -248,6 +248,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   GroupDigest: { number: 28, properties: { ...stateDigest, digest: integer } },
   RunJobs: { number: 29, properties: { ...header, turn: integerFrom(1) } },
   Stalled: { number: 30, properties: { ...route, cause: oneOf(stallCauses) } },
+  Copies: { number: 31, properties: { ...route, index: integer, available: integerOrNull } },
   Presence: {
     number: 24,
     properties: {

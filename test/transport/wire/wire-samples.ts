@@ -127,6 +127,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
   GroupDigest: { kind: 'GroupDigest', from, to, index: 1024, form: 2, digest: 0xdead_beef },
   RunJobs: { kind: 'RunJobs', from, to, term: 7, turn: 2 },
   Stalled: { kind: 'Stalled', from, to, cause: 'server-full' },
+  Copies: { kind: 'Copies', from, to, index: 7, available: 2 },
   Presence: {
     kind: 'Presence',
     from,

@@ -56,6 +56,11 @@ export class Invariants {
     return this.#committed.length - 1;
   }
 
+  /** Returns the term of the committed entry at `index`. */
+  committedTermAt(index: Index): Term | undefined {
+    return this.#committed[index];
+  }
+
   /** The newest configuration that any member has applied. */
   get configuration(): Configuration | null {
     return this.#newestConfiguration;

@@ -57,6 +57,8 @@ export class Workload<State, Command, Result> {
   #seen = 0;
   #isOver = false;
   acknowledged = 0;
+  /** Receives the log index of each command whose outcome is reported, even after its client gave up. */
+  onWritten: ((index: number) => void) | null = null;
 
   constructor(group: Group<State, Command, Result>, plan: Plan, script: Script<State, Command, Result>) {
     this.#group = group;
@@ -181,8 +183,9 @@ export class Workload<State, Command, Result> {
   }
 
   #written(pending: Pending<State, Command, Result>, tell: () => void): void {
-    if (!this.#open.has(pending)) return;
     const index = this.#effects.get(pending.id);
+    if (index !== undefined) this.onWritten?.(index);
+    if (!this.#open.has(pending)) return;
     if (index === undefined) this.#group.fail('S14', `operation ${pending.id} was acknowledged without an effect`);
     else this.#answered(pending, index, tell);
   }

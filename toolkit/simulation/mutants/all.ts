@@ -24,10 +24,11 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfPeople,
 ];
 
-/** Returns the plan options that a mutant needs: a group with access control, or slow links. */
-export const playedFor = ({ people, needsSlowLinks }: Mutant): PlanOptions => ({
+/** Returns the plan options that a mutant needs: access control, slow links, or a minimum durability. */
+export const playedFor = ({ people, needsSlowLinks, needsMinimum }: Mutant): PlanOptions => ({
   ...(people !== undefined && { people: true }),
   ...(needsSlowLinks === true && { slowLinks: true }),
+  ...(needsMinimum === true && { minimumDurability: true }),
 });
 
 /**

@@ -100,6 +100,13 @@ export const mutantsOfMessages: readonly Mutant[] = [
     },
   },
   {
+    name: 'commit-counts-as-copies',
+    breaks: 'D15',
+    bug: 'a follower acknowledges the commands that are committed, however few disks have them',
+    needsMinimum: true,
+    receives: () => (message, raft) => (message.kind === 'Copies' ? { ...message, index: raft?.commit ?? 0 } : message),
+  },
+  {
     name: 'commands-lose-their-session',
     breaks: 'C3',
     bug: 'a command that is sent again counts as a new one',

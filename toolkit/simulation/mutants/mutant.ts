@@ -28,6 +28,8 @@ export interface Mutant extends StorageMutant {
   readonly decideVoters?: DecideVoters;
   /** Whether the bug shows only on links with limited bandwidth. */
   readonly needsSlowLinks?: boolean;
+  /** Whether the bug shows only in a group with `minDurableCopies`. */
+  readonly needsMinimum?: boolean;
   /** Whether a removed member shuts down before the remaining members know of its removal. */
   readonly endsUnnoticed?: boolean;
   /** Whether a member with a lost store rejoins under its old id. */

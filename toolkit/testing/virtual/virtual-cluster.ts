@@ -25,7 +25,7 @@ import { VirtualMember } from './virtual-member.ts';
 /** Options of `openCluster`. */
 export interface VirtualClusterOptions<State, Command, Result> extends Pick<
   OpeningOptions<unknown>,
-  'settings' | 'outbox'
+  'settings' | 'outbox' | 'minDurableCopies'
 > {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
@@ -59,7 +59,7 @@ const maxMembers = 26;
 const maxBrowsers = 2 * maxMembers;
 
 const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
-  // `settings` and `outbox` are validated by the host when it opens the group.
+  // The host validates the options that are `anything` here when it opens the group.
   {
     machine: validateMachine,
     members: integerInRange(1, maxMembers),
@@ -67,6 +67,7 @@ const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
     seed: integerInRange(0),
     settings: anything,
     outbox: anything,
+    minDurableCopies: anything,
     trace: validateFunction,
   },
   'machine',
@@ -219,8 +220,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
-    const { machine, settings, outbox, trace } = this.#options;
-    const options = { settings, outbox };
+    const { machine, settings, outbox, minDurableCopies, trace } = this.#options;
+    const options = { settings, outbox, minDurableCopies };
     const tab = this.#newTab();
     return new VirtualMember<State, Command, Result>({
       name,

@@ -50,6 +50,7 @@ test.each([
   ['C3 a retried command that is applied twice', 'commands-lose-their-session', 1],
   ['C3 commands that leave the outbox without their sequence numbers', 'places-not-kept', 7],
   ['C6 group time that advances faster than real time', 'time-counted-twice', 1],
+  ['D15 a command that is acknowledged on too few disks', 'commit-counts-as-copies', 1],
   ['E3 a vote for a candidate whose log is not up to date', 'vote-for-stale-log', 9],
   ['F1 entries fetched from the end of the log instead of from the commit index', 'fetches-behind-its-log', 3],
   ['F3 fetched entries that are acknowledged to the leader', 'fetched-entries-acknowledged', 3],
