@@ -281,6 +281,11 @@ export class RaftLog {
     return entries;
   }
 
+  /** Counts the entries up to `index` as returned by `takeApplicable`. */
+  skipTo(index: Index): void {
+    this.#applying = index;
+  }
+
   appliedTo(index: Index): void {
     if (index < this.#applied || index > this.#applying) {
       throw new InvariantViolation(

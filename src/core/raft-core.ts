@@ -492,6 +492,15 @@ export class RaftCore {
     this.#run((replica) => applied(replica, index, this.#peerProtocol));
   }
 
+  /**
+   * Withholds the committed entries up to `index` from `ready`, because the machine has persisted their effects. Call
+   * it before the first `ready`, and then report them with `applied`.
+   * @internal
+   */
+  skipTo(index: Index): void {
+    this.#replica.log.skipTo(index);
+  }
+
   /** The newest durable snapshot; null if there is none. */
   get snapshot(): Snapshot | null {
     return this.#replica.snapshot;

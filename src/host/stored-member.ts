@@ -5,6 +5,7 @@ import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
+import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
@@ -22,10 +23,18 @@ export interface StoredReplica {
   readonly isProvisional?: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
+  /** The open database of a persistent machine. Defined only for the stored member. */
+  readonly store?: MachineStore<unknown, never, unknown>;
   /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
   readonly openings: Openings;
   /** Re-reads the primary tab's durability level, which `storage` then reports. Defined only for a secondary tab. */
   readonly refreshDurability?: () => Promise<Durability>;
+}
+
+/** A machine that keeps its state in the application's database. */
+export interface OpensStore {
+  /** Opens that database for a stored member. If this fails, it closes the member's store. */
+  readonly openStore?: (replica: StoredReplica) => Promise<StoredReplica>;
 }
 
 /** Generates a new member id for a replica of this browser or process. */
@@ -63,7 +72,8 @@ export async function loadMember(
     const isRelaxed = shared?.durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };
     if (isOurs()) await database.updateGroup(record.group, change);
-    return { record, isSecondary: false, storage, persistent, openings };
+    const replica = { record, isSecondary: false, storage, persistent, openings };
+    return (machine as OpensStore).openStore?.(replica) ?? replica;
   }
   throw new RaftError('STORAGE_CORRUPT', 'the store of this member is missing: call forgetGroup, then rejoin');
 }

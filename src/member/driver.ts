@@ -26,6 +26,8 @@ import type { AttachedPolicy } from './member-policy.ts';
 
 export interface DriverDeps<State, Command, Result> extends TickPacerDeps {
   readonly storage: Storage;
+  /** See `MachineStore`. */
+  readonly store: { flush(): void; close(): void } | undefined;
   readonly groupClock: GroupClock;
   readonly machine: ReplicatedMachine<State, Command, Result>;
   readonly applier: Applier<State, Command, Result>;
@@ -154,6 +156,7 @@ export class Driver<State, Command, Result> implements TickTarget {
     this.#hasRetired = true;
     this.#pacer.stop();
     this.#commitFlusher.closeStorage();
+    this.#deps.store?.close();
   }
 
   /** Fails the pending reads and membership requests with `reason`. */
@@ -273,6 +276,7 @@ export class Driver<State, Command, Result> implements TickTarget {
         this.#performEffects(ready);
         this.#forwardToLeader();
       }
+      this.#deps.store?.flush();
       proposals.flush(this.#isCommittingAlone);
     });
     if (this.#hasRetired && this.stopped === null) return;

@@ -36,6 +36,18 @@ import { logTailFor, Snapshots } from './snapshots.ts';
 import type { DecideVoters } from './voter-policy.ts';
 import { type MemberPolicy, openPolicy } from './member-policy.ts';
 
+/** The application's database, in which a persistent machine keeps its state and applied index. */
+export interface MachineStore<State, Command, Result> {
+  /** The machine, with its one instance in the database. */
+  readonly definition: MachineDefinition<State, Command, Result>;
+  /** Brings the machine to its state at startup, in place of the restore of the stored snapshot. */
+  start(member: MemberComponents<State, Command, Result>, options?: Partial<MemberOptions>): void;
+  /** Commits the changes of an event, or stops the member. Called before listeners are notified. */
+  flush(): void;
+  /** Closes the database. Called when the member retires, or if it never starts. */
+  close(): void;
+}
+
 export interface MemberInit<State, Command, Result> {
   readonly id: NodeId;
   readonly persistent: PersistentState;
@@ -45,6 +57,8 @@ export interface MemberInit<State, Command, Result> {
   readonly clock: Clock;
   readonly random: Random;
   readonly machine: MachineDefinition<State, Command, Result>;
+  /** The database of a persistent machine. Without it, the machine's state is in memory. */
+  readonly store?: MachineStore<State, Command, Result> | undefined;
   /** Signs, verifies and authorizes commands. Default: `openPolicy`, which allows everything. */
   readonly policy?: MemberPolicy | undefined;
   /**
@@ -87,14 +101,14 @@ export function createComponents<State, Command, Result>(
   init: MemberInit<State, Command, Result>,
 ): MemberComponents<State, Command, Result> {
   const { id, persistent, storage, clock, random, listener, page = () => visiblePage } = init;
-  const { isReadOnly = () => false, isProvisional } = init;
+  const { isReadOnly = () => false, isProvisional, store } = init;
   const transport = new Deliveries(init.transport);
   const settings = { ...defaultMemberOptions, ...init.options };
   const { tickMs, proposals: limits, snapshots: snapshotOptions, history, maxLogBytes } = settings;
   const { electionTicks } = raftOptions(settings.raft);
   const meter = new MemberMeter(clock, persistent.hardState);
   const memberPolicy = init.policy ?? openPolicy;
-  const machine = new ReplicatedMachine(init.machine, init.sessions, memberPolicy.commands);
+  const machine = new ReplicatedMachine(store?.definition ?? init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
   const raft = startCore(init, transport, {
     leavesVote: init.machine.version !== anyVersion,
@@ -207,6 +221,7 @@ export function createComponents<State, Command, Result>(
     id,
     raft,
     storage,
+    store,
     transport,
     clock,
     groupClock,

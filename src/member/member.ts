@@ -44,7 +44,8 @@ export class Member<State, Command, Result> {
     this.#observers = new Set(init.trace === undefined ? [] : [init.trace]);
     this.#components = createComponents(init);
     const { raft, snapshots, driver } = this.#components;
-    if (raft.snapshot !== null) snapshots.restore(raft.snapshot);
+    if (init.store) init.store.start(this.#components, init.options);
+    else if (raft.snapshot !== null) snapshots.restore(raft.snapshot);
     driver.schedule();
   }
 

@@ -124,6 +124,8 @@ export class Snapshots {
   readonly #init: SnapshotsInit;
   /** Transfers snapshots to and from log-only and diverged members. */
   readonly copies: SnapshotCopier;
+  /** Splits a snapshot into the chunks to stage. A persistent machine replaces it, to choose their sizes. */
+  split: typeof splitIntoChunks = splitIntoChunks;
   /** The number of entries applied since the last snapshot. */
   #entries = 0;
   #bytes = 0;
@@ -275,7 +277,7 @@ export class Snapshots {
         .padStart(8, '0'),
     ).join('');
     this.#resetCounts();
-    const parts = splitIntoChunks(sectionsOf(machine, position.index), partBytes);
+    const parts = this.split(sectionsOf(machine, position.index), partBytes);
     this.#taking = { position, id, parts, offset: 0, checksum: 0 };
     this.#stageNext(this.#taking);
   }

@@ -52,6 +52,8 @@ export interface Plan {
   readonly isHidden?: boolean;
   /** Whether members persist pending commands in an outbox. Default: false. */
   readonly keepsCommands?: boolean;
+  /** Whether members keep their state in a simulated database, as a persistent machine does. Default: false. */
+  readonly persistsState?: boolean;
   /** The limits at which sessions expire. If omitted, the defaults apply, which no run is long enough to reach. */
   readonly sessions?: SessionLimits;
   /** The schedule of users joining and leaving. Only plans from `drawDay` have it. */

@@ -82,7 +82,8 @@ export interface SimulationReport extends RunReport {
 export function simulate<State, Command, Result>(given: SimulateOptions<State, Command, Result>): SimulationReport {
   const options = readOptions(given);
   const { seed, members, faults, chaosMs, clients } = options;
-  const drawn = drawPlan(seed, { members, faults, chaosMs, clients: clients.count });
+  const persistsState = 'openStore' in options.machine;
+  const drawn = { ...drawPlan(seed, { members, faults, chaosMs, clients: clients.count }), persistsState };
   const run = (plan: Plan, observers: RunOptions = {}): RunReport =>
     runApplication(plan, applicationOf(options), observers);
 

@@ -26,7 +26,9 @@ export async function newGroup(
   const database = new MemoryDatabase(await identityOf(hostKey));
   const host = await openBackendHost({ database, clock, connect: refuseToConnect });
   try {
-    const group = await host.create(machine, null, { minDurableCopies });
+    // This member is temporary, so it must not open the database of a persistent machine.
+    const temporary = 'openStore' in machine ? { ...machine, openStore: undefined } : machine;
+    const group = await host.create(temporary, null, { minDurableCopies });
     // Commit the machine version. With `may`, this also waits until access control is enabled.
     await group.upgrade({ signal });
     if (machine.hasPeople?.(machine.version) === true) {

@@ -11,6 +11,7 @@ import { RaftError } from '../../../src/errors.ts';
 import type { SessionId } from '../../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { type SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
+import type { MachineStore } from '../../../src/member/member-components.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
 import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
@@ -19,6 +20,7 @@ import type { LinkProgress } from '../../../src/transport/transport.ts';
 import type { Watcher } from '../checkers/watcher.ts';
 import type { MessageChange, Mutant } from '../mutants/mutant.ts';
 import type { EventQueue } from '../../world/event-queue.ts';
+import type { ApplicationDatabase } from './application-database.ts';
 import type { Station } from './delivery.ts';
 import { LastEffects } from './dying-process.ts';
 import type { MemberRun } from './member-run.ts';
@@ -35,6 +37,8 @@ export interface ProcessInit<State, Command, Result> {
   readonly name: string;
   readonly id: NodeId;
   readonly disk: SimDisk;
+  /** The database in which the machine keeps its state; null if the state is in memory. */
+  readonly database: ApplicationDatabase | null;
   readonly queue: EventQueue;
   readonly network: SimNetwork;
   readonly machine: MachineDefinition<State, Command, Result>;
@@ -184,7 +188,21 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#storage = storage;
     storage.load((result) => {
       if (result instanceof RaftError) this.#refuse(result);
-      else if (result !== null) this.#begin(result, storage);
+      else if (result !== null) this.#openDatabase(result, storage);
+    });
+  }
+
+  /** Opens the application's database, if there is one, and then starts the member. */
+  #openDatabase(persistent: PersistentState, storage: SimStorage): void {
+    const { database, watcher } = this.#init;
+    if (database === null) {
+      this.#begin(persistent, storage);
+      return;
+    }
+    const machine = watcher.observed(this.code, () => this.#here);
+    database.open({ id: this.id, machine, storage, persistent, note: (text) => watcher.note(text) }, (result) => {
+      if (result instanceof RaftError) this.#refuse(result);
+      else this.#begin(result.persistent, storage, result.store);
     });
   }
 
@@ -200,9 +218,9 @@ export class SimProcess<State, Command, Result> implements Station {
     this.crash({ reached: () => 0, isAnnounced: true });
   }
 
-  #begin(persistent: PersistentState, storage: SimStorage): void {
+  #begin(persistent: PersistentState, storage: SimStorage, store?: MachineStore<State, Command, Result>): void {
     try {
-      this.#makeMember(persistent, storage);
+      this.#makeMember(persistent, storage, store);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       this.#refuse(error);
@@ -212,7 +230,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#init.network.reconnect(this);
   }
 
-  #makeMember(persistent: PersistentState, storage: SimStorage): void {
+  #makeMember(persistent: PersistentState, storage: SimStorage, store?: MachineStore<State, Command, Result>): void {
     const machine = this.code;
     const { options, keepsCommands, sessionLimits, watcher, nextSeed, mutant, asInThePaper, isUnguarded } = this.#init;
     this.#life = 'up';
@@ -228,6 +246,7 @@ export class SimProcess<State, Command, Result> implements Station {
       id: this.id,
       persistent,
       storage,
+      store,
       transport: {
         send: (to, message, lane) => this.isRunning && this.#lastEffects.leaves() && this.#send(to, message, lane),
         progress: (to) => this.#progress(to),

@@ -18,6 +18,7 @@ import { type Violation, ViolationError } from '../checkers/violation.ts';
 import { Watcher } from '../checkers/watcher.ts';
 import type { MessageChange, Mutant } from '../mutants/mutant.ts';
 import { EventQueue } from '../../world/event-queue.ts';
+import { ApplicationDatabase } from './application-database.ts';
 import type { FlightWatcher } from './delivery.ts';
 import { type NetworkOptions, nodeId, SimNetwork } from './network.ts';
 import { SimProcess } from './process.ts';
@@ -48,6 +49,8 @@ export interface SimGroupInit<State, Command, Result> {
   readonly goesOn?: boolean | undefined;
   /** Whether pending commands are persisted in an outbox, and so survive a crash. Default: false. */
   readonly keepsCommands?: boolean | undefined;
+  /** Whether members keep their state in a simulated database, as a persistent machine does. Default: false. */
+  readonly persistsState?: boolean | undefined;
   /** The limits at which sessions expire. Default: the limits of real groups. */
   readonly sessions?: SessionLimits | undefined;
   readonly network: NetworkOptions;
@@ -70,7 +73,7 @@ export interface SlowDisk {
 }
 
 /** One stream of random numbers for each purpose. */
-const streams = { network: 1, disk: 2, members: 3 } as const;
+const streams = { network: 1, disk: 2, members: 3, databases: 41 } as const;
 
 /** The maximum number of events in a run. Exceeding it indicates a livelock, and violates L3. */
 const maxSteps = 20_000_000;
@@ -85,6 +88,7 @@ export class SimGroup<State, Command, Result> {
   readonly limits: SimulationLimits;
   readonly #init: SimGroupInit<State, Command, Result>;
   readonly #disks: Map<NodeId, SimDisk> = new Map();
+  readonly #databases: Map<SimDisk, ApplicationDatabase> = new Map();
   readonly #diskRandom: Random;
   readonly #slow: Map<string, SlowDisk> = new Map();
   readonly #changesMessage: MessageChange | null;
@@ -177,10 +181,15 @@ export class SimGroup<State, Command, Result> {
       },
     };
     this.#disks.set(id, store);
+    if (this.#init.persistsState === true && !this.#databases.has(store)) {
+      const random = seededRandom(this.#init.seed, streams.databases, this.#databases.size);
+      this.#databases.set(store, new ApplicationDatabase(random));
+    }
     const process = new SimProcess<State, Command, Result>({
       name,
       id,
       disk: store,
+      database: this.#databases.get(store) ?? null,
       queue: this.queue,
       network: this.network,
       machine: this.code,

@@ -1,0 +1,61 @@
+/**
+ * Bounds the log of a persistent machine, which is held in memory until a snapshot covers it. For other machines the log
+ * may grow as large as their state, and large commands may arrive faster than a snapshot is stored.
+ */
+import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
+
+/** A snapshot is stored at least this many times as fast as commands arrive, so the log grows by an eighth of it. */
+const minLead = 8;
+
+/** The range of the bytes that are staged in one write. The maximum bounds the time for which the event loop blocks. */
+const minWriteBytes = 256 * 1024;
+const maxWriteBytes = 8 * 1024 * 1024;
+
+export class SnapshotPacer {
+  /** The bytes of commands after which a snapshot is due. */
+  limit: number = Infinity;
+  #sinceSnapshot = 0;
+  #sinceWrite = 0;
+
+  get isDue(): boolean {
+    return this.#sinceSnapshot >= this.limit;
+  }
+
+  applied(bytes: number): void {
+    this.#sinceSnapshot += bytes;
+    this.#sinceWrite += bytes;
+  }
+
+  /** Restarts the count, because a snapshot is being taken or restored. */
+  restart(): void {
+    this.#sinceSnapshot = 0;
+    this.#sinceWrite = 0;
+  }
+
+  /**
+   * Like `splitIntoChunks`, but each chunk grows with the commands that were applied while the last one was stored. A
+   * snapshot thus slows the writers down instead of falling behind them.
+   */
+  *split(sections: Iterable<Uint8Array>, partBytes: number): Generator<Uint8Array> {
+    let parts: Uint8Array[] = [];
+    for (const part of splitIntoChunks(sections, partBytes)) {
+      const wanted = Math.min(Math.max(minWriteBytes, minLead * this.#sinceWrite), maxWriteBytes);
+      if (parts.push(part) * partBytes < wanted) continue;
+      const chunk = joined(parts);
+      parts = [];
+      this.#sinceWrite = 0;
+      yield chunk;
+    }
+    if (parts.length > 0) yield joined(parts);
+  }
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { byteLength }) => sum + byteLength, 0));
+  let offset = 0;
+  for (const part of parts) {
+    whole.set(part, offset);
+    offset += part.byteLength;
+  }
+  return whole;
+}
