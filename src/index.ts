@@ -34,6 +34,7 @@ import {
   waitForState,
 } from './host/public-api.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from './features/rooms/enter-room.ts';
+import { type OpenGroupInfo, openGroupsOn } from './host/open-group-list.ts';
 import { validateFile, validateRestoreKind } from './host/opening-options.ts';
 import { validateGroupId, type GroupId } from './ids.ts';
 import type { GroupRecord } from './storage/database.ts';
@@ -109,7 +110,9 @@ export type { Durability } from './storage/storage.ts';
 export type { MemberReport } from './transport/messages.ts';
 export type { GroupDiagnosis, PeerDiagnosis, RefusalNotice, SignalingState } from './transport/transport.ts';
 
-export type { RestoreAs, Waiting };
+export type { LogFields, Logger } from './host/logger.ts';
+
+export type { OpenGroupInfo, RestoreAs, Waiting };
 
 /** @deprecated Renamed to `Waiting`. */
 export type RoomWaiting = Waiting;
@@ -369,6 +372,11 @@ export async function importStore(file: Blob, options: ImportOptions): Promise<S
     const { group, machine } = await restoreMember(host, file, read.as);
     return { id: group, machine };
   });
+}
+
+/** Returns the role, leader and members of every group that is open in this tab. It reads no storage. */
+export function listOpenGroups(): readonly OpenGroupInfo[] {
+  return hosts.opened.flatMap(({ ready }) => (ready === undefined ? [] : openGroupsOn(ready)));
 }
 
 /** Lists the groups stored in this browser, most recently used first. */

@@ -30,6 +30,7 @@ const guides = [
   'presence',
   'offline',
   'connection-status',
+  'observability',
   'persistence',
   'multi-tab',
   'custom-storage',

@@ -11,8 +11,10 @@ import {
   validator,
   type Validators,
 } from '../arguments.ts';
+import { validateLogger } from '../host/logger.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
 import { describeEvent, type ServerLog } from '../server/problem-log.ts';
+import { serverLogOf } from '../server/server-logger.ts';
 import type { EdgeLimits, EdgeOptions } from './edge-server.ts';
 
 type Options = EdgeOptions<unknown>;
@@ -24,6 +26,7 @@ export interface EdgeConfig extends Required<Pick<Options, 'binding' | 'addressO
   readonly prefix: string;
   readonly authorize: Options['authorize'];
   readonly onOpen: Options['onOpen'];
+  readonly logger: Options['logger'];
   readonly allowedOrigins: readonly string[] | null;
   readonly signaling: SignalingServerOptions;
   readonly settings: Omit<ServerSettings, 'advise'>;
@@ -69,6 +72,7 @@ const validators: Validators<Options> = {
     (given) => typeof given === 'number' && given >= 100,
   ),
   log: validateFunction,
+  logger: validateLogger,
 };
 const validateOptions = callOptions<Options>(validators);
 
@@ -94,7 +98,8 @@ export function configOf(given: Options): EdgeConfig {
     allowedOrigins,
     addressOf: options.addressOf ?? (({ headers }) => headers.get('cf-connecting-ip') ?? ''),
     hibernateAfterMs: options.hibernateAfterMs ?? 10_000,
-    log: options.log ?? logToConsole,
+    log: serverLogOf(options, logToConsole),
+    logger: options.logger,
     // An object cannot send pings, and a hidden page may be silent for a minute.
     signaling: completeOptions({ pingMs: 60_000, ...options.limits }),
     settings: {

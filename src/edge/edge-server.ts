@@ -4,6 +4,7 @@ import type { GroupId } from '../ids.ts';
 import type { Account } from '../server/account.ts';
 import type { BackendOpenOptions } from '../server/backend/open-options.ts';
 import type { Change, ChangesOptions, FeedOptions } from '../server/feed/feed-options.ts';
+import type { Logger } from '../host/logger.ts';
 import type { ServerLog } from '../server/problem-log.ts';
 
 /** The limits on the connections of one name. They have the defaults of `flotilla serve`, except for `pingMs`. */
@@ -73,6 +74,8 @@ export interface EdgeOptions<Env> {
   readonly hibernateAfterMs?: number;
   /** Receives the problems that need an operator's attention. By default they go to `console.warn`. */
   readonly log?: ServerLog;
+  /** Receives the server's problems and the events of its groups, such as `console`. It replaces the default `log`. */
+  readonly logger?: Logger | undefined;
 }
 
 /**

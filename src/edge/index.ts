@@ -13,6 +13,7 @@ export type { EdgeBackend, EdgeLimits, EdgeObject, EdgeOptions, EdgeServer } fro
 export type { Account } from '../server/account.ts';
 export type { BackendOpenOptions } from '../server/backend/open-options.ts';
 export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from '../server/feed/feed-options.ts';
+export type { LogFields, Logger } from '../host/logger.ts';
 export type { ServerLog, ServerLogEvent } from '../server/problem-log.ts';
 
 const validateEnv = validator("the Worker's bindings", (given) => typeof given === 'object' && given !== null);

@@ -14,6 +14,7 @@ import { encodeInvite, serverKeyOf } from '../identity/invite.ts';
 import { statelessName } from '../machine/stateless-machine.ts';
 import type { AccessControlFeature } from './access-control/access-control-feature.ts';
 import { applyInviteKey } from './access-control/joining-invite.ts';
+import type { attachLogger } from './logging/group-log.ts';
 import { PresenceFeature } from './presence/presence-feature.ts';
 import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
@@ -33,6 +34,7 @@ export interface OptionalCode {
   readonly server: LoadServer;
   readonly upgrade: LoadUpgrade;
   readonly membership: LoadMembership;
+  readonly logging: () => Promise<{ readonly attachLogger: typeof attachLogger }>;
   readonly addresses: () => Promise<{ readonly chooseAddress: typeof chooseAddress }>;
 }
 
@@ -94,6 +96,14 @@ function createFeatures(
 export const featuresWith = (code: OptionalCode): Features => ({
   loadOutbox: code.outbox,
   loadCopies: code.copies,
+  attachLogger: (context, logger) =>
+    code
+      .logging()
+      .then(
+        (loaded) => loaded.attachLogger(context, logger),
+        () => logger.warn({ event: 'log.not-loaded' }, 'the logging code failed to load'),
+      )
+      .catch(() => undefined),
   async prepareNewGroup(machine, group, random) {
     if (machine.hasPeople?.(machine.version) !== true) return {};
     const { firstKeys } = await import('./access-control/access-control-feature.ts');

@@ -12,5 +12,6 @@ export const pageFeatures: Features = featuresWith({
   server: () => import('./server/server-features.ts'),
   upgrade: () => import('../group/upgrade.ts').then(({ Upgrade }) => Upgrade, notLoaded),
   membership: () => import('../member/membership-requests.ts').then(({ requestChange }) => requestChange, notLoaded),
+  logging: () => import('./logging/group-log.ts'),
   addresses: () => import('./server/server-address.ts'),
 });

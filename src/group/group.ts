@@ -92,6 +92,7 @@ export interface GroupOwner {
   changed(): void;
   /** Called for each proposed command. */
   proposed(): void;
+  sinceLeaderContact(): number | null;
   diagnose(): Promise<TransportDiagnosis>;
   rename(name: string): Promise<void>;
 }
@@ -443,6 +444,18 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       conflicts: [...this.#conflicts.keys()],
       now: this.#clock.wallTime(),
     }));
+  }
+
+  /**
+   * Returns the milliseconds since this tab's last contact with the leader, directly or through the replica from which
+   * it pulls. On a leader it is the time since a majority of the voters responded, and 0 with one or two voters. Null
+   * before the first contact since the group was opened, and after it has stopped.
+   *
+   * The value is computed on each call and causes no `status` event. It grows by several seconds between the heartbeats
+   * of an idle server, and without limit while a server hibernates. Use `read` for a state that is certainly current.
+   */
+  sinceLeaderContact(): number | null {
+    return this.#owner.sinceLeaderContact();
   }
 
   /**

@@ -5,6 +5,7 @@
  * is retried until it settles, even if no caller is waiting.
  */
 import { callOptions, integerInRange, milliseconds, type Validator } from '../arguments.ts';
+import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { convertPayload } from '../machine/command-conversion.ts';
@@ -36,6 +37,11 @@ export interface Proposed<Result> extends Promise<Result> {
    * rejection.
    */
   readonly settled: Promise<Result>;
+  /**
+   * The log index at which the machine applied or rejected the command, as in `group.commands()`. It is set by the time
+   * that `settled` settles. Null before then, and if the command was not committed or its outcome is unknown.
+   */
+  readonly index: Index | null;
 }
 
 /** A proposed command whose outcome is not yet known. See `group.pending`. */
@@ -50,6 +56,8 @@ export interface PendingCommand<Command, Result> {
   readonly isKept: boolean;
   /** A promise of the command's final outcome. See `Proposed.settled`. */
   readonly settled: Promise<Result>;
+  /** The command's log index, once `settled` has settled. See `Proposed.index`. */
+  readonly index: Index | null;
 }
 
 /** The fields of a `PendingCommand` that its `ProposalHandle` does not have. */
@@ -165,10 +173,12 @@ export class Proposing<Command, Result> {
     const settled = outcome.promise;
     // Avoid an unhandled rejection: the caller usually handles only the returned promise.
     settled.catch(() => undefined);
+    const proposed = Object.assign(call.promise, { settled, index: null as Index | null });
     let proposal: TrackedProposal | null = null;
     let callEnded = (): void => undefined;
     const settle = (ending: ProposalOutcome<Value>): void => {
       callEnded();
+      proposed.index = (ending.kind === 'applied' ? ending : proposal)?.index ?? null;
       if (ending.kind === 'applied') {
         outcome.resolve(ending.result);
         call.resolve(ending.result);
@@ -200,7 +210,7 @@ export class Proposing<Command, Result> {
       outcome.reject(cause);
       call.reject(cause);
     }
-    return Object.assign(call.promise, { settled });
+    return proposed;
   }
 
   /** The pending commands, in proposal order. Returns the same array until the list changes. */
@@ -224,7 +234,15 @@ export class Proposing<Command, Result> {
     if (known?.phase === phase && known.isKept === isKept) return known;
     const read = known ?? decodeInOwnVersion(this.#init.machine, proposal.payload);
     if (own === undefined || read === null) return null;
-    const entry: PendingCommand<Command, Result> = { ...own, command: read.command, phase, isKept };
+    const entry: PendingCommand<Command, Result> = {
+      ...own,
+      command: read.command,
+      phase,
+      isKept,
+      get index() {
+        return proposal.index ?? null;
+      },
+    };
     this.#entries.set(proposal, entry);
     return entry;
   }

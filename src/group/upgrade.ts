@@ -18,7 +18,7 @@ import type { Calls } from './calls.ts';
 import { checkMayPropose, type SomeReplica } from './replica.ts';
 
 /** The subset of `ProposalHandle` that a call needs. An `Upgrade` provides it even before its proposal exists. */
-export type TrackedProposal = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw'>;
+export type TrackedProposal = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw' | 'index'>;
 
 /** @internal */
 type UpgradingReplica = SomeReplica<'stopped' | 'status' | 'machineVersion' | 'proposeUpgrade'>;

@@ -11,6 +11,7 @@ import type { AnyGroup, AnyMachine, GroupFeature, OpeningGroup } from './feature
 import type { GroupAttachment } from './group-attachment.ts';
 import type { ReplicaContext } from './group-replica.ts';
 import type { LoadCopies } from './group-replica.ts';
+import type { Logger } from './logger.ts';
 import type { LoadOutbox, PendingProposals } from './pending-proposals.ts';
 import type { ReplicaSwitch } from './replica-switch.ts';
 
@@ -25,13 +26,15 @@ export interface FeatureContext extends OpeningGroup {
   readonly group: AnyGroup;
   readonly replicas: ReplicaSwitch;
   readonly attachment: GroupAttachment;
+  /** The features of the group. One whose code loads later adds itself. */
+  readonly features: GroupFeature[];
   /** Opens another group that is stored on this host, with the same machine and options. */
   openAnother(stored: GroupRecord): Promise<{ close(): void }>;
 }
 
 /** The features of one open group. */
 export interface FeatureSet {
-  readonly list: readonly GroupFeature[];
+  readonly list: GroupFeature[];
   /** The implementations of the corresponding members of `Group`. */
   readonly capabilities: GroupCapabilities<unknown>;
   readonly createPolicy: ReplicaContext['createPolicy'];
@@ -75,4 +78,6 @@ export interface Features {
   load(opening: OpeningGroup): Promise<LoadedFeatures>;
   readonly loadOutbox: LoadOutbox;
   readonly loadCopies: LoadCopies;
+  /** Makes `logger` receive the events of a group. Never rejects: a group also works without its log. */
+  attachLogger(context: FeatureContext, logger: Logger): Promise<unknown>;
 }

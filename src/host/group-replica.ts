@@ -51,6 +51,8 @@ export interface ReplicaListener extends NetworkingListener {
   readonly proposals: Proposals<unknown>;
   /** Called synchronously when the member has started, before any promise resolved in the same task continues. */
   readonly started?: () => void;
+  /** Called after the member has handled a message from another replica. */
+  readonly received?: (message: MemberMessage) => void;
   /** Called when the replica has stopped permanently. */
   readonly stopped?: () => void;
   /** Called when the group refuses this host before it has any group data. The owner must delete the stored group. */
@@ -243,6 +245,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
 
   receive(message: MemberMessage): void {
     this.member.receive(message);
+    this.#listener.received?.(message);
     this.onReceived?.(message);
     if (message.kind !== 'CommittedEntries') return;
     this.#firstSyncIndex ??= message.prevIndex + message.entries.length;

@@ -54,7 +54,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   readonly connector: Connector;
   readonly tab: NodeId;
   readonly proposals: PendingProposals<unknown>;
-  readonly features: readonly GroupFeature[];
+  readonly features: GroupFeature[];
   readonly attachment: GroupAttachment;
   readonly replicas: ReplicaSwitch;
   readonly group: AnyGroup;
@@ -146,6 +146,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   async start(): Promise<void> {
     const { record, platform, replicas, features } = this;
     await replicas.networked.ready;
+    if (this.options.logger) await this.#container.features.attachLogger(this, this.options.logger);
     for (const feature of features) await feature.start?.();
     replicas.checkOpen();
     // Resynchronize an abandoned store in a secondary tab too, which would otherwise serve the outdated log to other
@@ -184,13 +185,14 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     await this.proposals.mergeOptions(options);
     this.#watchOutbox();
     // The connector and the features share this object. The address and the function only change together.
-    const { token, signaling, autopilot: _equal, ...others } = options;
+    const { token, signaling, logger, autopilot: _equal, ...others } = options;
     if (token) Object.assign(this.options, { token, signaling });
     for (const feature of this.features) feature.onOptionsMerged?.(options);
     const { outbox, presence = options.presence } = this.#inEffect;
     // oxlint-disable-next-line typescript/prefer-nullish-coalescing -- a later call can enable a disabled outbox
     this.#inEffect = { ...this.#inEffect, presence, outbox: outbox || options.outbox };
     warnIgnored(this.#warned, ignoredOptions(this.#inEffect, { machine, ...others }));
+    if (logger) await this.#container.features.attachLogger(this, logger);
   }
 
   #watchOutbox(): void {
@@ -231,6 +233,10 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
 
   proposed(): void {
     this.platform.proposed?.();
+  }
+
+  sinceLeaderContact(): number | null {
+    return this.replicas.leaderContact.elapsed(this.replicas.networked.member);
   }
 
   diagnose(): Promise<TransportDiagnosis> {

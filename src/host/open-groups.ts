@@ -37,9 +37,10 @@ export class OpenGroups implements GroupContainer {
   readonly connector: Connector;
   readonly features: Features;
   readonly platform: GroupPlatform;
+  /** The groups that are open or starting. Only this class changes the map. */
+  readonly byId: Map<GroupId, LocalGroup> = new Map();
   readonly #owner: OpenGroupsOwner;
   readonly #storageWatch: StorageWatch;
-  readonly #groups = new Map<GroupId, LocalGroup>();
   readonly #badFrames = new WeakMap<PeerLink, number>();
   readonly #strayFrames = new WeakMap<PeerLink, RateLimit>();
   /** Serializes changes to stored members. Shared with `Host`, which creates members in the same queue. */
@@ -56,14 +57,14 @@ export class OpenGroups implements GroupContainer {
     this.#owner = owner;
     this.#changing = changing;
     this.#storageWatch = new StorageWatch(estimateStorage, clock, () => {
-      for (const { group } of this.#groups.values()) group.changed();
+      for (const { group } of this.byId.values()) group.changed();
     });
     this.connector = connector((link, frame, lane) => this.#received(link, frame, lane));
   }
 
   /** The number of open groups plus pending store changes. The host must stay open while this is above zero. */
   get size(): number {
-    return this.#groups.size + this.#changes;
+    return this.byId.size + this.#changes;
   }
 
   get isClosed(): boolean {
@@ -76,7 +77,7 @@ export class OpenGroups implements GroupContainer {
 
   /** Returns a group that is open or starting. */
   get(group: GroupId): LocalGroup | undefined {
-    return this.#groups.get(group);
+    return this.byId.get(group);
   }
 
   /**
@@ -105,7 +106,7 @@ export class OpenGroups implements GroupContainer {
       lock?.release();
       throw error;
     }
-    this.#groups.set(record.group, open);
+    this.byId.set(record.group, open);
     if (this.#isClosed) open.replicas.networked.stop(closedError());
     await open.start();
     observer?.groupOpened(open.group);
@@ -132,9 +133,9 @@ export class OpenGroups implements GroupContainer {
   }
 
   groupStopped(group: GroupId): void {
-    const open = this.#groups.get(group);
+    const open = this.byId.get(group);
     if (open === undefined) return;
-    this.#groups.delete(group);
+    this.byId.delete(group);
     open.attachment.detach();
     this.#owner.released();
   }
@@ -150,7 +151,7 @@ export class OpenGroups implements GroupContainer {
     }
     if (addressed === null) return;
     const { group, message } = addressed;
-    const open = this.#groups.get(group);
+    const open = this.byId.get(group);
     const isAccepted =
       open?.attachment.connections.received(link, message, { bytes: frame.byteLength, lane }) ?? this.#mayStray(link);
     if (!isAccepted) this.#countBad(link);
@@ -171,30 +172,30 @@ export class OpenGroups implements GroupContainer {
 
   /** Refuses the peer in every group that we share with it. The link closes after the peer has received the reason. */
   #refuseFrames(link: PeerLink, detail: string): void {
-    const shared = [...this.#groups.keys()].filter((group) => link.admissionTo(group) !== null);
+    const shared = [...this.byId.keys()].filter((group) => link.admissionTo(group) !== null);
     for (const group of shared) link.refuse(group, 'malformed', detail);
     if (shared.length === 0) link.close({ reason: 'refused', detail });
   }
 
   /** Suspends all groups when the page enters the back-forward cache. See `Host.pause`. */
   pause(): void {
-    for (const open of this.#groups.values()) open.pause();
+    for (const open of this.byId.values()) open.pause();
   }
 
   resume(): void {
-    for (const open of this.#groups.values()) open.resume();
+    for (const open of this.byId.values()) open.resume();
   }
 
   /** Makes every member send its final messages while the page unloads. See `Host.leave`. */
   leave(): void {
-    for (const { replicas } of this.#groups.values()) replicas.networked.member.leave();
+    for (const { replicas } of this.byId.values()) replicas.networked.member.leave();
   }
 
   /** Closes all groups and links. */
   close(reason: RaftError): void {
     this.#isClosed = true;
-    const open = [...this.#groups.values()];
-    this.#groups.clear();
+    const open = [...this.byId.values()];
+    this.byId.clear();
     // Stop the members before closing the links, so that a leader can still transfer leadership. Closing the links then
     // notifies all peers immediately.
     for (const group of open) group.replicas.networked.stop(reason);

@@ -25,6 +25,7 @@ import { validatePresenceDefinition, type PresenceDefinition } from '../group/pr
 import { validateMinimum } from '../group/proposing.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 import type { TokenOptions } from '../transport/transport.ts';
+import { type Logger, validateLogger } from './logger.ts';
 
 export interface OpeningOptions<Value> {
   /** Low-level member settings. Intended for tests, for example to force short logs. */
@@ -46,6 +47,11 @@ export interface OpeningOptions<Value> {
    * command before it is acknowledged. Default: 0, no minimum. Use `group.setMinDurableCopies` for an existing group.
    */
   readonly minDurableCopies?: number | undefined;
+  /**
+   * Receives leveled, structured events about elections, membership, links, signaling and storage: pass `console` or a
+   * pino logger. Events contain no secrets, commands or state. Default: nothing is logged.
+   */
+  readonly logger?: Logger | undefined;
 }
 
 /** Authenticates this host to its server. */
@@ -135,6 +141,7 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   settings: validateSettings,
   autopilot: validateAutopilot,
   minDurableCopies: validateMinimum,
+  logger: validateLogger,
 };
 export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOptions> = {
   ...openOptionValidators,

@@ -166,6 +166,8 @@ export interface SharedHostListener {
 interface Opened<Options> {
   readonly options: Options;
   readonly host: Promise<Host>;
+  /** The host, once it has opened. */
+  ready?: Host;
   /** The number of calls that are currently using the host. */
   uses: number;
 }
@@ -195,7 +197,8 @@ export interface SharedHostsInit<Options> {
  */
 export class SharedHosts<Options extends object> {
   readonly #init: SharedHostsInit<Options>;
-  readonly #opened: Opened<Options>[] = [];
+  /** The hosts that are open or opening. Only this class changes the list. */
+  readonly opened: Opened<Options>[] = [];
   readonly #warned = new Set<string>();
 
   constructor(init: SharedHostsInit<Options>) {
@@ -208,7 +211,7 @@ export class SharedHosts<Options extends object> {
    */
   async use<Result>(given: Partial<Options>, action: (host: Host) => Promise<Result>): Promise<Result> {
     const used =
-      this.#opened.find(({ options }) => this.#differingOptions(options, given).length === 0) ?? this.#openHost(given);
+      this.opened.find(({ options }) => this.#differingOptions(options, given).length === 0) ?? this.#openHost(given);
     // Functions with the same source text share a host, although they may be closures over different values.
     warnIgnored(this.#warned, ignoredOptions(used.options, given, Object.keys(this.#init.defaults)));
     used.uses++;
@@ -228,26 +231,26 @@ export class SharedHosts<Options extends object> {
 
   #openHost(given: Partial<Options>): Opened<Options> {
     const { open, defaults, needOneStore } = this.#init;
-    const options = { ...defaults, ...this.#opened[0]?.options };
+    const options = { ...defaults, ...this.opened[0]?.options };
     for (const name of this.#differingOptions(options, given) as (keyof Options)[]) {
       options[name] = given[name] as Options[keyof Options];
     }
-    const rival = this.#opened.find((other) => needOneStore(options, other.options));
+    const rival = this.opened.find((other) => needOneStore(options, other.options));
     if (rival !== undefined) {
       const names = this.#differingOptions(rival.options, given).join(' and ');
       throw invalid(`open groups that share this store use a different value for ${names}: pass the same value`);
     }
     const forget = (): void => {
-      const at = this.#opened.indexOf(opened);
-      if (at !== -1) this.#opened.splice(at, 1);
+      const at = this.opened.indexOf(opened);
+      if (at !== -1) this.opened.splice(at, 1);
     };
     const idle = (): void => {
       this.#closeIfUnused(opened);
     };
     const opened: Opened<Options> = { options, uses: 0, host: open(options, { idle, closed: forget }) };
-    this.#opened.push(opened);
+    this.opened.push(opened);
     // If the host fails to open, remove it from the pool so that the next call retries.
-    opened.host.catch(forget);
+    opened.host.then((host) => (opened.ready = host), forget);
     return opened;
   }
 

@@ -10,6 +10,7 @@ import { storeOf } from '../storage/database.ts';
 import { storeNewMember } from '../storage/new-member.ts';
 import type { AnyGroup, GroupFeature, OpeningGroup, SwitchStep } from './feature.ts';
 import { GroupReplica, type ReplicaContext } from './group-replica.ts';
+import { LeaderContactWatch } from './leader-contact.ts';
 import type { PendingProposals } from './pending-proposals.ts';
 import { closedError, type StoreLock } from './platform.ts';
 import { StoreOwnership } from './store-ownership.ts';
@@ -43,6 +44,7 @@ type SwitchState = { readonly visible: GroupReplica; readonly networked: GroupRe
 export class ReplicaSwitch {
   readonly replicaContext: ReplicaContext;
   readonly ownership: StoreOwnership;
+  readonly leaderContact: LeaderContactWatch;
   readonly transitions: TransitionQueue = new TransitionQueue((reason) => this.visible.stop(reason));
   readonly #owner: SwitchOwner;
   #state: SwitchState;
@@ -58,6 +60,7 @@ export class ReplicaSwitch {
   constructor(owner: SwitchOwner, context: ReplicaContext, first: StoredReplica, lock: StoreLock | null) {
     this.#owner = owner;
     this.replicaContext = context;
+    this.leaderContact = new LeaderContactWatch(context.platform.clock);
     const replica = this.#newReplica(first);
     this.#state = { kind: 'steady', visible: replica, networked: replica };
     this.ownership = new StoreOwnership({ lost: () => this.#storeLost(), unused: () => owner.proposals.close() });
@@ -110,6 +113,7 @@ export class ReplicaSwitch {
         else this.#makeVisibleIfCaughtUp();
       },
       started: () => this.#transferLinks(replica),
+      received: (message) => this.leaderContact.received(replica.member, message),
       requestReadmission: () => owner.attachment.reattach(),
       excluded: () => {
         // Ignore a failure, for example because the database closes first: the empty member is refused again later.

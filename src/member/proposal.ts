@@ -33,6 +33,8 @@ export interface ProposalHandle {
   readonly appliedAt: Index | null;
   /** The outcome of a committed command while it waits for more disks (D15). The state already reflects it. */
   readonly held?: HeldOutcome | undefined;
+  /** The index of the entry at which the machine applied or rejected the command; undefined until then. */
+  readonly index?: Index | undefined;
   /**
    * Withdraws an unsent command, which fails with `error` as soon as it is removed from the outbox.
    * @returns false if the command has already settled or may have been sent. A sent command still settles normally.
@@ -98,6 +100,7 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   /** When the command expires if it is still unsent; null if it never does. */
   readonly expiry: Expiry | null;
   sequence: number | null = null;
+  index: Index | undefined = undefined;
   outboxState: OutboxState = 'not-kept';
   /** The command's number in the outbox; null if it was not added to an outbox. */
   outboxNumber: number | null = null;

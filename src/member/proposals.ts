@@ -362,6 +362,7 @@ export class Proposals<Result> {
   #settle({ index, verdict }: KnownOutcome<Result>, minimum?: number | null): void {
     const proposal = this.#queue.settle();
     if (proposal === undefined) return;
+    proposal.index = index;
     this.#outboxSync?.removeSettled(proposal);
     let outcome: ProposalOutcome<Result>;
     if (verdict.kind === 'applied') {
@@ -401,6 +402,8 @@ export class Proposals<Result> {
       held.shift();
       this.#heldBytes -= first.payload.byteLength;
       this.#queue.changes++;
+      // Another history may replace the entry of a command whose outcome is unknown.
+      if (error) first.index = undefined;
       first.settle(error ? { kind: 'failed', error: error('unknown') } : first.held.outcome);
     }
   }

@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { RaftError } from '../errors.ts';
+import type { LogFields, Logger } from '../host/logger.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
 import type { AlwaysOn } from './always-on.ts';
 import { prometheusContentType, prometheusText } from './prometheus.ts';
@@ -34,6 +35,17 @@ export function logTo(isJson: boolean): Log {
     const time = new Date().toISOString();
     writeLines(process.stdout, isJson ? JSON.stringify({ time, ...event }) : `${time} ${text}`);
   };
+}
+
+export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
+
+/** Returns a logger that writes the events at `lowest` and above to `log`. */
+export function loggerTo(log: Log, lowest: keyof Logger): Logger {
+  const at = (level: keyof Logger) => (fields: LogFields, message: string) => {
+    if (logLevels.indexOf(level) < logLevels.indexOf(lowest)) return;
+    log({ level, ...fields, message }, `${level}: ${message} ${JSON.stringify(fields)}`);
+  };
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
 /** The delay before retrying to open a database on a full disk, in milliseconds. */

@@ -41,7 +41,9 @@ export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
 export { LevelDatabase, type LevelOptions } from '../storage/leveldb.ts';
 export type { RestoreAs };
 export type { NodeHostListener } from './node-host.ts';
-export { type NodeHostOptions, openNodeHost } from './open-node-host.ts';
+export type { LogFields, Logger } from '../host/logger.ts';
+export type { OpenGroupInfo } from '../host/open-group-list.ts';
+export { listOpenGroups, type NodeHostOptions, openNodeHost } from './open-node-host.ts';
 
 export { type MetricsSource, prometheusContentType, prometheusText } from './prometheus.ts';
 

@@ -4,6 +4,7 @@ import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { features } from '../features/index.ts';
 import type { Features } from '../host/feature-context.ts';
+import type { Logger } from '../host/logger.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import { serverKeyOf } from '../identity/invite.ts';
@@ -71,6 +72,8 @@ export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 
   readonly transport?: CustomTransport | undefined;
   /** The error with which the host refuses groups that need WebRTC. If omitted, it opens them. */
   readonly missingWebRtc?: RaftError;
+  /** The logger of the groups that are opened without one. */
+  readonly logger?: Logger | undefined;
 }
 
 /**
@@ -105,11 +108,12 @@ function hostOf(
   const clock = new NodeClock();
   const run = toBase64Url(randomBytes(runBytes));
   deps.identified?.({ host: deps.identity.id, run });
+  const all = deps.logger === undefined ? features : withLogger(features, deps.logger);
   return new ProcessHost({
     database: database instanceof RecordDatabase ? database : borrowDatabase(database),
     clock,
     isOwner: deps.isOwner,
-    features: deps.missingWebRtc === undefined ? features : serverGroupsOnly(features, deps.missingWebRtc),
+    features: deps.missingWebRtc === undefined ? all : serverGroupsOnly(all, deps.missingWebRtc),
     connector: (received) => {
       const createMesh = (given: MeshDeps): Mesh => new Mesh(received, given);
       const meshDeps = { ...deps, run, timers: plainTimers };
@@ -123,6 +127,17 @@ function hostOf(
       listener.closed?.();
     },
   });
+}
+
+/** Returns features that give `logger` to each group that is opened without one. */
+function withLogger(all: Features, logger: Logger): Features {
+  return {
+    ...all,
+    load(opening) {
+      Object.assign(opening.options, { logger: opening.options.logger ?? logger });
+      return all.load(opening);
+    },
+  };
 }
 
 export const needsWebRtc = (signaling: string | null): boolean => signaling !== null && serverKeyOf(signaling) === null;

@@ -14,6 +14,8 @@ import {
   text,
 } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
+import { type Logger, validateLogger } from '../host/logger.ts';
+import type { OpenGroupInfo } from '../host/open-group-list.ts';
 import { makeIdentity } from '../identity/host-keys.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
@@ -49,6 +51,8 @@ export interface NodeHostOptions {
   readonly iceTransportPolicy?: IceTransportPolicy;
   /** Your own channels to other hosts, from `createTransport` of `flotilla/transport`. Preferred over WebRTC. */
   readonly transport?: CustomTransport | undefined;
+  /** Receives the events of the groups that are opened without a `logger` of their own. Default: nothing is logged. */
+  readonly logger?: Logger | undefined;
 }
 
 /** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
@@ -64,6 +68,7 @@ export const nodeValidators: Validators<NodeHostOptions> = {
   iceServers: validateIceServers,
   iceTransportPolicy: oneOf('all', 'relay'),
   transport: validateTransport,
+  logger: validateLogger,
 };
 const readOptions = object<NodeHostOptions>(nodeValidators);
 
@@ -103,8 +108,16 @@ export async function openNodeHost(
     webRtc instanceof RaftError
       ? { connect: socketConnect({ open }), ...(transport === undefined && { missingWebRtc: webRtc }) }
       : { connect: socketConnect({ open, webRtc: withServers(webRtc, iceServers) }) };
-  const openOn = (database: Database, ownListener = listener): Promise<ProcessHost> =>
-    openHostWith(database, { ...links, openWebSocket: open, transport, configuration }, ownListener);
+  const openOn = async (database: Database, ownListener = listener): Promise<ProcessHost> => {
+    const unlist = (): void => {
+      openHosts.delete(host);
+      ownListener.closed?.();
+    };
+    const deps = { ...links, openWebSocket: open, transport, configuration, logger: read.logger };
+    const host = await openHostWith(database, deps, { idle: () => ownListener.idle(), closed: unlist });
+    openHosts.add(host);
+    return host;
+  };
   const { directory, database } = read;
   if (directory === undefined) return openOn(database ?? new MemoryDatabase(await makeIdentity()));
   const path = resolve(directory);
@@ -120,6 +133,16 @@ export async function openNodeHost(
     await opened.close();
     throw error;
   }
+}
+
+const openHosts = new Set<ProcessHost>();
+
+/**
+ * Returns the role, leader and members of every group that `flotilla/node` has open in this process, on any host. It
+ * reads no storage, and omits the groups of `flotilla/server`.
+ */
+export function listOpenGroups(): readonly OpenGroupInfo[] {
+  return [...openHosts].flatMap((host) => host.listOpenGroups());
 }
 
 /** The pending `close` of each directory's database. The next host for that directory waits for it. */

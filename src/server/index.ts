@@ -9,6 +9,7 @@ import { nodePlatform } from './node-platform.ts';
 import { NodeServer } from './node-server.ts';
 import { openPostgres } from './postgres/open-postgres.ts';
 import { describeEvent, type ServerLog } from './problem-log.ts';
+import { serverLogOf } from './server-logger.ts';
 import { type ServerOptions, settingsOf, validateServerOptions } from './server-options.ts';
 import { ServerUrl } from './server-url.ts';
 
@@ -20,6 +21,7 @@ export type { DeleteResult } from './delete-call.ts';
 export type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
 export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from './feed/feed-options.ts';
 export type { BackendOpenOptions } from './backend/open-options.ts';
+export type { LogFields, Logger } from '../host/logger.ts';
 export type { ServerLog, ServerLogEvent } from './problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
 export type { Account } from './account.ts';
@@ -42,13 +44,14 @@ const suggestCall: SuggestCommand = (operation, argument, name) => {
  */
 export async function createServer(options: ServerOptions = {}): Promise<FlotillaServer> {
   const read = validateServerOptions(options);
-  const { url = '/flotilla', authorize, allowedOrigins = null, addressOf, limits, log = logToConsole } = read;
+  const { url = '/flotilla', authorize, allowedOrigins = null, addressOf, limits, logger } = read;
+  const log = serverLogOf(read, logToConsole);
   const given = settingsOf(read);
   const shared = read.store !== undefined && 'pool' in read.store ? read.store : null;
   const hasAdminSocket = shared === null && canListenForAdmin(given.data);
   const settings = hasAdminSocket ? given : { ...given, suggest: suggestCall };
   const server = await NodeServer.open({
-    ...{ settings, authorize, log },
+    ...{ settings, authorize, log, logger },
     onOpen: read.onOpen,
     url: new ServerUrl(url),
     signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },

@@ -3,6 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { after, type Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { ServerKey } from '../features/server/server-public-key.ts';
+import type { Logger } from '../host/logger.ts';
 import { openHostWith } from '../node/node-host.ts';
 import type { GroupQuota } from '../node/serve/group-registration.ts';
 import type { LoadLimit } from '../node/serve/load-limit.ts';
@@ -15,6 +16,7 @@ import { fencedFiles } from './cluster/fenced-files.ts';
 import type { Claim } from './name-store.ts';
 import { pathOfName } from './names.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
+import { loggerOfName } from './server-logger.ts';
 
 /** What all names of a server share. */
 export interface NamedServerInit {
@@ -29,6 +31,8 @@ export interface NamedServerInit {
   readonly url: () => string;
   readonly settings: Omit<ServerSettings, 'advise'>;
   readonly log: ServerLog;
+  /** Receives the events of the hosted groups. */
+  readonly logger?: Logger | undefined;
   /** Runs while a name is in use and has a group. See `ServerOptions.onOpen`. */
   readonly onOpen?: ((name: string, signal: AbortSignal) => unknown) | undefined;
   /** The server's backup folder from which new databases take their keys. Default: that of `settings`. */
@@ -92,6 +96,7 @@ export class NamedServer {
       directory: backupFolderOf(settings.backups.directory, name),
     };
     const log = problemLog(init.log, name);
+    const logger = init.logger && loggerOfName(init.logger, name);
     // `NameSweep` logs the names that await a restore in one line.
     const advise: typeof log = (subject, problem) => {
       if (lost.aborted || released.signal.aborted) return;
@@ -102,7 +107,7 @@ export class NamedServer {
         {
           ...{ clock, files, key, quota, loadLimit, database },
           checkClaim: init.isShared ? () => checkClaim(claim) : undefined,
-          openHost: (links) => openHostWith(database, links),
+          openHost: (links) => openHostWith(database, { ...links, logger }),
           url: () => init.url() + pathOfName(name),
         },
         { ...settings, name, backups, advise },

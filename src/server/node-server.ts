@@ -54,6 +54,7 @@ export interface NodeServerInit {
   readonly onOpen?: ServerOptions['onOpen'];
   readonly signaling: Partial<Omit<SignalingServerOptions, 'authorize' | 'report'>>;
   readonly log: ServerLog;
+  readonly logger?: ServerOptions['logger'];
 }
 
 const loadSampleMs = 1000;
@@ -153,14 +154,14 @@ export class NodeServer implements FlotillaServer {
 
   /** @throws RaftError INVALID_ARGUMENT, and any error of opening the store */
   static async open(init: NodeServerInit): Promise<NodeServer> {
-    const { url, settings, authorize, onOpen, log } = init;
+    const { url, settings, authorize, onOpen, log, logger } = init;
     const { clock, files } = nodePlatform();
     const { allowedOrigins } = orInvalid(() => completeOptions(init.signaling));
     const warn: Advise = (subject, problem) => server.warn(subject, problem);
     const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins, warn, withHeaders }));
     const store = await init.openStore();
     const names = await NameRegistry.open({
-      ...{ clock, files, store, settings, log },
+      ...{ clock, files, store, settings, log, logger },
       url: () => url.provisionalHref,
       onOpen:
         onOpen && ((name, signal): unknown => server.backend.runInScope({ name, signal }, () => onOpen(name, signal))),

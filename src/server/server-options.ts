@@ -13,6 +13,7 @@ import {
   type Validator,
   type Validators,
 } from '../arguments.ts';
+import { type Logger, validateLogger } from '../host/logger.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
 import { type PostgresOption, postgres } from './postgres/postgres-option.ts';
 import type { ServerLog } from './problem-log.ts';
@@ -79,7 +80,12 @@ export interface ServerOptions {
   readonly keepVote?: boolean;
   /** Enables periodic backups. */
   readonly backup?: BackupOptions;
-  /** Receives the problems that need an operator's attention. By default they go to `console.warn`. */
+  /** Receives the server's problems and the events of its groups: pass `console` or a pino logger. */
+  readonly logger?: Logger | undefined;
+  /**
+   * Receives only the problems that need an operator's attention, with the messages that `authorize` and `onOpen` have
+   * thrown. Without `log` and `logger`, they go to `console.warn`.
+   */
   readonly log?: ServerLog;
 }
 
@@ -118,6 +124,7 @@ const validators: Validators<ServerOptions> = {
   keepVote: flag,
   backup: callOptions<BackupOptions>({ directory: path, everyMs: positive, keep: positive }, 'directory'),
   log: validateFunction,
+  logger: validateLogger,
 };
 
 export const validateServerOptions: Validator = callOptions<ServerOptions>(validators);

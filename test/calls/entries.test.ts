@@ -24,6 +24,7 @@ const opening = {
   presence: flotilla.definePresence(),
   outbox: { maxCommands: 5, maxBytes: 1000 },
   minDurableCopies: 0,
+  logger: { debug: Boolean, info: Boolean, warn: Boolean, error: Boolean },
 };
 const id = 'G'.repeat(22);
 /** Returns a signal that aborts after 100 ms, because these calls wait for groups that do not exist. */
@@ -73,6 +74,7 @@ const calls: Readonly<Record<string, Call>> = {
     isAsync: true,
   },
   importStore: { right: [file, { ...tab, as: 'member' }], isAsync: true },
+  listOpenGroups: { right: [] },
   listGroups: { right: [tab], isAsync: true },
   forgetGroup: { right: [id, tab], isAsync: true },
   forgetUnusedGroups: { right: [{ ...tab, days: 90 }], isAsync: true },

@@ -46,6 +46,7 @@ const calls: Readonly<Record<string, Call>> = {
     ],
     isAsync: true,
   },
+  listOpenGroups: { right: [] },
   openNodeHost: { right: [hosting, { idle: () => undefined, closed: () => undefined }], isAsync: true },
   openRoom: {
     right: [{ ...opening, signaling, name: 'a room', password: 'secret', id, signal: AbortSignal.abort() }],

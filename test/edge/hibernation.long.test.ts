@@ -57,11 +57,13 @@ test('Z3 Z5 an idle object is evicted, answers probes without waking, and wakes 
     quorum: { reached: true, missing: [] },
     server: { isKept: true, problem: null, isHibernating: true },
   });
+  const silentMs = ofBen.sinceLeaderContact() ?? 0;
   expect(workerd.log).toContain('board: onOpen ends');
   const instances = count(workerd.log.split('\n'), 'new instance');
   const time = ofBen.time();
 
   expect(await ofBen.propose('second')).toBe(2);
+  expect(ofBen.sinceLeaderContact()).toBeLessThan(silentMs);
   await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'second']);
   await expect.poll(() => workerd.log, patiently).toContain('board: change second');
   expect(count(workerd.log.split('\n'), 'new instance')).toBe(instances + 1);

@@ -77,6 +77,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
         status: () => ({ signaling: this.signaling, storage: null }),
         changed: () => accessControl?.changed(),
         proposed: () => undefined,
+        sinceLeaderContact: () => null,
         diagnose: () => Promise.reject(new Error()),
         rename: () => Promise.reject(new Error()),
       },

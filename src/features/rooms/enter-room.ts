@@ -53,7 +53,14 @@ export async function enterRoom<State, Command, Result, Value>(
 ): Promise<Group<State, Command, Result, Value>> {
   const { machine, name, password, id = null, signal } = options;
   const signaling = signalingIn(options);
-  const waiting = options.waiting && notifyOnChange(options.waiting);
+  const { logger } = options;
+  const listener = logger
+    ? await import('./room-log.ts').then(
+        ({ logSearch }) => logSearch(logger, signaling, options.waiting),
+        () => options.waiting,
+      )
+    : options.waiting;
+  const waiting = listener && notifyOnChange(listener);
   waiting?.(...roomProgress({ signaling: signaling === null ? 'none' : 'connecting' }, 1));
   const plain = normalizeRoomName(name);
   const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);

@@ -8,6 +8,7 @@ import { RaftError } from '../../errors.ts';
 import { validatePerson } from '../../features/access-control/group-people.ts';
 import { type CallOptions, unlessAborted, validateCallOptions } from '../../group/calls.ts';
 import type { People } from '../../group/people.ts';
+import type { Proposed } from '../../group/proposing.ts';
 import type { PersonId } from '../../ids.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import type { AnyGroup } from '../../host/feature.ts';
@@ -39,10 +40,10 @@ function overriding<Target extends object>(target: Target, overrides: Partial<No
 }
 
 /** Returns the result of a proposal that is refused before it is sent. */
-function refused(error: RaftError): Promise<never> & { readonly settled: Promise<never> } {
+function refused(error: RaftError): Proposed<never> {
   const settled = Promise.reject(error);
   settled.catch(() => undefined);
-  return Object.assign(Promise.reject(error), { settled });
+  return Object.assign(Promise.reject(error), { settled, index: null });
 }
 
 function lackOfRole({ me }: AnyGroup, role: 'editor' | 'owner'): RaftError | null {

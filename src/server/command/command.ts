@@ -8,7 +8,16 @@ import { extraOptions, type ExtraValues, loadExtras } from '../../../signaling-s
 import { RaftError } from '../../errors.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { requirePackages } from '../../optional-package.ts';
-import { parsePort, finish, type Log, logTo, openDatabase, serveMetrics } from '../../node/command-line.ts';
+import {
+  parsePort,
+  finish,
+  type Log,
+  loggerTo,
+  logLevels,
+  logTo,
+  openDatabase,
+  serveMetrics,
+} from '../../node/command-line.ts';
 import { endSignal } from '../../node/end-signal.ts';
 import { openSite } from '../../node/serve/application-files.ts';
 import type { ServerSettings } from '../../node/serve/server-settings.ts';
@@ -30,6 +39,7 @@ export interface ServeOptions
   readonly data: string;
   readonly files?: string;
   readonly json?: boolean;
+  readonly logLevel?: (typeof logLevels)[number];
   readonly metricsPort?: number;
   readonly metricsHost: string;
   readonly maxGroups: number;
@@ -86,6 +96,9 @@ export function addServe(program: Command): void {
     .option('--data <directory>', 'the directory for its keys, logs and snapshots', defaultDirectory)
     .option('--files <directory>', "serve the application's static files from this directory")
     .option('--json', 'log one line of JSON for each event; with --list, print JSON')
+    .addOption(
+      new Option('--log-level <level>', 'also log the events of the groups, from this level up').choices(logLevels),
+    )
     .addOption(
       new Option('--metrics-port <n>', 'also serve /metrics on this port, with series for each group').argParser(
         parsePort,
@@ -237,6 +250,7 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
     files: files === undefined ? undefined : await openSite(files, secrets, (problem) => advise('files', problem)),
     signaling: { host, port, allowedOrigins, ...extras.options },
     log: logProblem,
+    logger: options.logLevel && loggerTo(log, options.logLevel),
   };
 }
 

@@ -7,6 +7,7 @@ import { serveFile, type Site } from '../../node/serve/application-files.ts';
 import type { ServerSettings } from '../../node/serve/server-settings.ts';
 import type { NameStore } from '../name-store.ts';
 import { NodeServer, pathOf } from '../node-server.ts';
+import type { Logger } from '../../host/logger.ts';
 import type { ServerLog } from '../problem-log.ts';
 import { ServerUrl } from '../server-url.ts';
 import { listenForAdmin } from './admin-socket.ts';
@@ -18,6 +19,8 @@ export interface ServerInit extends Omit<ServerSettings, 'advise'> {
   readonly files: Site | undefined;
   readonly signaling: Partial<SignalingServerOptions>;
   readonly log: ServerLog;
+  /** Receives the events of the hosted groups. */
+  readonly logger?: Logger | undefined;
 }
 
 export interface RunningServer {
@@ -39,7 +42,7 @@ const requestMs = 30_000;
  * @throws RaftError, SignalingServerError
  */
 export async function startServer(store: NameStore, init: ServerInit): Promise<RunningServer> {
-  const { url: given, files, signaling: options, log, ...settings } = init;
+  const { url: given, files, signaling: options, log, logger, ...settings } = init;
   const { authorize, ...signaling } = options;
   const url = new ServerUrl(given ?? '/');
   const http = signaling.http ?? createServer();
@@ -55,7 +58,7 @@ export async function startServer(store: NameStore, init: ServerInit): Promise<R
   };
   try {
     server = await NodeServer.open({
-      ...{ url, settings, signaling, log },
+      ...{ url, settings, signaling, log, logger },
       openStore: () => Promise.resolve(store),
       authorize: authorize && ((_request, _name, incoming) => incoming !== undefined && authorize(incoming)),
     });

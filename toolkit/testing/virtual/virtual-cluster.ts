@@ -25,7 +25,7 @@ import { VirtualMember } from './virtual-member.ts';
 /** Options of `openCluster`. */
 export interface VirtualClusterOptions<State, Command, Result> extends Pick<
   OpeningOptions<unknown>,
-  'settings' | 'outbox' | 'minDurableCopies'
+  'settings' | 'outbox' | 'minDurableCopies' | 'logger'
 > {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
@@ -68,6 +68,7 @@ const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
     settings: anything,
     outbox: anything,
     minDurableCopies: anything,
+    logger: anything,
     trace: validateFunction,
   },
   'machine',
@@ -220,8 +221,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
-    const { machine, settings, outbox, minDurableCopies, trace } = this.#options;
-    const options = { settings, outbox, minDurableCopies };
+    const { machine, settings, outbox, minDurableCopies, logger, trace } = this.#options;
+    const options = { settings, outbox, minDurableCopies, logger };
     const tab = this.#newTab();
     return new VirtualMember<State, Command, Result>({
       name,
