@@ -108,6 +108,17 @@ test('the tabs of a browser are one disk, and a closed tab leaves its commands w
   expect(await outcome(group(1).propose('b'))).toBe(2);
 });
 
+test('the primary tab sends a change of the minimum that a closed tab left in its outbox', async () => {
+  const { opened, member, group, outcome } = await cluster(3, { tabs: 2, outbox: true });
+  await member(2).transferLeadership(member(2));
+  const offline = await member(2).offline();
+  await opened.until('the loss of the leader', ({ quorum }) => !quorum.reached, [member(1)]);
+  expect(await outcome(group(1).setMinDurableCopies(1))).toBe('pending');
+  await member(1).close();
+  await offline.undo();
+  await opened.until('the change', () => group(0).minDurableCopies === 1);
+});
+
 test('a held command survives the takeover by its tab', async () => {
   const { opened, member, group, outcome } = await cluster(3, { tabs: 2 });
   const frozen = await member(2).freeze();
