@@ -2,8 +2,14 @@
 import { openPage } from './page.ts';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as flotilla from '../../src/index.ts';
-import { createMemoryStore, type Database, openDatabase } from '../../src/storage/custom/index.ts';
+import {
+  createMemoryStore,
+  type Database,
+  type DatabaseOptions,
+  openDatabase,
+} from '../../src/storage/custom/index.ts';
 import { connect, linkKinds, newTransport } from '../transport/custom/wires.ts';
+import { judgeCall } from './hostile.ts';
 import { list, type List } from '../host/tabs.ts';
 
 beforeEach(openPage);
@@ -119,6 +125,16 @@ test('invalid `database` and `transport` options are rejected', async () => {
     await expect(create({ database: wrong as never })).rejects.toThrow('database must be an');
   }
   await expect(create({ transport: {} as never })).rejects.toThrow('transport must be the result of createTransport');
+});
+
+test('the calls of the adapters return a result or throw a RaftError, with any arguments', async () => {
+  const options = { name: 'fuzzed', store: createMemoryStore(), durability: 'relaxed' };
+  const openAndClose = async (given: DatabaseOptions): Promise<void> => (await openDatabase(given)).close();
+  await judgeCall({ openAndClose }, 'openAndClose', { right: [options], isAsync: true }, 50);
+  const transport = newTransport();
+  const send = (): void => undefined;
+  await judgeCall(transport, 'addChannel', { right: [{ send, maxMessageBytes: 100 }] }, 50);
+  await judgeCall(transport.addChannel({ send }), 'receive', { right: [Uint8Array.of(1)] }, 50);
 });
 
 // This test is last, because it replaces the modules that later tests would load on demand.

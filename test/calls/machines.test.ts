@@ -4,6 +4,7 @@ import type { NodeId } from '../../src/core/types.ts';
 import type { ReducerMachine } from '../../src/machine/reducer.ts';
 import * as machines from '../../src/machines/index.ts';
 import * as simulation from '../../toolkit/simulation/index.ts';
+import { createMemoryStore } from '../../src/storage/custom/index.ts';
 import * as testing from '../../toolkit/testing/index.ts';
 import { type Call, callsOf, failing, judgeCall } from './hostile.ts';
 
@@ -82,6 +83,8 @@ class NoTime {
 const random = { below: () => 0 };
 const faults = { seed: 1, durationMs: 5, faults: ['signaling gone'], pace: new NoTime(), print: () => undefined };
 const ofTesting: typeof ofMachines = {
+  channelHarness: { right: [() => undefined] },
+  keyValueHarness: { right: [createMemoryStore()], isAsync: true },
   linkAcceptance: { right: [harness] },
   openCluster: { right: [{ machine: counter(), members: 1, seed: 1 }], isAsync: true },
   playNemesis: { right: [new NoCluster(), faults], isAsync: true },
