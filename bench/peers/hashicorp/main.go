@@ -1,4 +1,4 @@
-// Three members of hashicorp/raft with its default configuration, its in-memory store, and its in-memory transport,
+// Three members of hashicorp/raft with its default batching, its in-memory store, and its in-memory transport,
 // which passes messages without encoding them.
 package main
 
@@ -78,6 +78,8 @@ func main() {
 	for i, transport := range transports {
 		config := raft.DefaultConfig()
 		config.LocalID = voters.Servers[i].ID
+		// A leader steps down after 1 s without a quorum, like Flotilla's. The default of 500 ms expires on a busy machine.
+		config.LeaderLeaseTimeout = time.Second
 		config.LogOutput = io.Discard
 		store, snapshots, machine := raft.NewInmemStore(), raft.NewDiscardSnapshotStore(), &counter{}
 		workload.Must(raft.BootstrapCluster(config, store, store, snapshots, transport, voters))
