@@ -15,6 +15,7 @@ import { statelessName } from '../machine/stateless-machine.ts';
 import type { AccessControlFeature } from './access-control/access-control-feature.ts';
 import { applyInviteKey } from './access-control/joining-invite.ts';
 import type { attachLogger } from './logging/group-log.ts';
+import type { LoadPresence } from './presence/deferred-exchange.ts';
 import { PresenceFeature } from './presence/presence-feature.ts';
 import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
@@ -35,6 +36,7 @@ export interface OptionalCode {
   readonly upgrade: LoadUpgrade;
   readonly membership: LoadMembership;
   readonly logging: () => Promise<{ readonly attachLogger: typeof attachLogger }>;
+  readonly presence: LoadPresence;
   readonly addresses: () => Promise<{ readonly chooseAddress: typeof chooseAddress }>;
 }
 
@@ -65,7 +67,7 @@ function createFeatures(
   const rooms = mayWrite ? new DeferredRooms(context, access?.roomInvites ?? null, code.rooms) : null;
   const invites = access?.serverInvite ?? null;
   const server = serverKey === null ? null : deferredServer(context, { serverKey, mayWrite, invites }, code.server);
-  const presence = new PresenceFeature(context);
+  const presence = new PresenceFeature(context, code.presence);
 
   // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
   // retire the member when a peer connects.

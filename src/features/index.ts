@@ -9,6 +9,7 @@ import { DurableCopies } from '../member/durable-copies.ts';
 import { requestChange } from '../member/membership-requests.ts';
 import { featuresWith, type OptionalCode } from './feature-set.ts';
 import { attachLogger } from './logging/group-log.ts';
+import { PresenceExchange } from './presence/presence-exchange.ts';
 import { recoveryCode } from './recovery/generation-changes.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { chooseAddress } from './server/server-address.ts';
@@ -23,6 +24,7 @@ export const optionalCode: OptionalCode = {
   rooms: () => Promise.resolve({ GroupRooms }),
   server: () => Promise.resolve({ serverFeatures }),
   upgrade: () => Upgrade,
+  presence: () => PresenceExchange,
   membership: () => requestChange,
   logging: () => Promise.resolve({ attachLogger }),
   addresses: () => Promise.resolve({ chooseAddress }),

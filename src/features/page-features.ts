@@ -13,5 +13,6 @@ export const pageFeatures: Features = featuresWith({
   upgrade: () => import('../group/upgrade.ts').then(({ Upgrade }) => Upgrade, notLoaded),
   membership: () => import('../member/membership-requests.ts').then(({ requestChange }) => requestChange, notLoaded),
   logging: () => import('./logging/group-log.ts'),
+  presence: () => import('./presence/presence-exchange.ts').then(({ PresenceExchange }) => PresenceExchange, notLoaded),
   addresses: () => import('./server/server-address.ts'),
 });

@@ -39,7 +39,7 @@ export interface PresenceInit<Value> {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly definition: PresenceDefinition<Value>;
-  readonly mechanism: PresenceExchange;
+  readonly mechanism: Pick<PresenceExchange, 'closed' | 'whenChanged' | 'others' | 'set'>;
 }
 
 const byMember = (one: Present<unknown>, other: Present<unknown>): number => (one.member < other.member ? -1 : 1);

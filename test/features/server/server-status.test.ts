@@ -45,7 +45,14 @@ test('a secondary tab reports the group as kept exactly when the primary tab doe
 test('a group reports that it is not saved if the code for its server fails to load', async () => {
   const fail = (): Promise<never> => Promise.reject(new Error('the download failed'));
   const code = { outbox: fail, orphans: fail, recovery: fail, rooms: fail, upgrade: fail, addresses: fail };
-  const features = featuresWith({ ...code, membership: fail, server: fail, copies: fail, logging: fail });
+  const features = featuresWith({
+    ...code,
+    membership: fail,
+    presence: fail,
+    server: fail,
+    copies: fail,
+    logging: fail,
+  });
   const tabs = new Tabs();
   const host = new TestBrowser(tabs, 0).open(0, { features });
   const group = await tabs.opened(host.create(list, await serverAddress()));
