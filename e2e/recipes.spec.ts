@@ -12,7 +12,7 @@ import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
 
-const recipes = ['game', 'seats', 'one-tab', 'undo', 'text', 'react', 'svelte', 'vue'];
+const recipes = ['game', 'seats', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
 
 /** The examples of custom adapters, which have tests of their own. */
 const adapters = ['encrypted-storage', 'custom-transport'];
@@ -111,6 +111,34 @@ const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>
     await page.close();
     await expect(job(other)).toHaveText('This tab asks it.');
   },
+  indexeddb: async (page, other) => {
+    const add = async (tab: Page, note: string): Promise<void> => {
+      await tab.getByLabel('Note').fill(note);
+      await button(tab, 'Add').click();
+      await expect(tab.getByRole('listitem').last()).toHaveText(note);
+    };
+    /** Returns the notes in the application's database, after replacing the first one if `first` is given. */
+    const stored = (first?: string): Promise<unknown> =>
+      other.evaluate(async (replacement) => {
+        const resultOf = <Result>(request: IDBRequest<Result>): Promise<Result> =>
+          new Promise((resolve) => request.addEventListener('success', () => resolve(request.result)));
+        const { name = '' } = (await indexedDB.databases()).find((each) => each.name?.startsWith('notes ')) ?? {};
+        const db = await resultOf(indexedDB.open(name));
+        const notes = db.transaction('notes', 'readwrite').objectStore('notes');
+        if (replacement !== undefined) notes.put(replacement, 0);
+        return resultOf<unknown[]>(notes.getAll()).finally(() => db.close());
+      }, first);
+    for (const tab of [page, other]) await expect(tab.getByRole('link')).toHaveAttribute('href');
+    await add(page, 'one');
+    await add(other, 'two');
+    await page.close();
+    await add(other, 'three');
+    await expect.poll(stored).toEqual(['one', 'two', 'three']);
+    // The edit survives a reload only if the state comes from the database, and no command is applied again.
+    await stored('edited');
+    await other.reload();
+    await expect(other.getByRole('listitem')).toHaveText(['edited', 'two', 'three']);
+  },
   undo: async (page, other) => {
     const friday = (tab: Page) => tab.getByLabel('Friday');
     await friday(page).fill('Soup');
@@ -165,7 +193,7 @@ for (const recipe of recipes) {
       const page = await browserContext.newPage();
       const other = await (friend ?? browserContext).newPage();
       const address = server.resolvedUrls?.local[0] ?? '';
-      const isRoom = ['one-tab', 'text'].includes(recipe);
+      const isRoom = ['one-tab', 'indexeddb', 'text'].includes(recipe);
       await page.goto(address);
       if (!isRoom) await expect(page).toHaveURL(/#flotilla=/);
       await other.goto(page.url());

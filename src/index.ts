@@ -80,6 +80,18 @@ export {
   type PeopleByteMachineOptions,
 } from './machine/define-byte-machine.ts';
 export {
+  definePersistentMachine,
+  type PeoplePersistentMachineOptions,
+  type PersistentMachineOptions,
+} from './features/persistent-machine/define-persistent-machine.ts';
+export type {
+  Checkpoint,
+  PersistentMachine,
+  SnapshotWriter,
+  StreamingMachine,
+} from './features/persistent-machine/persistent-machine.ts';
+export type { DatabaseOwner } from './features/persistent-machine/store-opener.ts';
+export {
   type ApplyContext,
   type AuthoredContext,
   type MachineDefinition,

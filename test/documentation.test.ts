@@ -7,6 +7,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { type Code, deployed, reload } from './group/score-machines.ts';
+import { Tabs } from './host/tabs.ts';
+import { decodeInvite } from '../src/identity/invite.ts';
+import type { MachineDefinition } from '../src/machine/machine.ts';
 import { refusalReasons } from '../src/identity/refusals.ts';
 
 /** Globals that a code block may use without importing them: library functions and application placeholders. */
@@ -146,6 +149,29 @@ test('the example in the migration guide accepts commands of both versions, befo
   groups.refuses = () => false;
   expect(await groups.value(groups.group('b').propose({ add: 8 }))).toBe(15);
   expect(groups.group('b').state).toEqual({ points: 15 });
+});
+
+test('the counter in the guide to persistent machines resumes from its file, and is rebuilt without it', async () => {
+  const { counterIn } = (await run('persistent-machines.md', 'class Counter')) as {
+    counterIn: (directory: string) => MachineDefinition<number, Uint8Array, Uint8Array>;
+  };
+  const directory = `${folder}/counter`;
+  mkdirSync(directory);
+  const [tabs, machine] = [new Tabs(), counterIn(directory)];
+  let host = tabs.open(0);
+  let group = await tabs.opened(host.create(machine, null));
+  const { invite } = group;
+  for (const expected of [3, 6, 9]) {
+    await tabs.outcome(group.propose(new Uint8Array(3)));
+    host.close();
+    const [file, ...others] = readdirSync(directory);
+    expect([file, others]).toEqual([expect.stringMatching(/\.counter$/), []]);
+    if (expected === 6) rmSync(`${directory}/${file}`);
+    host = tabs.open(0);
+    group = await tabs.opened(host.join(machine, decodeInvite(invite)));
+    expect(group.state).toBe(expected);
+  }
+  host.close();
 });
 
 test('the simulator finds the nondeterminism in the raffle example of simulation.md', async () => {

@@ -32,6 +32,7 @@ const guides = [
   'connection-status',
   'observability',
   'persistence',
+  'persistent-machines',
   'multi-tab',
   'custom-storage',
   'custom-transport',

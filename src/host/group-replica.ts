@@ -167,7 +167,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     return stopped === null && exclusion === null && !isActiveObserver && !isMember(configuration, this.record.member);
   }
 
-  #newMember({ record, storage, persistent, isProvisional }: StoredReplica): Member<unknown, never, unknown> {
+  #newMember({ record, storage, persistent, isProvisional, store }: StoredReplica): Member<unknown, never, unknown> {
     const { machine, options, platform, random, createPolicy } = this.#context;
     const { memberClock, observer, page } = platform;
     const { proposals, changed, storeTaken = () => false, storeOutdated = () => false } = this.#listener;
@@ -179,6 +179,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
         clock: memberClock,
         random,
         machine,
+        store,
         policy: createPolicy?.(),
         proposals,
         isProvisional: isProvisional === true || record.isCopy,

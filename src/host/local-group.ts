@@ -102,6 +102,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
       return new LocalGroup(container, { ...opening, lock, first, random, features, proposals });
     } catch (error) {
       first.storage.close();
+      first.store?.close();
       proposals?.close();
       throw error;
     }

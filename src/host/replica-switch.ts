@@ -230,6 +230,7 @@ export class ReplicaSwitch {
   async #startSuccessor(stored: StoredReplica): Promise<void> {
     if (this.isStopped() || !(stored.isSecondary || this.isPrimary())) {
       stored.storage.close();
+      stored.store?.close();
       return;
     }
     const { visible, networked } = this;

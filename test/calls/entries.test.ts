@@ -86,6 +86,9 @@ const calls: Readonly<Record<string, Call>> = {
   inspectInvite: { right: [invite] },
   definePresence: { right: [{ updatesPerSecond: 20, ttlMs: 30_000 }] },
   defineMachine: { right: [{ name: 'm', version: 2, initial: 0, apply: () => ({ state: 0, result: 0 }) }] },
+  definePersistentMachine: {
+    right: [{ name: 'm', create: () => ({ state: 0 }), open: () => ({ state: 0 }), isStorageError: () => false }],
+  },
   defineByteMachine: { right: [{ name: 'm', version: 2, create: () => ({ state: 0 }) }] },
   developmentMode: { right: [list, { hosts: ['ann.example.dev'] }] },
   validateCommand: { right: [list, 'x'] },
