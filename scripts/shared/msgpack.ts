@@ -3,7 +3,7 @@
  * defaults, and methods that duplicate others. The package ships the result as a prebuilt file.
  */
 import type { Rolldown } from 'vite';
-import { bundleDependency, type Edit, edited, withoutMethod } from './trim-dependency.ts';
+import { bundleDependency, type Edit, edited, withoutMethod, withPrivateMethods } from './trim-dependency.ts';
 
 /** Removes an option's field, and replaces the expressions that match `use` with `false`. */
 const withoutOption = (name: string, use = `this\\.${name}\\b`): Edit[] => [
@@ -108,11 +108,19 @@ const edits: Readonly<Record<string, readonly Edit[]>> = {
   'typedArrays.mjs': [[/else if \(ArrayBuffer\.isView\(buffer\)\) (\{[^{}]*\})[^]*?^\}$/gm, 'else $1 }']],
 };
 
+/** The methods of the encoder and the decoder that the package's types declare as private. */
+const privateMethods = /^(?:(?:en|de)code(?!SharedRef$)|do|read|look|write|ensure|resize|has|set|create|state)\w/;
+
+function trimmed(source: string, file: string): string {
+  const code = edited(source, edits[file] ?? []);
+  return /^(?:En|De)coder\./.test(file) ? withPrivateMethods(code, privateMethods, 4) : code;
+}
+
 export const smallMsgpack: Rolldown.Plugin = {
   name: 'small-msgpack',
   transform: {
     filter: { id: /\/@msgpack\/msgpack\/dist\.esm\/.*\.mjs$/ },
-    handler: (source, id) => ({ code: edited(source, edits[id.slice(id.lastIndexOf('/') + 1)] ?? []), map: null }),
+    handler: (source, id) => ({ code: trimmed(source, id.slice(id.lastIndexOf('/') + 1)), map: null }),
   },
 };
 

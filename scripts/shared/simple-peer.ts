@@ -4,7 +4,7 @@
  * build uses the plugin, and the package ships a prebuilt file.
  */
 import type { Rolldown } from 'vite';
-import { at, bundleDependency, type Edit, edited, withoutMethod } from './trim-dependency.ts';
+import { at, bundleDependency, type Edit, edited, withoutMethod, withPrivateMethods } from './trim-dependency.ts';
 
 /** Replaces the modules that simple-peer requires. Browser errors have a read-only `code`, which cannot be assigned. */
 const imports = `import { Duplex } from ${JSON.stringify(at('scripts/shared/peer-events.ts'))};
@@ -113,7 +113,7 @@ export const smallSimplePeer: Rolldown.Plugin = {
   name: 'small-simple-peer',
   transform: {
     filter: { id: /\/simple-peer\/index\.js(?:\?|$)/ },
-    handler: (source) => ({ code: edited(source, edits), map: null }),
+    handler: (source) => ({ code: withPrivateMethods(edited(source, edits), /^_/, 2), map: null }),
   },
 };
 

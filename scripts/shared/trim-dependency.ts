@@ -28,6 +28,15 @@ export const withoutMethod = (name: string, indent: number): Edit => [
   '',
 ];
 
+/** Declares methods as private (`#name`), like the library's own, so that a minifier can shorten them. */
+export const withPrivateMethods = (code: string, isPrivate: RegExp, indent: number): string =>
+  edited(
+    code,
+    [...code.matchAll(new RegExp(`^ {${indent}}(\\w+) ?\\(.*\\) \\{$`, 'gm'))]
+      .flatMap(([, name = '']) => (isPrivate.test(name) ? [name] : []))
+      .map((name) => [new RegExp(`(this\\.|^ {${indent}})${name}\\b(?= ?\\()`, 'gm'), `$1#${name}`]),
+  );
+
 export interface DependencyBuild {
   readonly name: string;
   /** The license and the copyright holder, for the comment that bundlers retain. */
