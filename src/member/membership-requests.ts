@@ -12,9 +12,8 @@ import type { RaftCore } from '../core/raft-core.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { ChangeRefused, MembershipRequest, MembershipRequestRefusal } from '../transport/messages.ts';
-import type { Member } from './member.ts';
 import { isFulfilled, requestErrors } from './membership-outcomes.ts';
-import type { MembershipService } from './membership-service.ts';
+import type { MembershipService, OwnRequests } from './membership-service.ts';
 
 export type MembershipOutcome =
   /** The change has been applied on this member. For a leadership transfer: this member knows the new leader. */
@@ -51,7 +50,7 @@ const ticksAfterRefusal = 2;
 
 /** Returns the pending requests of the member that `service` belongs to. */
 export const requestsOf = (service: MembershipService): MembershipRequests =>
-  (service.own ??= new MembershipRequests(service));
+  service.own instanceof MembershipRequests ? service.own : (service.own = new MembershipRequests(service));
 
 /**
  * Requests a membership change or a leadership transfer, from any member. `settle` is called once with the outcome.
@@ -59,7 +58,7 @@ export const requestsOf = (service: MembershipService): MembershipRequests =>
  * @throws RaftError BUSY, MEMBERS_CHANGED, or the error that stopped the member
  */
 export function requestChange(
-  member: Pick<Member<unknown, never, unknown>, 'withMembership'>,
+  member: { withMembership<Value>(use: (service: MembershipService) => Value): Value },
   request: MembershipRequest,
   ifVersion: Index | null,
   settle: (outcome: MembershipOutcome) => void,
@@ -67,7 +66,7 @@ export function requestChange(
   return member.withMembership((service) => requestsOf(service).add(request, ifVersion, settle));
 }
 
-export class MembershipRequests {
+export class MembershipRequests implements OwnRequests {
   readonly #service: MembershipService;
   readonly #raft: RaftCore;
   readonly #pending: Set<PendingRequest> = new Set();

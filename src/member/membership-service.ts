@@ -3,7 +3,8 @@
  * them for a replica without leader contact. `membership-requests.ts` sends this member's own requests.
  */
 import type { RaftCore } from '../core/raft-core.ts';
-import type { Index, NodeId } from '../core/types.ts';
+import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
+import type { Outcome, RaftError } from '../errors.ts';
 import type {
   ChangeRefused,
   ChangeRequest,
@@ -12,18 +13,27 @@ import type {
 } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { MembershipPolicy } from './member-policy.ts';
-import type { MembershipRequests } from './membership-requests.ts';
 import { membershipSteps, refusalsOfCore } from './membership-steps.ts';
 
 /** The maximum number of relayed requests whose refusals can be routed back. */
 const maxRelayed = 100;
+
+/** The events that a member passes on to its own pending requests. See `MembershipRequests`. */
+export interface OwnRequests {
+  tick(ticks: number): void;
+  forward(): void;
+  receiveRefusal(message: ChangeRefused): void;
+  applied(entries: readonly Entry[]): void;
+  restored(configuration: Configuration): void;
+  failAll(error: (outcome: Outcome) => RaftError): void;
+}
 
 export class MembershipService {
   readonly id: NodeId;
   readonly raft: RaftCore;
   readonly transport: Transport;
   /** This member's own requests; null until it makes one. */
-  own: MembershipRequests | null = null;
+  own: OwnRequests | null = null;
   /** Decides which members may request membership changes. */
   readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
   #requests = 0;
