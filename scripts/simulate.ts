@@ -16,8 +16,8 @@ import { examineMutants } from './simulate/examination.ts';
 import { runMany } from './simulate/many.ts';
 import { replay } from './simulate/replay.ts';
 
-const help = `Usage: npm run simulate -- [--seeds N] [--from SEED] [--members N | --hours N] [--slow-links] [--workers N] [--out FILE] [--json]
-       npm run simulate -- --seed SEED [--members N | --hours N] [--slow-links] [--mutant NAME] [--shrink] [--trace FILE] [--history FILE] [--json]
+const help = `Usage: npm run simulate -- [--seeds N] [--from SEED] [--members N | --hours N] [--slow-links | --mixed-timing] [--workers N] [--out FILE] [--json]
+       npm run simulate -- --seed SEED [--members N | --hours N] [--slow-links | --mixed-timing] [--mutant NAME] [--shrink] [--trace FILE] [--history FILE] [--json]
        npm run simulate -- --mutants | --mutant NAME [--from SEED] [--workers N] [--json]
 
 Runs whole groups from seeds, each of at least 5,000 events, and checks them (docs/internals/simulation.md). Fails when an invariant
@@ -28,6 +28,7 @@ is broken, when too little happened in a run, or when a kind of fault never happ
   --members N     founding members of each group (default: drawn from the seed)
   --hours N       a day instead of faults: for so many hours, hundreds of people come and go
   --slow-links    links of 64 kbit/s and more, and some large commands; runs only the given seeds
+  --mixed-timing  members with different heartbeat intervals and election timeouts; runs only the given seeds
   --workers N     threads (default: one for each core)
 
   --seed SEED     one run; prints its hash, which is always the same for the same seed and code
@@ -47,6 +48,7 @@ const given = commandLine(help, {
   members: wholeNumber(null, 1, 9),
   hours: wholeNumber(null, 1, 24),
   'slow-links': flagOption,
+  'mixed-timing': flagOption,
   workers: wholeNumber(null, 1, 256),
   seed: wholeNumber(null, 0, maxSeed),
   shrink: flagOption,
@@ -65,6 +67,7 @@ async function main(): Promise<boolean> {
     members,
     hours,
     'slow-links': slowLinks,
+    'mixed-timing': mixedTiming,
     workers,
     seed,
     shrink,
@@ -76,10 +79,13 @@ async function main(): Promise<boolean> {
     json: asJson,
   } = given;
   if (slowLinks && hours !== null) usageError('--slow-links cannot be combined with --hours');
-  if (seed !== null) return replay({ seed, members, hours, slowLinks, mutant, shrink, trace, history, asJson });
+  if (mixedTiming && (slowLinks || hours !== null))
+    usageError('--mixed-timing cannot be combined with --slow-links or --hours');
+  if (seed !== null)
+    return replay({ seed, members, hours, slowLinks, mixedTiming, mutant, shrink, trace, history, asJson });
   if (shrink || trace !== null || history !== null) usageError('--shrink, --trace and --history need --seed');
   if (mutants || mutant !== null) return examineMutants({ name: mutant, from, workers, asJson });
-  return runMany({ seeds, from, members, hours, slowLinks, workers, asJson, out });
+  return runMany({ seeds, from, members, hours, slowLinks, mixedTiming, workers, asJson, out });
 }
 
 process.exitCode = (await main()) ? 0 : 1;

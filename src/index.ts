@@ -60,6 +60,8 @@ export type { GroupStatus, ServerStatus } from './group/status.ts';
 export type { AbsentMember } from './group/replica.ts';
 export type { FrameCounts, GroupMetrics, LaneCounts, TrafficMetrics } from './group/metrics.ts';
 export type { OutboxOption } from './host/opening-options.ts';
+export type { SnapshotPolicy } from './host/snapshots-option.ts';
+export type { TimingOptions } from './host/timing-option.ts';
 export type { CommandOptions, PendingCommand, Proposed } from './group/proposing.ts';
 export type { ReadOptions, ReadResult } from './group/reading.ts';
 export type { EndedInvite, InviteEntry, Invites, Me, NewInviteOptions, People, PersonEntry } from './group/people.ts';
@@ -110,6 +112,7 @@ export {
 } from './machine/reducer.ts';
 export type { CommittedCommand } from './machine/committed-command.ts';
 export {
+  type ExportOptions,
   exportStore,
   inspectStorage,
   inspectStoreFile,

@@ -36,6 +36,7 @@ const guides = [
   'multi-tab',
   'custom-storage',
   'custom-transport',
+  'tuning',
   'react',
   'development',
   'testing',

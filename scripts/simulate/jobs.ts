@@ -20,6 +20,8 @@ export interface RunJob {
   readonly hours: number | null;
   /** Whether links have limited bandwidth. Default: false. */
   readonly slowLinks?: boolean | undefined;
+  /** Whether the members have different `timing` options. Default: false. */
+  readonly mixedTiming?: boolean | undefined;
 }
 
 export interface MutantJob {
@@ -43,6 +45,7 @@ export interface RunResult extends Omit<RegisterReport, 'history' | 'faults' | '
   readonly members: number | null;
   readonly hours: number | null;
   readonly slowLinks?: boolean | undefined;
+  readonly mixedTiming?: boolean | undefined;
   /** How often each kind of fault hit each role. */
   readonly faults: Readonly<Partial<Record<FaultKind, Readonly<Record<string, number>>>>>;
   readonly probes: Readonly<Partial<Record<Probe, number>>>;
@@ -76,14 +79,14 @@ export async function perform(job: Job): Promise<JobResult> {
   }
 }
 
-export function planOf({ seed, members, hours, slowLinks }: Omit<RunJob, 'kind'>): Plan {
+export function planOf({ seed, members, hours, slowLinks, mixedTiming }: Omit<RunJob, 'kind'>): Plan {
   if (hours !== null) return drawDay(seed, { hours });
-  return drawPlan(seed, { members: members ?? undefined, slowLinks });
+  return drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming });
 }
 
 export function resultOf(
   { history: _history, faults, probes, ...report }: RegisterReport,
-  { members, hours, slowLinks }: Pick<RunJob, 'members' | 'hours' | 'slowLinks'>,
+  { members, hours, slowLinks, mixedTiming }: Pick<RunJob, 'members' | 'hours' | 'slowLinks' | 'mixedTiming'>,
 ): RunResult {
   const counts = Object.fromEntries([...faults].map(([kind, roles]) => [kind, Object.fromEntries(roles)]));
   return {
@@ -92,6 +95,7 @@ export function resultOf(
     members,
     hours,
     ...(slowLinks === true && { slowLinks }),
+    ...(mixedTiming === true && { mixedTiming }),
     faults: counts,
     probes: Object.fromEntries(probes),
   };

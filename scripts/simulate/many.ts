@@ -12,6 +12,7 @@ export interface ManyOptions {
   readonly members: number | null;
   readonly hours: number | null;
   readonly slowLinks: boolean;
+  readonly mixedTiming: boolean;
   /** Null for one thread per core. */
   readonly workers: number | null;
   readonly asJson: boolean;
@@ -29,6 +30,7 @@ interface Remembered {
   readonly members: number | null;
   readonly hours?: number;
   readonly slowLinks?: boolean;
+  readonly mixedTiming?: boolean;
   /** If set, the seed runs real hosts for this many weeks instead of Raft members. */
   readonly weeks?: number;
 }
@@ -36,24 +38,27 @@ interface Remembered {
 function corpus(): Job[] {
   const file = new URL('../../test/toolkit/simulation/corpus.json', import.meta.url);
   const remembered = JSON.parse(readFileSync(file, 'utf8')) as readonly Remembered[];
-  return remembered.map(({ seed, members, hours = null, slowLinks, weeks: length }) =>
-    length === undefined ? { kind: 'run', seed, members, hours, slowLinks } : { kind: 'weeks', seed, weeks: length },
+  return remembered.map(({ seed, members, hours = null, slowLinks, mixedTiming, weeks: length }) =>
+    length === undefined
+      ? { kind: 'run', seed, members, hours, slowLinks, mixedTiming }
+      : { kind: 'weeks', seed, weeks: length },
   );
 }
 
 /** Returns whether all runs were correct. */
 export async function runMany(options: ManyOptions): Promise<boolean> {
-  const { seeds, from, members, hours, slowLinks, workers, asJson, out } = options;
+  const { seeds, from, members, hours, slowLinks, mixedTiming, workers, asJson, out } = options;
   const first = from ?? drawSeed();
-  const remembered = hours === null && !slowLinks ? corpus() : [];
+  const remembered = hours === null && !slowLinks && !mixedTiming ? corpus() : [];
   const fresh = Array.from({ length: seeds }, (_, i): RunJob => ({
     kind: 'run',
     seed: (first + i) % 2 ** 32,
     members,
     hours,
     slowLinks,
+    mixedTiming,
   }));
-  const isOfAll = members === null && hours === null && !slowLinks;
+  const isOfAll = members === null && hours === null && !slowLinks && !mixedTiming;
   const withHosts = fresh
     .filter((_, i) => isOfAll && i % seedsForWeeks === seedsForWeeks - 1)
     .map(({ seed }): WeeksJob => ({ kind: 'weeks', seed, weeks }));

@@ -17,6 +17,7 @@ export interface ReplayOptions {
   readonly members: number | null;
   readonly hours: number | null;
   readonly slowLinks: boolean;
+  readonly mixedTiming: boolean;
   readonly mutant: string | null;
   readonly shrink: boolean;
   readonly trace: string | null;
@@ -55,8 +56,8 @@ export function replay({ mutant: name, shrink, trace, history, asJson, ...run }:
     console.log(`seed ${seed}: hash ${hash}`);
     console.log(`${steps} events, ${(simulatedMs / 1000).toFixed(1)} s simulated in ${(wallMs / 1000).toFixed(1)} s`);
     console.log(`${leaderChanges} leaders, ${commits} commits, ${operations} operations, ${acknowledged} acknowledged`);
-    const { options: given, network, disk, members: count, clients, keys } = plan;
-    console.log(JSON.stringify({ members: count, clients, keys, options: given, network, disk }));
+    const { options: given, timings, network, disk, members: count, clients, keys } = plan;
+    console.log(JSON.stringify({ members: count, clients, keys, options: given, timings, network, disk }));
     if (report.isVacuous) console.log('VACUOUS: too little happened to test anything');
     if (told !== null) console.log(`\n${told.story.join('\n')}`);
     if (told !== null && shrink) {

@@ -39,8 +39,9 @@ interface Failure {
   readonly again: string;
 }
 
-function commandOf({ seed, members, hours, slowLinks }: RunResult): string {
+function commandOf({ seed, members, hours, slowLinks, mixedTiming }: RunResult): string {
   const options = [members === null ? '' : ` --members ${members}`, hours === null ? '' : ` --hours ${hours}`];
+  if (mixedTiming === true) options.push(' --mixed-timing');
   return `npm run simulate -- --seed ${seed}${options.join('')}${slowLinks === true ? ' --slow-links' : ''}`;
 }
 

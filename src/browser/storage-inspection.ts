@@ -2,7 +2,7 @@
  * Inspects and exports the stores of this origin, inspects exported files, and requests persistent storage. These
  * functions work while other tabs have the stores open, and never modify them.
  */
-import { callOptions, text, validateSignal } from '../arguments.ts';
+import { callOptions, flag, text, validateSignal } from '../arguments.ts';
 import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import { validateFile } from '../host/opening-options.ts';
 import type { GroupId } from '../ids.ts';
@@ -15,6 +15,7 @@ import { IndexedDbDatabase } from '../storage/indexeddb.ts';
 import { inspectDatabase, inspectStore, type StoreReport } from '../storage/inspection.ts';
 import { waitForCommitIndex } from './stored-commit.ts';
 import { exportGroup } from '../storage/write-backup.ts';
+import { compressBackup, type CompressionOption } from '../storage/compressed-backup.ts';
 import { BackupFile } from '../storage/read-backup.ts';
 import { isTabDatabase } from './database-names.ts';
 
@@ -86,6 +87,9 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
   return unlessAborted(signal, inspect());
 }
 
+/** Options of `exportStore`. */
+export interface ExportOptions extends Pick<CallOptions, 'signal'>, CompressionOption {}
+
 /**
  * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. Anyone who has
  * the file can read all of the group's data. The file also contains the group's secret, which is enough to join a group
@@ -94,13 +98,17 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
  * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if the database does not exist, STORAGE_FAILED, STORAGE_CORRUPT,
  *   ABORTED
  */
-export async function exportStore(database: string | Database, group: GroupId, options: Options = {}): Promise<Blob> {
+export async function exportStore(
+  database: string | Database,
+  group: GroupId,
+  options: ExportOptions = {},
+): Promise<Blob> {
   (typeof database === 'object' ? validateCustomDatabase : aName)(database, 'database');
-  const { signal } = validateSignalOptions(options);
+  const { signal, compression } = callOptions<ExportOptions>({ signal: validateSignal, compression: flag })(options);
   throwIfAborted(signal);
   const exported =
     typeof database === 'string' ? exportAll(database, group, signal) : blobOf(exportCustom(database, group), signal);
-  return unlessAborted(signal, exported);
+  return unlessAborted(signal, compression === true ? exported.then(compressBackup) : exported);
 }
 
 async function exportAll(database: string, group: GroupId, signal: AbortSignal | undefined): Promise<Blob> {

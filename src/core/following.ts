@@ -5,6 +5,7 @@
 import { commitTo } from './commitment.ts';
 import { campaignForTransfer } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
+import { baselineRoundTrip } from './own-timing.ts';
 import { respondToHeartbeat } from './read-index.ts';
 import type { RaftState } from './raft-state.ts';
 import { becomeFollower } from './roles.ts';
@@ -103,7 +104,8 @@ function appendResponse(
 
 export function handleHeartbeat(replica: RaftState, message: Heartbeat): void {
   takeLeaderCommit(replica, message);
-  replica.adoptRoundTrip(message.roundTrip);
+  const least = message.slowPeriod === undefined ? 0 : baselineRoundTrip(replica.options);
+  replica.adoptRoundTrip(Math.max(message.roundTrip, least));
   if (replica.role.name === 'follower') replica.role.slowPeriod = message.slowPeriod;
   const { term, lastHeartbeat } = replica;
   if (lastHeartbeat.term !== term || message.round > lastHeartbeat.round)

@@ -4,6 +4,7 @@
  * reads, a leader responds to its own heartbeat, once its store has verified that no other instance has taken over
  * (D13).
  */
+import { announceTiming, baselineRoundTrip, leaderRoundTrip, ownHeartbeatTicks } from './own-timing.ts';
 import { isQuorum, quorumIndex } from './quorum.ts';
 import type { Progress } from './progress.ts';
 import { respondToHeartbeat, confirmReads } from './read-index.ts';
@@ -50,13 +51,9 @@ export function endQuiet(replica: RaftState): void {
 
 export function heartbeatTicks(replica: RaftState): number {
   const { role, isIdle, options } = replica;
-  if (role.name === 'leader' && slowPeriodOf(replica, role) !== null) {
-    return Math.max(
-      options.heartbeatTicks,
-      Math.floor((role.isQuiet ? slowIntervalTimeouts : 0.5) * options.electionTicks),
-    );
-  }
-  return isIdle ? options.electionTicks : options.heartbeatTicks;
+  const isSlow = role.name === 'leader' && slowPeriodOf(replica, role) !== null;
+  const timeouts = isSlow ? (role.isQuiet ? slowIntervalTimeouts : 0.5) : isIdle ? 1 : 0;
+  return Math.max(ownHeartbeatTicks(replica), Math.floor(timeouts * options.electionTicks));
 }
 
 /**
@@ -69,12 +66,13 @@ export function setIdle(replica: RaftState, isResting: boolean): void {
   replica.isIdle = isResting;
   const { role } = replica;
   if (role.name === 'leader') {
+    announceTiming(replica);
     sendHeartbeats(replica, role);
   } else if (!isResting) {
     replica.ticksSinceContact = 0;
     // Discard the round-trip time that idle mode inflated. A value above `electionTicks` is a real measurement, so keep
     // it.
-    if (replica.roundTrip <= replica.options.electionTicks) replica.adoptRoundTrip(0);
+    if (replica.roundTrip <= replica.options.electionTicks) replica.adoptRoundTrip(baselineRoundTrip(replica.options));
   }
 }
 
@@ -100,7 +98,7 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
   const round = leader.reads.begin();
   const slowPeriod = slowPeriodOf(replica, leader);
   const confirmsReads = leader.reads.isAwaited || undefined;
-  measureRoundTrip(replica, leader);
+  measureRoundTrip(replica, leader, slowPeriod !== null);
   for (const [to, progress] of leader.progress) {
     if (to === replica.id) {
       if (leader.reads.hasReadsIn(round)) respondToHeartbeat(replica, replica.id, round, true);
@@ -121,13 +119,20 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
 /**
  * Updates `replica.roundTrip` to the time in which a quorum responds to heartbeats (E21). Until a quorum has responded,
  * the previous estimate is retained. In idle mode the value is at least the heartbeat interval, so that followers wait
- * longer.
+ * longer. The leader's own timing can raise it too (E24).
  */
-function measureRoundTrip(replica: RaftState, { progress }: Leader): void {
+function measureRoundTrip(replica: RaftState, { progress }: Leader, isSlow: boolean): void {
+  const { options } = replica;
   const ticksOf = (id: NodeId): number => (id === replica.id ? 0 : (progress.get(id)?.roundTrip.ticks ?? Infinity));
   const slowest = 0 - quorumIndex(replica.configuration, (id) => -ticksOf(id));
   if (Number.isFinite(slowest)) replica.roundTrip = slowest;
-  if (replica.isIdle) replica.roundTrip = Math.max(replica.roundTrip, replica.options.electionTicks);
+  const idle = replica.isIdle ? Math.max(options.electionTicks, options.timing?.heartbeatTicks ?? 0) : 0;
+  replica.roundTrip = Math.max(
+    replica.roundTrip,
+    leaderRoundTrip(options),
+    idle,
+    isSlow ? baselineRoundTrip(options) : 0,
+  );
 }
 
 /**
@@ -170,6 +175,7 @@ export function reportReachable(replica: RaftState, id: NodeId): void {
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   if (progress === undefined) return;
   progress.roundTrip.reconnected();
+  announceTiming(replica);
   probe(progress);
   endQuiet(replica);
 }

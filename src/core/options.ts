@@ -8,6 +8,12 @@ export interface RaftOptions {
   readonly electionTicks: number;
   /** Ticks between heartbeats; less than `electionTicks`. */
   readonly heartbeatTicks: number;
+  /**
+   * This replica's own election timeout and heartbeat interval, which may differ from those of other replicas (E24).
+   * `electionTicks` and `heartbeatTicks` then remain the baseline that all replicas share. See `own-timing.ts`.
+   * @internal
+   */
+  readonly timing?: Pick<RaftOptions, 'electionTicks' | 'heartbeatTicks'> | undefined;
   /** Extra ticks before this replica starts an election, to favor other candidates; less than `electionTicks`. */
   readonly campaignDelayTicks: number;
   /**
@@ -150,13 +156,18 @@ const minRoundTripsPerTimeout = 4;
 export const maxTimeoutFactor = 10;
 
 /**
- * Returns the minimum election timeout in ticks for a round-trip time: between `electionTicks` and ten times that
- * (E21).
+ * Returns the minimum election timeout in ticks for a round-trip time: at least the replica's own, and otherwise
+ * at most ten times `electionTicks` (E21).
  *
  * Raft needs a timeout well above the broadcast time (paper, section 5.6). On a slow link, a fixed timeout would expire
  * before a candidate receives its votes. Candidates therefore measure the round-trip time with pre-votes, and leaders
  * with heartbeats, and both send it to the replicas whose election timers they reset.
  */
-export function electionTicksFor({ electionTicks }: Pick<RaftOptions, 'electionTicks'>, roundTrip: number): number {
-  return Math.min(Math.max(electionTicks, minRoundTripsPerTimeout * roundTrip), maxTimeoutFactor * electionTicks);
+export function electionTicksFor(
+  options: Pick<RaftOptions, 'electionTicks'> & Partial<RaftOptions>,
+  roundTrip: number,
+  own: Pick<RaftOptions, 'electionTicks'> = options.timing ?? options,
+): number {
+  const adapted = Math.min(minRoundTripsPerTimeout * roundTrip, maxTimeoutFactor * options.electionTicks);
+  return Math.max(own.electionTicks, adapted);
 }

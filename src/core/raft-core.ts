@@ -11,7 +11,7 @@ import type { LinkActivity } from './link-activity.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
 import { endQuiet, heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
-import { type RaftOptions, raftOptions } from './options.ts';
+import { electionTicksFor, type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
 import { applied, hardStateWithCommit, hasReady, persisted, takeReady } from './ready.ts';
 import { checkState } from './initial-state.ts';
@@ -552,6 +552,15 @@ export class RaftCore {
   /** The current minimum election timeout in ticks: the `electionTicks` option, or more under high latency (E21). */
   get electionTicks(): number {
     return this.#replica.electionTicks;
+  }
+
+  /**
+   * Like `electionTicks`, but independent of this replica's own `timing`. The driver bases its retries on it.
+   * @internal
+   */
+  get baselineTicks(): number {
+    const { options, roundTrip } = this.#replica;
+    return electionTicksFor(options, roundTrip, options);
   }
 
   /** The id of the current leader; null if unknown. */

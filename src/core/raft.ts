@@ -1,5 +1,6 @@
 /** The `Raft` class of `flotilla/core`: `RaftCore`, and the methods that only other drivers and tools call. */
 import type { Ready } from './effects.ts';
+import type { RaftOptions } from './options.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
 import { RaftCore } from './raft-core.ts';
 import { type RaftStatus, statusOf } from './status.ts';
@@ -28,6 +29,15 @@ export class Raft extends RaftCore {
     const last = committed.at(-1);
     if (last !== undefined) this.applied(last.index);
     for (const part of snapshotParts) this.partStaged(part);
+  }
+
+  /**
+   * This replica's configured election timeout and heartbeat interval.
+   * @internal
+   */
+  get timing(): NonNullable<RaftOptions['timing']> {
+    const { options } = this.state;
+    return options.timing ?? options;
   }
 
   /** Returns a copy of this replica's state, for display and tests. */

@@ -1,4 +1,5 @@
 /** Transitions between the four Raft roles. Term, vote, role and leader change atomically (E12). */
+import { announceTiming } from './own-timing.ts';
 import { CatchUp, Progress } from './progress.ts';
 import { membersOf } from './configuration.ts';
 import { type PendingRead, ReadRounds, type ReadBatch } from './read-rounds.ts';
@@ -134,6 +135,7 @@ export function becomeLeader(replica: RaftState): void {
 export function newProgress(replica: RaftState, id: NodeId, isNew: boolean): Progress {
   const { log, options, configuration } = replica;
   const isSelf = id === replica.id;
+  announceTiming(replica);
   const progress = new Progress(isSelf ? log.durable : 0, log.lastIndex + 1, isSelf || isNew, options);
   if (configuration.learners.includes(id)) progress.catchUp = new CatchUp(log.lastIndex, replica.electionTicks);
   return progress;

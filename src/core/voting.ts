@@ -14,7 +14,9 @@ import type { CommittedEntry, NodeId, RequestPreVote, RequestVote } from './type
  * Always false for a leadership transfer, or if `checkQuorum` is off.
  */
 export function isDisturbance(replica: RaftState, request: RequestVote | RequestPreVote): boolean {
-  if (!replica.options.checkQuorum) return false;
+  const { checkQuorum, timing } = replica.options;
+  // E24: a leader that campaigns has stepped down, possibly long before this replica's own timeout would show that.
+  if (!checkQuorum || (timing && request.from === replica.leader && request.term > replica.term)) return false;
   return replica.rules.isDisturbance({
     leader: replica.leader,
     ticksSinceContact: replica.ticksSinceContact,

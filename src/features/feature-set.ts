@@ -24,6 +24,7 @@ import { DeferredRooms, type LoadRooms } from './rooms/deferred-rooms.ts';
 import { deferredServer, type LoadServer } from './server/deferred-server.ts';
 import type { chooseAddress } from './server/server-address.ts';
 import { type LoadOrphans, TabFailover } from './tabs/tab-failover.ts';
+import type * as Tuning from './tuning/tuning-code.ts';
 
 /** Loads the code that most groups never run. A page imports it on demand, and other platforms have it already. */
 export interface OptionalCode {
@@ -37,6 +38,7 @@ export interface OptionalCode {
   readonly membership: LoadMembership;
   readonly logging: () => Promise<{ readonly attachLogger: typeof attachLogger }>;
   readonly presence: LoadPresence;
+  readonly tuning: () => Promise<typeof Tuning>;
   readonly addresses: () => Promise<{ readonly chooseAddress: typeof chooseAddress }>;
 }
 
@@ -55,6 +57,7 @@ function createFeatures(
   context: FeatureContext,
   createAccessControl: CreateAccessControl | null,
   code: OptionalCode,
+  tuning: typeof Tuning | null,
 ): FeatureSet {
   const { record, credentials, platform } = context;
   const mayWrite = accessKindOf(record.access) === 'full';
@@ -68,10 +71,20 @@ function createFeatures(
   const invites = access?.serverInvite ?? null;
   const server = serverKey === null ? null : deferredServer(context, { serverKey, mayWrite, invites }, code.server);
   const presence = new PresenceFeature(context, code.presence);
+  const compression = tuning && new tuning.SnapshotCompression(context);
 
   // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
   // retire the member when a peer connects.
-  const list = [generations, new CloneDetection(context, code.recovery), presence, server, accessControl, rooms, tabs];
+  const list = [
+    generations,
+    new CloneDetection(context, code.recovery),
+    presence,
+    compression,
+    server,
+    accessControl,
+    rooms,
+    tabs,
+  ];
   return {
     list: list.filter((feature) => feature !== null),
     createPolicy: access && (() => access.forMember()),
@@ -88,6 +101,7 @@ function createFeatures(
         await server?.wakeServer?.();
         return generations.forceRecover();
       },
+      snapshot: async (options) => (await code.tuning()).takeSnapshot(context, options),
       loadUpgrade: code.upgrade,
       loadMembership: code.membership,
     },
@@ -121,9 +135,12 @@ export const featuresWith = (code: OptionalCode): Features => ({
   },
   async load(opening) {
     const createAccessControl = await loadAccessControl(opening);
+    const compresses = opening.options.compression ?? opening.machine.name === statelessName;
+    // A page that is offline still opens the group, without compression.
+    const tuning = compresses ? await code.tuning().catch(() => null) : null;
     return {
       signsCommands: createAccessControl !== null,
-      create: (context) => createFeatures(context, createAccessControl, code),
+      create: (context) => createFeatures(context, createAccessControl, code, tuning),
     };
   },
 });

@@ -15,6 +15,7 @@ import { GroupRooms } from './rooms/group-rooms.ts';
 import { chooseAddress } from './server/server-address.ts';
 import { serverFeatures } from './server/server-features.ts';
 import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
+import * as tuning from './tuning/tuning-code.ts';
 
 export const optionalCode: OptionalCode = {
   outbox: () => Promise.resolve(outbox),
@@ -27,6 +28,7 @@ export const optionalCode: OptionalCode = {
   presence: () => PresenceExchange,
   membership: () => requestChange,
   logging: () => Promise.resolve({ attachLogger }),
+  tuning: () => Promise.resolve(tuning),
   addresses: () => Promise.resolve({ chooseAddress }),
 };
 

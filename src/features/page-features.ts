@@ -14,5 +14,6 @@ export const pageFeatures: Features = featuresWith({
   membership: () => import('../member/membership-requests.ts').then(({ requestChange }) => requestChange, notLoaded),
   logging: () => import('./logging/group-log.ts'),
   presence: () => import('./presence/presence-exchange.ts').then(({ PresenceExchange }) => PresenceExchange, notLoaded),
+  tuning: () => import('./tuning/tuning-code.ts').catch(notLoaded),
   addresses: () => import('./server/server-address.ts'),
 });

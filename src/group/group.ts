@@ -106,6 +106,7 @@ export interface GroupCapabilities<Value> {
   readOnlyInvite(): string;
   setFindable(isFindable: boolean): Promise<void>;
   recover(): Promise<void>;
+  snapshot(options: CallOptions): Promise<Index>;
   readonly loadUpgrade: LoadUpgrade;
   readonly loadMembership: LoadMembership;
 }
@@ -690,6 +691,18 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     const remove = this.oneTabJobs.add(validateFunction(job, 'job'));
     this.calls.onCall?.();
     return remove;
+  }
+
+  /**
+   * Takes a snapshot of this member's state now, so that its log can be compacted. Resolves with the snapshot's log
+   * index once it is durable; it includes everything that this tab had applied at the call. If the newest snapshot does
+   * already, the call resolves with its index. In a secondary tab, the browser's primary tab takes the snapshot.
+   * @throws RaftError SNAPSHOT_FAILED if the machine cannot serialize its state; QUOTA_EXCEEDED, STORAGE_FAILED;
+   *   INVALID_ARGUMENT; TIMEOUT, ABORTED, or the error of the `stopped` or `outgrown` event, after which the snapshot
+   *   may still be taken (outcome `unknown`)
+   */
+  snapshot(options: CallOptions = {}): Promise<Index> {
+    return this.#capabilities.snapshot(options);
   }
 
   /**

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
-import { Traffic } from '../group/metrics.ts';
+import { type FrameSize, Traffic } from '../group/metrics.ts';
 import type { GroupId } from '../ids.ts';
 import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
@@ -20,6 +20,16 @@ const unsolicitedFrames = { burst: 600, perSecond: 200 };
 export interface AdmittedLink {
   readonly link: PeerLink;
   readonly admission: Admission;
+  /** Set by a feature that transforms the group's frames on this link. */
+  channel?: LinkChannel;
+}
+
+/** Stands between a group and one of its links, and counts the traffic that it sends. */
+export interface LinkChannel extends Pick<PeerLink, 'progress'> {
+  /** See `PeerLink.send`. `frame` is the encoding of `message`. */
+  send(frame: Uint8Array, lane: Lane, message: GroupMessage): boolean;
+  /** Returns true if a received message must wait. The channel then calls `ReplicaNetworking.dispatch` later. */
+  holdBack(message: GroupMessage, frame: FrameSize): boolean;
 }
 
 /** Returns the part of `message` that the receiving peer may see, or null if it must not be sent. */
@@ -64,8 +74,8 @@ export class GroupLinks implements Iterable<AdmittedLink> {
     return hadLink;
   }
 
-  has(link: PeerLink): boolean {
-    return this.#all.has(link);
+  get(link: PeerLink): AdmittedLink | undefined {
+    return this.#all.get(link);
   }
 
   /**
@@ -113,7 +123,8 @@ export class GroupLinks implements Iterable<AdmittedLink> {
 
   /** Returns the progress of the newest link to a member; null if there is none. */
   progress(to: NodeId): LinkProgress | null {
-    return this.#byMember.get(to)?.link.progress?.() ?? null;
+    const admitted = this.#byMember.get(to);
+    return (admitted?.channel ?? admitted?.link)?.progress?.() ?? null;
   }
 
   /**
@@ -125,9 +136,10 @@ export class GroupLinks implements Iterable<AdmittedLink> {
     const allowed = admitted === undefined ? message : this.#filter(message, admitted.admission);
     if (allowed === null) return false;
     const frame = this.traffic.encoded(() => link.encode(this.#group, allowed));
-    const isTaken = link.send(frame, lane);
+    const channel = admitted?.channel;
+    const isTaken = channel?.send(frame, lane, allowed) ?? link.send(frame, lane);
     if (isTaken) {
-      this.traffic.sent({ bytes: frame.byteLength, lane });
+      if (!channel) this.traffic.sent({ bytes: frame.byteLength, lane });
       this.#readers.get(link)?.add();
     }
     return isTaken;

@@ -87,6 +87,8 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'StateDigest':
     case 'Secrets':
       return true;
+    case 'Compression':
+      return message.step !== 'chunk';
     case 'Fetch':
       // A reader must not advertise subscriber capacity, or other replicas would be redirected to it (F4).
       return message.room === 0;

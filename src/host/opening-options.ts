@@ -26,6 +26,8 @@ import { validateMinimum } from '../group/proposing.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 import type { TokenOptions } from '../transport/transport.ts';
 import { type Logger, validateLogger } from './logger.ts';
+import { logTailOf, snapshotOptionsOf, type SnapshotPolicy, validateSnapshotPolicy } from './snapshots-option.ts';
+import { timingInTicks, type TimingOptions, validateTiming } from './timing-option.ts';
 
 export interface OpeningOptions<Value> {
   /** Low-level member settings. Intended for tests, for example to force short logs. */
@@ -52,6 +54,15 @@ export interface OpeningOptions<Value> {
    * pino logger. Events contain no secrets, commands or state. Default: nothing is logged.
    */
   readonly logger?: Logger | undefined;
+  /** This member's heartbeat interval and election timeout. Default: 200 ms and 1 s. */
+  readonly timing?: TimingOptions | undefined;
+  /** When this member takes snapshots, and how many snapshots and log entries it retains. */
+  readonly snapshots?: SnapshotPolicy | undefined;
+  /**
+   * Whether to compress snapshots in transfer, in both directions. It takes effect with peers that also set it, and
+   * with servers. Default: false.
+   */
+  readonly compression?: boolean | undefined;
 }
 
 /** Authenticates this host to its server. */
@@ -78,12 +89,22 @@ export type AutopilotOption = boolean | Partial<VoterPolicy>;
 
 /** Builds the `Member` options from the opening options, including the autopilot's voter policy. */
 export function memberOptions(
-  { settings, autopilot = true }: OpeningOptions<unknown>,
+  { settings, autopilot = true, timing, snapshots }: OpeningOptions<unknown>,
   access: AccessKind,
 ): Partial<MemberOptions> {
   const policy = typeof autopilot === 'object' ? { ...defaultVoterPolicy, ...autopilot } : defaultVoterPolicy;
-  const raft = { termSpread: cloneRules.termSpread, ...(settings?.raft ?? defaultMemberOptions.raft) };
-  const options = { autopilot: autopilot === false ? null : policy, ...settings, raft };
+  const raft = {
+    termSpread: cloneRules.termSpread,
+    timing: timing && timingInTicks(timing),
+    ...logTailOf(snapshots),
+    ...(settings?.raft ?? defaultMemberOptions.raft),
+  };
+  const options = {
+    autopilot: autopilot === false ? null : policy,
+    snapshots: snapshotOptionsOf(snapshots),
+    ...settings,
+    raft,
+  };
   if (access === 'full') return options;
   // Other browsers do not accept committed entries from a read-only member (F4), so it accepts no subscribers.
   return { ...options, raft: { ...raft, maxSubscribers: 0 } };
@@ -142,6 +163,9 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   autopilot: validateAutopilot,
   minDurableCopies: validateMinimum,
   logger: validateLogger,
+  timing: validateTiming,
+  snapshots: validateSnapshotPolicy,
+  compression: flag,
 };
 export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOptions> = {
   ...openOptionValidators,

@@ -114,15 +114,16 @@ export class ReplicaNetworking {
    */
   received(link: PeerLink, message: GroupMessage, frame: FrameSize): boolean {
     this.#replica.traffic.received(frame);
-    return this.#dispatch(link, message);
+    return this.links.get(link)?.channel?.holdBack(message, frame) === true || this.dispatch(link, message);
   }
 
-  #dispatch(link: PeerLink, message: GroupMessage): boolean {
+  /** Like `received`, for a message that a `LinkChannel` has held back or unpacked. */
+  dispatch(link: PeerLink, message: GroupMessage): boolean {
     const { record, member, lastSeen } = this.#replica;
     const { group } = record;
     const admission = link.admissionTo(group);
     if (admission === null || !isSenderAuthenticated(message, admission)) return false;
-    if (!this.links.has(link)) return true;
+    if (!this.links.get(link)) return true;
     if (message.kind !== 'Presence' && this.links.isOutdated(link, admission)) return true;
     if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
     // The tabs of a browser share one store, so read-only restrictions do not apply between them.
@@ -174,5 +175,10 @@ export class ReplicaNetworking {
 }
 
 function isFeatureMessage(message: GroupMessage): message is FeatureMessage {
-  return message.kind === 'Presence' || message.kind === 'Rooms' || message.kind === 'Secrets';
+  return (
+    message.kind === 'Presence' ||
+    message.kind === 'Rooms' ||
+    message.kind === 'Secrets' ||
+    message.kind === 'Compression'
+  );
 }

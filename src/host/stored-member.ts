@@ -1,7 +1,7 @@
 /** Loads and deletes a host's stored member of a group, and creates the in-memory store of a secondary tab. */
 import { emptyState } from '../core/initial-state.ts';
 import type { PersistentState } from '../core/types.ts';
-import { RaftError } from '../errors.ts';
+import { notLoaded, RaftError } from '../errors.ts';
 import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
@@ -50,7 +50,7 @@ export function newReplicaId(platform: Pick<Platform, 'database' | 'fillRandom'>
  * @throws RaftError STORAGE_CORRUPT, also for an empty store: a member that has lost its vote must not return (D9)
  */
 export async function loadMember(
-  { platform, machine }: Pick<OpeningGroup, 'platform' | 'machine'>,
+  { platform, machine, options }: Pick<OpeningGroup, 'platform' | 'machine' | 'options'>,
   record: GroupRecord,
   isOurs: () => boolean = () => true,
 ): Promise<StoredReplica> {
@@ -58,8 +58,13 @@ export async function loadMember(
   // The previous owner in this process may still be writing its commit index.
   await database.flush?.(storeOf(record));
   const storage = database.storage(storeOf(record));
-  const persistent = await loadFrom(storage);
+  let persistent = await loadFrom(storage);
   if (persistent !== null) {
+    const retain = options.snapshots?.retain;
+    if (retain !== undefined) {
+      const { retainSnapshots } = await import('../storage/snapshot-retention.ts').catch(notLoaded);
+      persistent = await retainSnapshots(storage, persistent, retain);
+    }
     const { openings: before = [] } = (await database.group(record.group)) ?? record;
     const [random = 0] = randomOf(platform)(1);
     const { hardState, entries } = persistent;

@@ -75,7 +75,7 @@ export class Autopilot {
    * policy.
    */
   get awaitsVote(): boolean {
-    return this.#isNextVoter && this.#ticksAsNextVoter < this.#init.raft.electionTicks;
+    return this.#isNextVoter && this.#ticksAsNextVoter < this.#init.raft.baselineTicks;
   }
 
   /**
@@ -223,7 +223,8 @@ class MemberFacts {
    */
   #kindOf(id: NodeId, silentMs: number): Liveness['kind'] {
     const { peers, raft, tickMs } = this.#init;
-    if (peers.isConnected(id)) return silentMs > raft.electionTicks * tickMs ? 'vanished' : 'here';
+    const timeoutMs = Math.max(raft.electionTicks, raft.baselineTicks) * tickMs;
+    if (peers.isConnected(id)) return silentMs > timeoutMs ? 'vanished' : 'here';
     return peers.hasLeft(id) ? 'left' : 'vanished';
   }
 }

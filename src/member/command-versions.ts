@@ -65,7 +65,7 @@ export class CommandVersions {
   tick(ticks: number): void {
     if (this.#wait === null) return;
     this.#wait.ticks += ticks;
-    if (this.#wait.ticks >= this.#init.raft.electionTicks) this.#wait.cancelTransfer?.();
+    if (this.#wait.ticks >= this.#init.raft.baselineTicks) this.#wait.cancelTransfer?.();
   }
 
   /** The machine version that the group runs, or will start with; 0 while that is unknown. */
@@ -147,7 +147,7 @@ export class CommandVersions {
     const { raft, proposals, untilCaughtUp } = this.#init;
     const wait = this.#currentWait();
     proposals.upgrades?.sendAhead(this.#running, wait, this.#init, send);
-    if (wait.ticks < holdTimeouts * raft.electionTicks || wait.isConfirming) return;
+    if (wait.ticks < holdTimeouts * raft.baselineTicks || wait.isConfirming) return;
     // This member may merely be lagging, so it gives up only after a linearizable read.
     wait.isConfirming = true;
     untilCaughtUp((isCaughtUp) => {

@@ -69,7 +69,7 @@ export class DurableCopies {
   tick(ticks: number): void {
     const { raft, proposals } = this.#init;
     this.#ticks = proposals.pending > 0 ? this.#ticks + ticks : 0;
-    if (this.#ticks >= raft.electionTicks) this.#asked = null;
+    if (this.#ticks >= raft.baselineTicks) this.#asked = null;
   }
 
   /** Requests the count from a new upstream, which may have sent it before this code was loaded. */

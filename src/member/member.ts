@@ -49,8 +49,8 @@ export class Member<State, Command, Result> {
     driver.schedule();
   }
 
-  /** The log and the store, from which a server reads its change feeds. @internal */
-  get log(): Pick<MemberComponents<State, Command, Result>, 'raft' | 'storage'> {
+  /** The log and the store, for a server's change feeds and for `Group.snapshot`. @internal */
+  get log(): Pick<MemberComponents<State, Command, Result>, 'raft' | 'storage' | 'snapshots' | 'driver' | 'transport'> {
     return this.#components;
   }
 

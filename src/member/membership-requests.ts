@@ -134,7 +134,7 @@ export class MembershipRequests implements OwnRequests {
     const service = this.#service;
     const number = service.nextNumber();
     // Resend the request if it has no outcome after an election timeout.
-    pending.ticksToWait = this.#raft.electionTicks;
+    pending.ticksToWait = this.#raft.baselineTicks;
     const isOurs = to === service.id;
     const request = { kind: 'ChangeRequest', from: service.id, to, number, request: wanted, expected } as const;
     if (!isOurs && !service.transport.send(to, request, 'control')) {

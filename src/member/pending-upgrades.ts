@@ -18,7 +18,7 @@ const minorWithVersionGuard = 4;
 
 /** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
 export interface UpgradingMember {
-  readonly raft: Pick<RaftCore, 'commit' | 'electionTicks' | 'leader' | 'configuration'>;
+  readonly raft: Pick<RaftCore, 'commit' | 'baselineTicks' | 'leader' | 'configuration'>;
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;
@@ -88,7 +88,7 @@ export class PendingUpgrades {
       const batch = { session: this.#newSession(raft.commit), sequence: 1, known: 0, payloads: [upgrade.payload] };
       wait.ahead = { batch, dueAt: 0 };
     }
-    if (wait.ticks >= wait.ahead.dueAt && send(wait.ahead.batch)) wait.ahead.dueAt = wait.ticks + raft.electionTicks;
+    if (wait.ticks >= wait.ahead.dueAt && send(wait.ahead.batch)) wait.ahead.dueAt = wait.ticks + raft.baselineTicks;
   }
 }
 
@@ -121,7 +121,7 @@ function isLeaderReady(upgrade: Uint8Array, member: UpgradingMember, currentWait
   if (successor === null) return true;
   const wait = currentWait();
   wait.cancelTransfer ??= requestLeader(member, successor);
-  return wait.ticks >= holdTimeouts * raft.electionTicks - 1;
+  return wait.ticks >= holdTimeouts * raft.baselineTicks - 1;
 }
 
 /**

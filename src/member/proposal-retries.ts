@@ -25,7 +25,7 @@ const assumedBytesPerTimeout = 4096;
 
 export interface ProposalRetriesInit {
   readonly id: NodeId;
-  readonly raft: Pick<RaftCore, 'electionTicks'>;
+  readonly raft: Pick<RaftCore, 'baselineTicks'>;
   readonly transport: Transport;
   readonly peers: Pick<PeerReports, 'linkTo' | 'minorOf'>;
   readonly proposals: { readonly inFlight: InFlight };
@@ -62,7 +62,7 @@ export class ProposalRetries {
     if (!proposals.inFlight.isAwaitingOutcomes || this.#route === null) return;
     const isDelivering = isDeliveringUpTo(transport.progress?.(this.#route.to), this.#sentBytes);
     this.#ticksSinceDelivery = isDelivering ? 0 : this.#ticksSinceDelivery + ticks;
-    if (this.#ticksSinceDelivery >= raft.electionTicks) proposals.inFlight.retry();
+    if (this.#ticksSinceDelivery >= raft.baselineTicks) proposals.inFlight.retry();
   }
 
   /**
@@ -110,7 +110,7 @@ export class ProposalRetries {
     }
     const { settledTo, isLarge } = inFlight;
     const isRepeated = isLarge && settledTo === this.#backoff.settledTo;
-    this.ticksToWait = isRepeated ? Math.min(2 * this.#backoff.ticks, raft.electionTicks) : ticksAfterRefusal;
+    this.ticksToWait = isRepeated ? Math.min(2 * this.#backoff.ticks, raft.baselineTicks) : ticksAfterRefusal;
     this.#backoff = { ticks: this.ticksToWait, settledTo };
     inFlight.rewind(sequence);
   }

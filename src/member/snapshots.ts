@@ -24,6 +24,10 @@ export interface SnapshotOptions {
    * larger.
    */
   readonly bytes: number;
+  /** Whether `entries` also applies to signed commands and to an idle member, which otherwise need fewer. */
+  readonly isExact?: boolean;
+  /** A snapshot is also taken this many ticks after the last one, if a command has been applied since. */
+  readonly intervalTicks?: number;
   /** Returns whether a copied snapshot at `index` must wait, because the log before it is still needed. @internal */
   readonly isHeldBack?: (index: Index) => boolean;
 }
@@ -105,6 +109,8 @@ interface Taking {
   readonly parts: Iterator<Uint8Array>;
   offset: number;
   checksum: number;
+  /** Why the machine or the store failed to complete the snapshot. */
+  error?: RaftError | null;
 }
 
 /** A snapshot from which the machine is being restored. */
@@ -135,7 +141,11 @@ export class Snapshots {
   #appliedAt = 0;
   /** Whether the last snapshot was discarded because it would have evicted one that is being sent (S9). */
   #isRetakeDue = false;
+  /** The core's tick at which the last snapshot was started or restored. */
+  #takenAt = 0;
   #taking: Taking | null = null;
+  /** The last snapshot that this member has started to take, whatever became of it; null before the first. */
+  attempt: Pick<Taking, 'position' | 'error'> | null = null;
   #restoring: Restoring | null = null;
   #download: Download | null = null;
   #isStopped = false;
@@ -244,16 +254,20 @@ export class Snapshots {
 
   /** Takes a snapshot if one is due and possible now. Called periodically, and after entries were applied. */
   takeIfDue(): void {
-    const { raft, machine, options, isSigned, idleTicks } = this.#init;
+    const { raft, machine, storage, options, isSigned, idleTicks } = this.#init;
+    const { isExact = false, intervalTicks = Infinity } = options;
     const last = raft.snapshot?.bytes ?? 0;
     // Writing a small state is faster than verifying a thousand signatures after a restart.
-    const entries = isSigned() && last < options.bytes ? options.entries / signedEntriesDivisor : options.entries;
-    const isAwaited = this.#isRetakeDue || this.#divergence?.copied === null;
+    const entries =
+      !isExact && isSigned() && last < options.bytes ? options.entries / signedEntriesDivisor : options.entries;
+    const replacesCorrupt = !this.attempt && !!storage.retention?.corrupt.length;
+    const isAwaited = this.#isRetakeDue || this.#divergence?.copied === null || replacesCorrupt;
     if (isAwaited || this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last)) this.take();
     // A member without a usable state would have to download the snapshot, which costs more than a slower start.
-    const isWorthIt = this.#commands >= idleCommands && idleAmplification * this.#bytes >= last;
+    const isWorthIt = !isExact && this.#commands >= idleCommands && idleAmplification * this.#bytes >= last;
     const isIdle = raft.ticks - this.#appliedAt >= idleTicks;
-    if (isWorthIt && isIdle && machine.hasState && this.#divergence === null) this.take();
+    const isOverdue = this.#commands > 0 && raft.ticks - this.#takenAt >= intervalTicks;
+    if ((isOverdue || (isWorthIt && isIdle)) && machine.hasState && this.#divergence === null) this.take();
   }
 
   /**
@@ -279,6 +293,7 @@ export class Snapshots {
     this.#resetCounts();
     const parts = this.split(sectionsOf(machine, position.index), partBytes);
     this.#taking = { position, id, parts, offset: 0, checksum: 0 };
+    this.attempt = this.#taking;
     this.#stageNext(this.#taking);
   }
 
@@ -286,6 +301,7 @@ export class Snapshots {
     this.#entries = 0;
     this.#bytes = 0;
     this.#commands = 0;
+    this.#takenAt = this.#init.raft.ticks;
     this.#isRetakeDue = false;
   }
 
@@ -309,6 +325,7 @@ export class Snapshots {
     const { position, id, offset } = taking;
     const next = this.#nextChunk(taking);
     if (next === null) {
+      taking.error = this.error;
       this.#taking = null;
       return;
     }
@@ -328,6 +345,7 @@ export class Snapshots {
       this.#init.react(() => {
         // S9: a failure loses nothing, because the previous snapshot and the log after it are retained.
         if (this.#taking !== taking) return;
+        taking.error = error;
         if (error === null) this.#stageNext(taking);
         else this.#taking = null;
       });

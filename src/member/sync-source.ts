@@ -48,7 +48,7 @@ export class SyncSource {
     this.#ticksWithoutLeader += ticks;
     const isInConfiguration = isMember(raft.configuration, id);
     // Members first wait one election timeout, because a normal election needs no sync source.
-    if (isInConfiguration && this.#ticksWithoutLeader < raft.electionTicks) return;
+    if (isInConfiguration && this.#ticksWithoutLeader < raft.baselineTicks) return;
     this.#choose(isInConfiguration);
   }
 

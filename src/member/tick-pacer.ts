@@ -18,7 +18,7 @@ export interface TickPacerDeps extends PeerDeps {
   readonly proposals: Pick<Proposals<unknown>, 'pending' | 'isAwaitingOutcome'>;
   readonly peerServices: PeerServices;
   readonly tickMs: number;
-  /** The configured minimum election timeout in ticks, before the core extends it for slow links or idle groups. */
+  /** The baseline election timeout in ticks (E24), before the core extends it for slow links or idle groups. */
   readonly electionTicks: number;
 }
 
@@ -89,7 +89,7 @@ export class TickPacer {
   /** Slows the timer down while nothing depends on single ticks: the timeouts are long, and no read is waiting. */
   #adjustTimer(): void {
     const { raft, electionTicks } = this.#deps;
-    const hasLongTimeouts = raft.slowPeriod !== null || raft.electionTicks > 2 * electionTicks;
+    const hasLongTimeouts = raft.slowPeriod !== null || raft.baselineTicks > 2 * electionTicks;
     const isSlow = (this.#isSettledServer && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
     this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / (this.#isDormant ? 2 : 4))) : 1);
   }
@@ -127,7 +127,8 @@ export class TickPacer {
 
   #tick(): void {
     const { raft, clock, applier, electionTicks } = this.#deps;
-    const ticks = this.#ticker.advance(clock.now(), this.#timerTicks);
+    // E20 also holds for an election timeout that is shorter than the baseline.
+    const ticks = Math.min(this.#ticker.advance(clock.now(), this.#timerTicks), raft.electionTicks >> 1);
     if (ticks === 0 || applier.isStarting) return;
     this.#driver.guard(() => {
       raft.allowSlowHeartbeats(this.#allowsSlowHeartbeats);

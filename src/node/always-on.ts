@@ -7,6 +7,7 @@ import type { Group } from '../group/group.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Host } from '../host/host.ts';
 import type { OpeningOptions } from '../host/opening-options.ts';
+import type { TimingOptions } from '../host/timing-option.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import { decodeInvites, type Invite } from '../identity/invite.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
@@ -57,6 +58,7 @@ export class AlwaysOn {
   #closing: Promise<void> | null = null;
   /** Whether the members stay the leaders of their groups when they close, instead of transferring leadership. */
   #keepsVote = false;
+  #options = withoutHistory;
 
   private constructor(host: Host, report: (event: AlwaysOnEvent) => void) {
     this.#host = host;
@@ -78,9 +80,11 @@ export class AlwaysOn {
     report: (event: AlwaysOnEvent) => void,
     ending: AbortSignal = new AbortController().signal,
     keepsVote = false,
+    timing?: TimingOptions,
   ): Promise<AlwaysOn> {
     const members = new AlwaysOn(host, report);
     members.#keepsVote = keepsVote;
+    members.#options = { ...withoutHistory, timing };
     const close = (): void => void members.close();
     ending.addEventListener('abort', close, { once: true });
     if (ending.aborted) close();
@@ -119,7 +123,7 @@ export class AlwaysOn {
     }
     for (const invite of invites) {
       if (this.#isClosing) return;
-      this.#add(await this.#host.join(statelessMachine, invite, withoutHistory));
+      this.#add(await this.#host.join(statelessMachine, invite, this.#options));
     }
     const invited = new Set(invites.map(({ group }) => group));
     for (const record of known) {
@@ -137,7 +141,7 @@ export class AlwaysOn {
   /** Opens a stored group. A `RaftError` is reported as an event, so that one damaged group cannot stop the others. */
   async #reopen(record: GroupRecord): Promise<void> {
     try {
-      this.#add(await this.#host.open(statelessMachine, record, withoutHistory));
+      this.#add(await this.#host.open(statelessMachine, record, this.#options));
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       this.#stopped(record.group, error);

@@ -14,6 +14,7 @@ import { addKey } from './key-command.ts';
 import type { MemberCommandOptions } from './member-command.ts';
 import { addServe } from '../server/command/command.ts';
 import { writeStore } from './store-export.ts';
+import { addTimingFlags } from './timing-flags.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { isGroupId } from '../ids.ts';
 import { inspectStore, type StoreReport } from '../storage/inspection.ts';
@@ -24,6 +25,7 @@ import { BackupFile } from '../storage/read-backup.ts';
 interface Options {
   readonly json?: boolean;
   readonly export?: string;
+  readonly compress?: boolean;
   readonly group?: string;
   readonly import?: string;
   readonly as?: RestoreAs;
@@ -76,7 +78,7 @@ async function inspectDirectory(directory: string, options: Options): Promise<nu
   try {
     if (restoring !== null) await restoreStore(database, restoring.file, restoring.as, randomBytes);
     const reports = await database.inspect();
-    if (options.export !== undefined) await writeFile(database, options.export, reports, options.group);
+    if (options.export !== undefined) await writeFile(database, options.export, reports, options);
     return print(reports, options);
   } finally {
     await database.close();
@@ -98,18 +100,20 @@ async function writeFile(
   database: LevelDatabase,
   file: string,
   reports: readonly StoreReport[],
-  wanted: string | undefined,
+  { group: wanted, compress }: Options,
 ): Promise<void> {
   const [only, another] = reports;
   const group = wanted ?? (another === undefined ? only?.record.group : undefined);
   if (group === undefined || !isGroupId(group)) {
     throw new RaftError('INVALID_ARGUMENT', `use --group to choose which of the ${reports.length} groups to export`);
   }
-  await writeStore(database, group, file);
+  await writeStore(database, group, file, compress);
 }
 
 function inspect(path: string, options: Options): Promise<void> {
   return finish(() => {
+    if (options.compress === true && options.export === undefined)
+      throw new RaftError('INVALID_ARGUMENT', '--compress needs --export');
     const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
     return isFile ? inspectFile(path, options) : inspectDirectory(path, options);
   });
@@ -151,6 +155,7 @@ program
     '--export <file>',
     'write the store of a group to a file, for a backup or a bug report: it contains everything that the group has committed, and its secret',
   )
+  .option('--compress', 'with --export: write the file in gzip format')
   .option('--group <id>', 'the group to export; needed only if there are several')
   .option('--import <file>', 'import an exported store first, as a new member; creates the database if there is none')
   .addOption(
@@ -161,7 +166,7 @@ program
   )
   .addHelpText('after', '\nExit status: 0 if all records are intact, 1 if some are damaged, 2 if the command failed.')
   .action(inspect);
-program
+const member = program
   .command('member')
   .summary('runs an always-on member for any group')
   .description(
@@ -178,6 +183,7 @@ program
   .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1')
   .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 1 if no group is left, 2 if it could not start.')
   .action(runMember);
+addTimingFlags(member);
 addServe(program);
 addKey(program);
 for (const command of [program, ...program.commands]) command.version(version, '--version', 'print the version');

@@ -3,14 +3,16 @@ import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { RaftError } from '../errors.ts';
+import type { TimingOptions } from '../host/timing-option.ts';
 import { AlwaysOn, type AlwaysOnEvent } from './always-on.ts';
 import { type Log, logTo, openDatabase, serveMetrics } from './command-line.ts';
 import { requirePackages } from '../optional-package.ts';
 import type { IceServer } from '../transport/network/connection.ts';
 import { validateIceServers } from '../transport/webrtc/ice-servers.ts';
 import { checkServers, openNodeHost } from './open-node-host.ts';
+import { timingIn } from './timing-flags.ts';
 
-export interface MemberCommandOptions {
+export interface MemberCommandOptions extends TimingOptions {
   readonly data: string;
   readonly json?: boolean;
   readonly keepVote?: boolean;
@@ -33,6 +35,7 @@ export async function runMembers(
   ending: AbortSignal,
 ): Promise<number> {
   const { data: directory, json = false, metricsPort, metricsHost } = options;
+  const timing = timingIn(options);
   const log = logTo(json);
   const logShutdown = (): void => {
     const signal = String(ending.reason);
@@ -55,6 +58,7 @@ export async function runMembers(
       (event) => log(event, describe(event)),
       ending,
       options.keepVote,
+      timing,
     );
     await run(members, log, metricsPort, metricsHost);
   } finally {

@@ -9,11 +9,16 @@ import type { LevelDatabase } from '../storage/leveldb.ts';
  * Exports a group to `file`. A regular file is replaced only when the export is complete. Other targets, such as
  * /dev/stdout, are written directly.
  */
-export async function writeStore(database: LevelDatabase, group: GroupId, file: string): Promise<void> {
+export async function writeStore(
+  database: LevelDatabase,
+  group: GroupId,
+  file: string,
+  compression = false,
+): Promise<void> {
   const isFile = statSync(file, { throwIfNoEntry: false })?.isFile() ?? true;
   const path = isFile ? `${file}.part` : file;
   try {
-    await pipeline(Readable.from(database.export(group)), createWriteStream(path, { mode: 0o600 }));
+    await pipeline(Readable.from(database.export(group, { compression })), createWriteStream(path, { mode: 0o600 }));
     if (isFile) renameSync(path, file);
   } catch (error) {
     if (isFile) rmSync(path, { force: true });

@@ -14,6 +14,7 @@ import {
   type Validators,
 } from '../arguments.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
+import { type TimingOptions, validateTiming } from '../host/timing-option.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
 import { type PostgresOption, postgres } from './postgres/postgres-option.ts';
 import type { ServerLog } from './problem-log.ts';
@@ -78,6 +79,8 @@ export interface ServerOptions {
   readonly forgetAfterMs?: number;
   /** Whether to stay the leader at shutdown, so that a restart never waits for a browser. Default: false. */
   readonly keepVote?: boolean;
+  /** The heartbeat interval and election timeout of the server's members. */
+  readonly timing?: TimingOptions;
   /** Enables periodic backups. */
   readonly backup?: BackupOptions;
   /** Receives the server's problems and the events of its groups: pass `console` or a pino logger. */
@@ -122,6 +125,7 @@ const validators: Validators<ServerOptions> = {
   closeAfterMs: positive,
   forgetAfterMs: positive,
   keepVote: flag,
+  timing: validateTiming,
   backup: callOptions<BackupOptions>({ directory: path, everyMs: positive, keep: positive }, 'directory'),
   log: validateFunction,
   logger: validateLogger,
@@ -144,6 +148,7 @@ export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'advise
     maxGroups: options.maxGroups ?? 10_000,
     maxGroupBytes,
     maxFeedBytes,
+    timing: options.timing,
     closeAfterMs: options.closeAfterMs ?? 30_000,
     forgetAfterMs: options.forgetAfterMs ?? null,
     backups:

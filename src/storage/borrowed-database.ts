@@ -62,6 +62,9 @@ function borrowStorage(storage: Storage): Storage {
     get problem() {
       return storage.problem ?? null;
     },
+    get retention() {
+      return storage.retention;
+    },
     load: (done) => call(done, (own) => storage.load(own)),
     write: (batch, done) => call(done, (own) => storage.write(batch, own)),
     stage: (part, done) => call(done, (own) => storage.stage(part, own)),

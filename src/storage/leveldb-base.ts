@@ -28,6 +28,9 @@ import { moveIn } from './moved-marker.ts';
 import { corruptGroupError, RecordDatabase } from './record-storage.ts';
 import { formatVersion, decodeRecord, encodeRecord, versionOf } from './record-format.ts';
 import { encodeGroup, readGroup } from './leveldb-group-record.ts';
+import { callOptions, flag } from '../arguments.ts';
+import { gzip } from '../encoding/gzip.ts';
+import type { CompressionOption } from './compressed-backup.ts';
 import { exportGroup } from './write-backup.ts';
 
 /** A host's persistent data in the LevelDB format: its identity and the stores of all its groups. */
@@ -240,8 +243,9 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
    * Exports a group's store as a backup file, yielded in chunks.
    * @throws RaftError NO_SUCH_GROUP, STORAGE_FAILED, STORAGE_CORRUPT
    */
-  export(group: GroupId): AsyncGenerator<Uint8Array> {
-    return exportGroup(this, group);
+  async *export(group: GroupId, options: CompressionOption = {}): AsyncGenerator<Uint8Array> {
+    const { compression } = callOptions<CompressionOption>({ compression: flag })(options);
+    yield* compression === true ? gzip(exportGroup(this, group)) : exportGroup(this, group);
   }
 
   #ownership(group: GroupId): Ownership {

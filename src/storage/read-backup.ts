@@ -2,6 +2,7 @@
  * Reads a backup file, for inspection and restore. Snapshots are read in chunks and never held in memory as a whole.
  */
 import { RaftError } from '../errors.ts';
+import { decompressBackup } from './compressed-backup.ts';
 import type { GroupRecord } from './database.ts';
 import type { RecordReader, StoredRecords } from './record-tables.ts';
 import { bytesOf, decodeHead, decodeFileRecord, type FileRange, framesOf, type RecordTable } from './write-backup.ts';
@@ -38,12 +39,12 @@ export class BackupFile implements RecordReader {
   }
 
   /**
-   * Opens a file created by `exportStore`, and verifies it in one pass.
-   * @throws RaftError INVALID_ARGUMENT if the file is not a backup, or is truncated or corrupt
+   * Opens a file created by `exportStore`, which may be in gzip format, and verifies it.
+   * @throws RaftError INVALID_ARGUMENT if the file is not a backup, is truncated or corrupt, or expands too much
    */
   static async open(file: Blob): Promise<BackupFile> {
     try {
-      return await BackupFile.#read(file);
+      return await BackupFile.#read(await decompressBackup(file));
     } catch (cause) {
       const message = cause instanceof Error ? cause.message : String(cause);
       throw new RaftError('INVALID_ARGUMENT', `the file is not a Flotilla backup, or is damaged: ${message}`, {

@@ -12,7 +12,15 @@ import { RaftError } from '../errors.ts';
 import { earlierWriteFailedError, onlyFreesSpace, mergeBatches, type MergedBatch } from './merged-batches.ts';
 import type { Change, RecordTables } from './record-tables.ts';
 import { encodeFencingRecord } from './record-format.ts';
-import type { Batch, Durability, OutboxChange, OutboxContent, SnapshotPart, Storage } from './storage.ts';
+import type {
+  Batch,
+  Durability,
+  OutboxChange,
+  OutboxContent,
+  SnapshotPart,
+  SnapshotRetention,
+  Storage,
+} from './storage.ts';
 import type { PlannedOutbox } from './stored-outbox.ts';
 import { StoredState } from './stored-state.ts';
 import type { GroupId, HostId } from '../ids.ts';
@@ -78,6 +86,11 @@ export class RecordStorage implements Storage {
 
   get problem(): string | null {
     return this.#records.problem ?? null;
+  }
+
+  /** @internal */
+  get retention(): SnapshotRetention {
+    return this.#stored.snapshots;
   }
 
   get outbox(): OutboxContent {

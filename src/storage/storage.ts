@@ -93,6 +93,16 @@ export interface OutboxChange {
 
 export const emptyOutbox: OutboxContent = { placement: null, commands: [] };
 
+/** Which snapshots a store retains. See `snapshot-retention.ts`. @internal */
+export interface SnapshotRetention {
+  /** The retained snapshots, oldest first. */
+  readonly retained: readonly { readonly snapshot: Snapshot }[];
+  /** How many snapshots remain when the next one is promoted. */
+  count: number;
+  /** The ids of corrupt snapshots, which the next promotion deletes. */
+  corrupt: readonly string[];
+}
+
 /** The persistent storage of one member: its Raft state, log, snapshots and outbox. */
 export interface Storage {
   /** The outbox as read by `load`, also from an otherwise new store. Empty before `load` completes. */
@@ -106,6 +116,9 @@ export interface Storage {
 
   /** Why writes are stalled or held only in memory, worded for end users; null or undefined if storage works. */
   readonly problem?: string | null;
+
+  /** Absent if the store always retains two snapshots. @internal */
+  readonly retention?: SnapshotRetention | undefined;
 
   /**
    * Loads the persisted state, or null from a new store. Called once, before any write. It fences off any previous

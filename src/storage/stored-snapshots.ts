@@ -1,5 +1,5 @@
 /**
- * Stores snapshots as records; part of `StoredState`. The newest and the second-newest snapshot are retained (rule S9),
+ * Stores snapshots as records; part of `StoredState`. At least the newest two snapshots are retained (rule S9),
  * and others may be in the process of being staged. Staging is tracked only in memory, so the first commit after a
  * restart deletes the chunks of all snapshots that are not retained.
  *
@@ -28,6 +28,9 @@ interface StagedSnapshot {
 const slotRange = (slot: number): Change => ({ table: 'chunks', from: slot, to: slot + 1 });
 
 export class StoredSnapshots {
+  /** See `SnapshotRetention`. */
+  count: number = retainedSnapshotCount;
+  corrupt: readonly string[] = [];
   #retained: readonly RetainedSnapshot[] = [];
   readonly #staged: Map<string, StagedSnapshot> = new Map();
   #nextSlot = 1;
@@ -126,7 +129,9 @@ export class StoredSnapshots {
     if (newest === undefined) return { changes: [], sum: this.#sum, done: () => undefined };
     const promoted = snapshots.map((snapshot) => ({ slot: this.#completeSlot(snapshot), snapshot }));
     const all = [...this.#retained, ...promoted];
-    const kept = all.slice(-retainedSnapshotCount);
+    const kept = all
+      .filter((one) => promoted.includes(one) || !this.corrupt.includes(one.snapshot.id))
+      .slice(-this.count);
     const stale = [...this.#staged.values()].filter(({ snapshot }) => snapshot.index <= newest.index);
     const slots = new Set([...all, ...stale].map(({ slot }) => slot));
     for (const { slot } of kept) slots.delete(slot);
@@ -137,6 +142,7 @@ export class StoredSnapshots {
       sum,
       done: () => {
         this.#retained = kept;
+        this.corrupt = [];
         this.#sum = sum;
         for (const { snapshot } of stale) this.#staged.delete(snapshot.id);
       },

@@ -8,6 +8,8 @@
  *     head     ["flotilla store", group, member, signaling, access, machine, generation]
  *     record   [table, key, bytes], in key order within each table
  *     end      ["end", [number of records], no bytes]
+ *
+ * The whole file may be in gzip format (`compressed-backup.ts`).
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { copiedFrom, generationFields, readGeneration } from '../identity/group-generation.ts';
@@ -24,10 +26,10 @@ import { decodeSnapshotList, type RetainedSnapshot } from './stored-snapshots.ts
 
 const fileFormat = 'flotilla store';
 
-const lengthBytes = 4;
+export const lengthBytes = 4;
 
 /** The largest record accepted from a backup file, in bytes. Valid records are far smaller. */
-const maxRecordBytes = 64 * 1024 * 1024;
+export const maxRecordBytes: number = 64 * 1024 * 1024;
 
 const maxTextLength = 4096;
 const isText = (text: string): text is string => text.length <= maxTextLength;

@@ -332,4 +332,14 @@ export interface Secrets {
   readonly secrets: readonly GroupSecret[];
 }
 
-export type GroupMessage = MemberMessage | PresenceMessage | JoiningMessage | Rooms | Secrets;
+/** Negotiates compression with `offer` and `accept`, or carries the gzipped frame of a snapshot chunk. */
+export interface Compression {
+  readonly kind: 'Compression';
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly step: 'offer' | 'accept' | 'chunk';
+  /** Empty unless `step` is `chunk`. */
+  readonly data: Uint8Array;
+}
+
+export type GroupMessage = MemberMessage | PresenceMessage | JoiningMessage | Rooms | Secrets | Compression;

@@ -25,6 +25,9 @@ const opening = {
   outbox: { maxCommands: 5, maxBytes: 1000 },
   minDurableCopies: 0,
   logger: { debug: Boolean, info: Boolean, warn: Boolean, error: Boolean },
+  timing: { heartbeatIntervalMs: 100, electionTimeoutMs: 500 },
+  snapshots: { threshold: 100, intervalMs: 1000, trailingEntries: 10, retain: 3 },
+  compression: true,
 };
 const id = 'G'.repeat(22);
 /** Returns a signal that aborts after 100 ms, because these calls wait for groups that do not exist. */
@@ -78,7 +81,7 @@ const calls: Readonly<Record<string, Call>> = {
   listGroups: { right: [tab], isAsync: true },
   forgetGroup: { right: [id, tab], isAsync: true },
   forgetUnusedGroups: { right: [{ ...tab, days: 90 }], isAsync: true },
-  exportStore: { right: ['flotilla-1', id, { signal }], isAsync: true },
+  exportStore: { right: ['flotilla-1', id, { signal, compression: true }], isAsync: true },
   inspectStorage: { right: [{ signal }], isAsync: true },
   inspectStoreFile: { right: [file, { signal }], isAsync: true },
   persistStorage: { right: [{ signal }], isAsync: true },

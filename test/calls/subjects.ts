@@ -41,6 +41,7 @@ export function ofGroup(group: List): Subject[] {
         recover: { right: [{ acceptDataLoss: true }], isAsync: true },
         rename: { right: ['Groceries'], isAsync: true },
         runInOneTab: { right: [listener] },
+        snapshot: { right: [later], isAsync: true },
         setFindable: { right: [true], isAsync: true },
         select: { right: [(state: readonly string[]) => state.length, { isEqual: Object.is, optimistic: true }] },
         setMinDurableCopies: { right: [0, later], isAsync: true },

@@ -64,6 +64,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       machine,
       replica,
       capabilities: {
+        snapshot: () => Promise.reject(new Error('only a host takes snapshots on request')),
         loadUpgrade: () => Upgrade,
         loadMembership: () => requestChange,
         presence,

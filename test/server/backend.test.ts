@@ -151,3 +151,11 @@ test('onOpen runs once a name has a group, is repeated after an error, and resum
   await vi.waitFor(() => expect(seen).toEqual(['board a']), polling);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, false]);
 });
+
+test("`snapshot` in the backend resolves once the server's store has the snapshot", async () => {
+  const { flotilla } = await mount();
+  const group = await flotilla.open(board);
+  await group.propose('backend');
+  const { applied } = group.status().member;
+  expect(await group.snapshot()).toBeGreaterThanOrEqual(applied);
+});

@@ -4,6 +4,7 @@
  * one can be shrunk.
  */
 import { type Random, seededRandom } from '../../src/core/random.ts';
+import type { TimingOptions } from '../../src/host/timing-option.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../src/machine/sessions.ts';
 import {
   type MemberOptions,
@@ -16,6 +17,7 @@ import { highWaterBytes } from '../../src/transport/link.ts';
 import type { NetworkOptions } from './cluster/network.ts';
 import type { DiskOptions } from './cluster/sim-group.ts';
 import { allFaultKinds, type FaultKind, faultKinds, isOfPeople } from './faults/fault-kinds.ts';
+import { withMixedTiming } from './mixed-timing.ts';
 import type { PresenceChange } from './people.ts';
 
 export interface PlannedFault {
@@ -62,6 +64,8 @@ export interface Plan {
   readonly paddingBytes?: number;
   /** Whether the group sets and changes `minDurableCopies`. Default: false. */
   readonly minimumDurability?: boolean;
+  /** The `timing` option of each process, in rotation; null for the defaults. Only plans with mixed timing have it. */
+  readonly timings?: readonly (TimingOptions | null)[];
 }
 
 export interface PlanOptions {
@@ -76,6 +80,8 @@ export interface PlanOptions {
   readonly slowLinks?: boolean | undefined;
   /** Whether the group sets and changes `minDurableCopies`. Default: false. */
   readonly minimumDurability?: boolean | undefined;
+  /** Whether the members have different heartbeat intervals and election timeouts. Default: false. */
+  readonly mixedTiming?: boolean | undefined;
 }
 
 const planStream = 0;
@@ -102,6 +108,7 @@ export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
   if (given.minimumDurability === true) {
     return { ...drawPlan(seed, { ...given, minimumDurability: false }), minimumDurability: true };
   }
+  if (given.mixedTiming === true) return withMixedTiming(drawPlan(seed, { ...given, mixedTiming: false }));
   if (given.slowLinks === true) return withSlowLinks(drawPlan(seed, { ...given, slowLinks: false }));
   const drawn = drawAnyPlan(seed, given);
   const isHidden = given.faults === undefined && seededRandom(seed, hiddenStream).below(runsForHidden) === 0;

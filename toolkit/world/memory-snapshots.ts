@@ -20,6 +20,14 @@ export class MemorySnapshots {
   #kept: readonly Kept[] = [];
   readonly #staged: Map<string, Staged> = new Map();
 
+  /** See `SnapshotRetention`. */
+  count: number = retainedSnapshotCount;
+  corrupt: readonly string[] = [];
+
+  get retained(): readonly { readonly snapshot: Snapshot }[] {
+    return this.#kept;
+  }
+
   get newest(): Snapshot | null {
     return this.#kept.at(-1)?.snapshot ?? null;
   }
@@ -61,12 +69,13 @@ export class MemorySnapshots {
 
   /**
    * Makes a staged snapshot the newest. Deletes staged snapshots up to its index, and retained ones beyond
-   * `retainedSnapshotCount`.
+   * `count`.
    */
   promote(snapshot: Snapshot): void {
     const data = concatenated(this.#staged.get(snapshot.id)?.parts ?? []);
     for (const [id, staged] of this.#staged) if (staged.snapshot.index <= snapshot.index) this.#staged.delete(id);
-    this.#kept = [...this.#kept, { snapshot, data }].slice(-retainedSnapshotCount);
+    this.#kept = [...this.#kept, { snapshot, data }].slice(-this.count);
+    this.corrupt = [];
   }
 
   /** Discards the staged chunks of a snapshot, so that staging must restart at offset 0. */

@@ -11,6 +11,7 @@ import {
   type OutboxContent,
   type OutboxChange,
   type SnapshotPart,
+  type SnapshotRetention,
   type Storage,
 } from '../../src/storage/storage.ts';
 import type { MemoryDisk } from './memory-disk.ts';
@@ -121,6 +122,8 @@ export class SimStorage implements Storage {
   #behind: ReadonlySet<Operation> = new Set();
   #isGone = false;
   readonly outbox: OutboxContent;
+  /** @internal */
+  readonly retention: SnapshotRetention;
   /** Bytes of snapshots that are being read. */
   bytesBeingRead = 0;
 
@@ -130,6 +133,7 @@ export class SimStorage implements Storage {
     // Fence earlier instances: only the store that was opened last may write.
     init.disk.claim(this);
     init.disk.snapshots.clean();
+    this.retention = init.disk.snapshots;
     this.outbox = init.disk.outbox.content;
   }
 

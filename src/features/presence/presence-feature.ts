@@ -37,7 +37,7 @@ export class PresenceFeature implements GroupFeature {
   #send(message: PresenceMessage): boolean {
     const { links } = this.#context.attachment.connections;
     const link = this.#links.get(message.to);
-    if (link === undefined || !links.has(link) || link.bufferedBytes('control') >= maxBufferedBytes) return false;
+    if (link === undefined || !links.get(link) || link.bufferedBytes('control') >= maxBufferedBytes) return false;
     return links.sendOver(link, message, 'control');
   }
 

@@ -2,6 +2,7 @@
 import { RaftError } from '../../errors.ts';
 import type { Invite } from '../../identity/invite.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
+import { defaultMemberOptions } from '../../member/member-options.ts';
 import { defaultSnapshotOptions } from '../../member/snapshots.ts';
 import { type AnyGroup, withoutHistory } from '../always-on.ts';
 import { FeedLog } from './feeds/feed-log.ts';
@@ -87,10 +88,16 @@ export class GroupLoader {
       entries,
       isHeldBack: (index: number) => feeds.needsLogBefore(index),
     };
-    const settings = { ...withoutHistory.settings, snapshots, raft };
+    const { timing } = this.#context.deps.settings;
+    // `timing` is relative to the baseline of the pages (E24).
+    const settings = {
+      ...withoutHistory.settings,
+      snapshots,
+      raft: { ...(timing && defaultMemberOptions.raft), ...raft },
+    };
     return this.#context.deps.loadLimit.run(() => {
       if (this.#context.isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
-      return this.#context.deps.host.join(statelessMachine, invite, { settings });
+      return this.#context.deps.host.join(statelessMachine, invite, { settings, timing });
     });
   }
 

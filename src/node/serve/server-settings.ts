@@ -1,4 +1,5 @@
 /** The settings of a server that do not concern HTTP. `command.ts` derives them from the command line. */
+import type { TimingOptions } from '../../host/timing-option.ts';
 
 /** Reports a problem about `subject` that needs an operator's attention. Null reports that it is resolved. */
 export type Advise = (subject: string, advice: string | null) => void;
@@ -29,6 +30,7 @@ export interface ServerSettings {
   readonly maxFeedBytes?: number | undefined;
   /** The entries between two snapshots, and those that compaction retains. The simulation lowers them. */
   readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
+  readonly timing?: TimingOptions | undefined;
   /** How long a group stays loaded without clients. */
   readonly closeAfterMs: number;
   /** How long an unvisited group is retained; null to retain all groups. */

@@ -186,6 +186,7 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
     },
     read: whileOpen(group.read.bind(group)) as AnyGroup['read'],
     barrier: whileOpen(group.barrier.bind(group)),
+    snapshot: whileOpen(group.snapshot.bind(group)),
     waitFor: whileOpen(group.waitFor.bind(group)),
     recover: () =>
       Promise.reject(new RaftError('NOT_SUPPORTED', 'a backend stores no copy: call `recover` on the server')),

@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { extraOptions, type ExtraValues, loadExtras } from '../../../signaling-server/operations/command.ts';
 import { RaftError } from '../../errors.ts';
+import type { TimingOptions } from '../../host/timing-option.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { requirePackages } from '../../optional-package.ts';
 import {
@@ -21,6 +22,7 @@ import {
 import { endSignal } from '../../node/end-signal.ts';
 import { openSite } from '../../node/serve/application-files.ts';
 import type { ServerSettings } from '../../node/serve/server-settings.ts';
+import { addTimingFlags, timingIn } from '../../node/timing-flags.ts';
 import { DirectoryStore } from '../directory-store.ts';
 import type { NameStore } from '../name-store.ts';
 import { nodePlatform } from '../node-platform.ts';
@@ -32,7 +34,10 @@ import type { ServerInit } from './standalone-server.ts';
 import { postgresIn, type StoreOptions, storeOptions, suggestFor } from './store-options.ts';
 
 export interface ServeOptions
-  extends StoreOptions, Pick<ExtraValues, 'allowedOrigins' | 'tokenFile' | 'trustProxy' | 'tlsCert' | 'tlsKey'> {
+  extends
+    StoreOptions,
+    TimingOptions,
+    Pick<ExtraValues, 'allowedOrigins' | 'tokenFile' | 'trustProxy' | 'tlsCert' | 'tlsKey'> {
   readonly port: number;
   readonly host?: string;
   readonly url?: string;
@@ -107,6 +112,7 @@ export function addServe(program: Command): void {
     .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1');
   for (const option of storeOptions()) command.addOption(option);
   for (const option of extraOptions(Number)) if (shared.has(option.name())) command.addOption(option);
+  addTimingFlags(command);
   const amounts = [
     new Option('--max-groups <n>', 'maximum number of groups per token, or in total without tokens').default(10_000),
     new Option('--max-group-mb <n>', 'maximum size of a group on disk, in megabytes').default(256),
@@ -256,9 +262,11 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
 
 function settingsIn(options: ServeOptions): Omit<ServerSettings, 'advise'> {
   const { backup, forgetAfter } = options;
+  const timing = timingIn(options);
   return settingsOf({
     store: { directory: options.data },
     keepVote: options.keepVote === true,
+    ...(timing && { timing }),
     maxGroups: options.maxGroups,
     maxGroupBytes: options.maxGroupMb * 1e6,
     closeAfterMs: options.closeAfter * 1000,

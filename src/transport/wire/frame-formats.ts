@@ -263,6 +263,10 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   JoinRefused: { number: 33, properties: { reason: oneOf(joinRefusals), machine: machineIfOther } },
   Rooms: { number: 34, properties: { rooms: groupRooms } },
   Secrets: { number: 35, properties: { secrets: arrayUpTo(maxSecrets, textOf(isGroupSecret)) } },
+  Compression: {
+    number: 36,
+    properties: { ...route, step: oneOf(['offer', 'accept', 'chunk'] as const), data: bytes },
+  },
 };
 
 const group = textOf(isGroupId);

@@ -51,6 +51,7 @@ test('a group reports that it is not saved if the code for its server fails to l
     presence: fail,
     server: fail,
     copies: fail,
+    tuning: fail,
     logging: fail,
   });
   const tabs = new Tabs();

@@ -144,6 +144,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
     rooms: [{ id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: `f${'S'.repeat(43)}` as AccessSecret, changes: 1 }],
   },
   Secrets: { kind: 'Secrets', secrets: ['S'.repeat(43) as GroupSecret] },
+  Compression: { kind: 'Compression', from, to, step: 'offer', data: new Uint8Array(0) },
 };
 
 const bytes = (length: number, value: number): Uint8Array => new Uint8Array(length).fill(value);

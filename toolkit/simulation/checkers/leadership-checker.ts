@@ -114,7 +114,8 @@ export class LeadershipChecker {
    */
   #checkQuorum(run: MemberRun): void {
     const { id, raft, answered, transferred } = run;
-    const { checkQuorum, heartbeatTicks, electionTicks } = this.#options;
+    const { checkQuorum, electionTicks } = this.#options;
+    const { heartbeatTicks } = raft.timing;
     if (!checkQuorum) return;
     const hasQuorumWithin = (ticks: number): boolean =>
       isQuorum(raft.configuration, (voter) => {

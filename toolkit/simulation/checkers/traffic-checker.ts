@@ -91,7 +91,7 @@ export function checkIdleTraffic(healed: LivenessGroup): void {
 }
 
 function heartbeatMs({ group }: LivenessGroup): number {
-  return group.tickMs * group.limits.raft.heartbeatTicks;
+  return group.tickMs * Math.max(...group.timings.map(({ heartbeatTicks }) => heartbeatTicks));
 }
 
 /** Returns whether a member is caught up and receives entries as they are proposed. */
@@ -191,7 +191,8 @@ function unnotifiedMembers(healed: LivenessGroup): number {
 }
 
 function groupsOf({ group }: LivenessGroup): Groups {
-  const { heartbeatTicks, electionTicks } = group.limits.raft;
+  const { electionTicks } = group.limits.raft;
+  const heartbeatTicks = Math.min(...group.timings.map((timing) => timing.heartbeatTicks));
   const rounds = ({ ticks, reads }: Causes): number => Math.ceil(ticks / heartbeatTicks) + reads;
   const heartbeats = (of: Causes): number => of.others * rounds(of) + of.late;
   // A heartbeat's answer makes the leader send a probe to a member that has not acknowledged all entries.

@@ -2,12 +2,13 @@
  * A simulated group: its processes, network and virtual time, all derived from one seed. Faults and the operator act on
  * it, clients use it, and the watcher observes it.
  */
-import { raftOptions } from '../../../src/core/options.ts';
+import { type RaftOptions, raftOptions } from '../../../src/core/options.ts';
 import { emptyState } from '../../../src/core/initial-state.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { electionTicksFor } from '../../../src/core/options.ts';
 import type { TraceListener } from '../../../src/core/trace.ts';
 import type { NodeId, PersistentState } from '../../../src/core/types.ts';
+import { timingInTicks, type TimingOptions } from '../../../src/host/timing-option.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/sessions.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';
@@ -39,6 +40,8 @@ export interface SimGroupInit<State, Command, Result> {
   readonly describe: (command: Command) => string;
   readonly newEffect?: (effect: AppliedEffect) => void;
   readonly options: Partial<MemberOptions>;
+  /** The `timing` option of each process, in rotation; null for the defaults. */
+  readonly timings?: readonly (TimingOptions | null)[] | undefined;
   /** Whether all pages are hidden, so that the group quiesces while it has no work. */
   readonly isHidden?: boolean | undefined;
   /** Whether members run the plain algorithm of the Raft paper. See `ClusterSetup.asInThePaper`. */
@@ -168,7 +171,7 @@ export class SimGroup<State, Command, Result> {
   }
 
   #add(name: string, id: NodeId, store: SimDisk): SimProcess<State, Command, Result> {
-    const { options, keepsCommands = false, asInThePaper = false, goesOn = false, mutant = null, disk } = this.#init;
+    const { keepsCommands = false, asInThePaper = false, goesOn = false, mutant = null, disk } = this.#init;
     const slow: SlowDisk = { factor: 1 };
     this.#slow.set(name, slow);
     const healthy = healthyDisk(
@@ -193,7 +196,7 @@ export class SimGroup<State, Command, Result> {
       queue: this.queue,
       network: this.network,
       machine: this.code,
-      options,
+      options: this.#optionsOf(this.processes.length),
       keepsCommands,
       asInThePaper,
       isUnguarded: goesOn,
@@ -211,6 +214,18 @@ export class SimGroup<State, Command, Result> {
     this.processes.push(process);
     this.network.add(process);
     return process;
+  }
+
+  #optionsOf(process: number): Partial<MemberOptions> {
+    const { options, timings = [] } = this.#init;
+    const timing = timings[process % timings.length];
+    return timing ? { ...options, raft: { ...options.raft, timing: timingInTicks(timing) } } : options;
+  }
+
+  /** The timing of all processes, in ticks, and the baseline that they share. */
+  get timings(): readonly Pick<RaftOptions, 'electionTicks' | 'heartbeatTicks'>[] {
+    const own = (this.#init.timings ?? []).filter((timing) => timing !== null).map(timingInTicks);
+    return [this.limits.raft, ...own];
   }
 
   /** Starts a second process on a member's store. The first process is fenced, but does not know it yet. */
@@ -231,7 +246,7 @@ export class SimGroup<State, Command, Result> {
     const { raft } = this.limits;
     const roundTrip = Math.ceil((2 * this.network.latencyMs) / this.tickMs);
     const inForce = this.processes.map((process) => process.raft?.electionTicks ?? 0);
-    return this.tickMs * Math.max(electionTicksFor(raft, roundTrip), ...inForce);
+    return this.tickMs * Math.max(...this.timings.map((own) => electionTicksFor(raft, roundTrip, own)), ...inForce);
   }
 
   slowDown(name: string, factor: number): void {

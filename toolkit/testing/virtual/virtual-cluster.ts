@@ -7,6 +7,7 @@ import { validateFunction, anything, object, integerInRange } from '../../../src
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
+import { isCompressing } from '../../../src/encoding/gzip.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import type { OpeningOptions } from '../../../src/host/opening-options.ts';
 import { RaftError } from '../../../src/errors.ts';
@@ -25,7 +26,7 @@ import { VirtualMember } from './virtual-member.ts';
 /** Options of `openCluster`. */
 export interface VirtualClusterOptions<State, Command, Result> extends Pick<
   OpeningOptions<unknown>,
-  'settings' | 'outbox' | 'minDurableCopies' | 'logger'
+  'settings' | 'outbox' | 'logger' | 'minDurableCopies' | 'timing' | 'snapshots' | 'compression'
 > {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
@@ -69,6 +70,9 @@ const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
     outbox: anything,
     minDurableCopies: anything,
     logger: anything,
+    timing: anything,
+    snapshots: anything,
+    compression: anything,
     trace: validateFunction,
   },
   'machine',
@@ -158,7 +162,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     super();
     this.#options = options;
     this.#identities = identities;
-    this.#time = new PassingTime(this.#clock, isSigning);
+    this.#time = new PassingTime(this.#clock, () => isSigning() || isCompressing());
     this.#random = seededRandom(options.seed ?? 1, 0, 0);
     const memberOf = (host: HostId): Member<State, Command, Result> | undefined =>
       this.members.find((member) => member.host === host);
@@ -221,8 +225,9 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
-    const { machine, settings, outbox, minDurableCopies, logger, trace } = this.#options;
-    const options = { settings, outbox, minDurableCopies, logger };
+    const { machine, settings, outbox, logger, minDurableCopies, timing, snapshots, compression, trace } =
+      this.#options;
+    const options = { settings, outbox, logger, minDurableCopies, timing, snapshots, compression };
     const tab = this.#newTab();
     return new VirtualMember<State, Command, Result>({
       name,

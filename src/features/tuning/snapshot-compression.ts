@@ -1,0 +1,58 @@
+/**
+ * Negotiates the compression of snapshot chunks with each peer. A replica with the `compression` option offers it, and
+ * a peer with this feature accepts. A log-only member has no application to configure it, so it accepts without
+ * offering. Until a peer has sent either message, and with earlier releases, chunks are sent as they are.
+ */
+import { supportsGzip } from '../../encoding/gzip.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+import type { PeerLink } from '../../transport/transport.ts';
+import { CompressedChannel } from './compressed-channel.ts';
+
+/** Earlier minor versions of the wire format lack the `Compression` message. */
+const minorWithCompression = 6;
+
+const noData = new Uint8Array(0);
+
+export class SnapshotCompression implements GroupFeature {
+  readonly #context: FeatureContext;
+  readonly #peers = new Map<PeerLink, AdmittedLink & { channel?: CompressedChannel }>();
+
+  constructor(context: FeatureContext) {
+    this.#context = context;
+  }
+
+  onPeerConnected(peer: AdmittedLink): void {
+    const { link, admission } = peer;
+    if (!supportsGzip() || (link.minor ?? minorWithCompression) < minorWithCompression) return;
+    this.#peers.get(link)?.channel?.close();
+    this.#peers.set(link, peer as Omit<AdmittedLink, 'channel'>);
+    if (this.#context.options.compression === true) this.#send({ link, admission }, 'offer');
+  }
+
+  onPeerDisconnected({ link }: AdmittedLink): void {
+    this.#peers.get(link)?.channel?.close();
+    this.#peers.delete(link);
+  }
+
+  onMessage(message: FeatureMessage, { link }: AdmittedLink): boolean {
+    const peer = this.#peers.get(link);
+    if (message.kind !== 'Compression' || peer === undefined) return true;
+    // A compressed chunk can overtake the acceptance, because the two use different lanes.
+    peer.channel ??= new CompressedChannel(this.#context, peer);
+    if (message.step === 'offer') this.#send(peer, 'accept');
+    if (message.step === 'chunk') peer.channel.expand(message.data);
+    return true;
+  }
+
+  #send({ link, admission }: AdmittedLink, step: 'offer' | 'accept'): void {
+    const { connections, member } = this.#context.replicas.networked;
+    const message = { kind: 'Compression', from: member.id, to: admission.member, step, data: noData } as const;
+    connections.links.sendOver(link, message, 'control');
+  }
+
+  close(): void {
+    for (const { channel } of this.#peers.values()) channel?.close();
+  }
+}

@@ -1,0 +1,52 @@
+/** The `snapshots` option: its validator, and its conversion to the options of a member. */
+import { callOptions, integerInRange, type Validator } from '../arguments.ts';
+import type { RaftOptions } from '../core/options.ts';
+import { defaultMemberOptions } from '../member/member-options.ts';
+import type { SnapshotOptions } from '../member/snapshots.ts';
+
+/** When one member takes snapshots, and what it retains. The members of a group may use different values. */
+export interface SnapshotPolicy {
+  /**
+   * A snapshot is taken when this many log entries have been applied since the last one, or earlier if they exceed both
+   * 4 MiB and the size of that snapshot. At least 1. Default: 10,000, and fewer if the member is idle or commands are
+   * signed.
+   */
+  readonly threshold?: number | undefined;
+  /**
+   * A snapshot is also taken this many milliseconds after the last one, if a command has been applied since. At least
+   * 100. Default: none.
+   */
+  readonly intervalMs?: number | undefined;
+  /**
+   * How many entries before the newest snapshot stay in the log, up to 32 MiB, so that a lagging member needs no
+   * snapshot. At least 0. Default: `threshold` (at least 1,000 without access control), up to 4 MiB.
+   */
+  readonly trailingEntries?: number | undefined;
+  /**
+   * How many snapshots the store retains, from 2 to 32. If this is set and the newest snapshot is corrupt, the group
+   * opens from an older one that the log still follows. Default: 2, without that fallback.
+   */
+  readonly retain?: number | undefined;
+}
+
+export const validateSnapshotPolicy: Validator = callOptions<SnapshotPolicy>({
+  threshold: integerInRange(1),
+  intervalMs: integerInRange(100),
+  trailingEntries: integerInRange(0),
+  // A member may still be receiving the second-newest snapshot (S9).
+  retain: integerInRange(2, 32),
+});
+
+export function snapshotOptionsOf({ threshold, intervalMs }: SnapshotPolicy = {}): SnapshotOptions {
+  const { snapshots, tickMs } = defaultMemberOptions;
+  return {
+    ...snapshots,
+    ...(threshold && { entries: threshold, isExact: true }),
+    ...(intervalMs && { intervalTicks: intervalMs / tickMs }),
+  };
+}
+
+/** The log is held in memory, so the trailing entries may take only half of its limit. */
+export function logTailOf({ trailingEntries }: SnapshotPolicy = {}): Partial<RaftOptions> {
+  return trailingEntries === undefined ? {} : { trailingEntries, trailingBytes: defaultMemberOptions.maxLogBytes / 2 };
+}

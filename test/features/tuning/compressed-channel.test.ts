@@ -1,0 +1,75 @@
+/** The sending side of `CompressedChannel`, on a link whose capacity and progress the test controls. */
+import { expect, test } from 'vitest';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
+import { isCompressing } from '../../../src/encoding/gzip.ts';
+import { CompressedChannel } from '../../../src/features/tuning/compressed-channel.ts';
+import type { FeatureContext } from '../../../src/host/feature-context.ts';
+import type { AdmittedLink } from '../../../src/host/group-links.ts';
+import { isDeliveringUpTo } from '../../../src/member/deliveries.ts';
+import type { GroupMessage } from '../../../src/transport/messages.ts';
+import { decodeFrame, encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
+import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
+
+async function start() {
+  const tabs = new Tabs();
+  tabs.isDiskBusy = isCompressing;
+  const host = tabs.open(0);
+  const { id, memberId } = await tabs.opened(host.create(list, signalingUrl));
+  const link = {
+    isFull: false,
+    kinds: [] as string[],
+    sentBytes: 0,
+    pendingBytes: 0,
+    encode: encodeFrame,
+    bufferedBytes: () => link.pendingBytes,
+    progress: () => ({ sentBytes: link.sentBytes, pendingBytes: link.pendingBytes }),
+    send(frame: Uint8Array): boolean {
+      if (link.isFull) return false;
+      link.kinds.push(decodeFrame(frame).message.kind);
+      link.sentBytes += frame.byteLength;
+      link.pendingBytes += frame.byteLength;
+      return true;
+    },
+  };
+  const replica = { record: { group: id }, member: { id: memberId }, traffic: { sent: () => undefined } };
+  const context = { platform: { clock: tabs.clock }, replicas: { networked: replica } } as unknown as FeatureContext;
+  const channel = new CompressedChannel(context, { link, admission: { member: memberId } } as unknown as AdmittedLink);
+  const route = { from: memberId, to: memberId };
+  const configuration = bootstrapConfiguration([memberId]);
+  const snapshot = { index: 1, term: 1, configuration, id: 'a'.repeat(32), bytes: 60_000, checksum: 0 };
+  const send = (message: GroupMessage): boolean => channel.send(encodeFrame(id, message), 'bulk', message);
+  return {
+    tabs,
+    link,
+    channel,
+    sendChunk: () => send({ kind: 'SnapshotCopy', ...route, snapshot, offset: 0, data: new Uint8Array(60_000) }),
+    sendOther: () => send({ kind: 'CopySnapshot', ...route, after: 0, held: null }),
+  };
+}
+
+test('bulk messages wait for an earlier chunk and for a full link, up to the high-water mark', async () => {
+  const { tabs, link, sendChunk, sendOther } = await start();
+  link.isFull = true;
+  expect([sendChunk(), sendOther()]).toEqual([true, true]);
+  expect(Array.from({ length: 5 }, sendChunk)).toEqual([true, true, true, true, false]);
+  await tabs.until(() => tabs.clock.now() > 1000, 'the compression and some retries');
+  link.isFull = false;
+  await tabs.until(() => link.kinds.length === 6, 'all frames');
+  expect(link.kinds.slice(0, 3)).toEqual(['Compression', 'CopySnapshot', 'Compression']);
+});
+
+test('a chunk counts as being delivered from `send` until its last compressed byte has arrived', async () => {
+  const { tabs, link, channel, sendChunk } = await start();
+  sendChunk();
+  const mark = channel.progress()?.sentBytes ?? 0;
+  const isDelivering = (): boolean => isDeliveringUpTo(channel.progress(), mark);
+  expect(isDelivering()).toBe(true);
+  await tabs.until(() => link.kinds.length === 1, 'the compression');
+  const end = link.sentBytes;
+  sendChunk();
+  await tabs.until(() => link.kinds.length === 2, 'a second compression');
+  link.pendingBytes = link.sentBytes - end + 1;
+  expect(isDelivering()).toBe(true);
+  link.pendingBytes--;
+  expect(isDelivering()).toBe(false);
+});

@@ -1,0 +1,116 @@
+/** The tuning options on real links: through a server's socket, over WebRTC, and with pages of release 3c4d2b2. */
+import { execFileSync } from 'node:child_process';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket as NodeSocket } from 'ws';
+import type { Group } from '../../src/group/group.ts';
+import type { Host } from '../../src/host/host.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import * as node from '../../src/node/index.ts';
+import { openHostWith } from '../../src/node/node-host.ts';
+import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
+import { SignalingProcess } from '../../scripts/shared/signaling-process.ts';
+import { compileCommand } from '../compiled-command.ts';
+import { freshDirectory, ServerProcess } from '../node/server-process.ts';
+import { type Build, released } from './released-code.ts';
+import { notesBy } from './server-groups.ts';
+
+type Notes = Group<readonly string[], string, number>;
+
+const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
+const notes = notesBy(defineMachine);
+const patiently = { timeout: 30_000 };
+const tuned = { compression: true, snapshots: { trailingEntries: 0 } };
+const text = 'x'.repeat(900_000);
+
+const bulkBytes = (group: Notes, direction: 'sent' | 'received'): number =>
+  group.metrics().traffic[direction].bulk.bytes;
+
+async function openHost(build: Build, links: 'socket' | 'webrtc'): Promise<Host> {
+  const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
+  const database = await build.LevelDatabase.open(freshDirectory());
+  const connect = build.socketConnect({ open, webRtc: null });
+  const host = await (links === 'webrtc'
+    ? build.openNodeHost({ database, iceServers: [] })
+    : build.openHostWith(database, { openWebSocket: open, connect, configuration: {} }));
+  onTestFinished(() => {
+    host.close();
+    return database.close();
+  });
+  return host;
+}
+
+test('a server with long heartbeats exchanges compressed snapshots, and plain ones with a released page', async () => {
+  const timing = ['--heartbeat-interval-ms', '2500', '--election-timeout-ms', '10000'];
+  const server = await ServerProcess.start(freshDirectory(), ...timing);
+  const creator = await (await openHost(today, 'socket')).create(notes, server.signaling, tuned);
+  await expect.poll(() => creator.status().member.role, patiently).toBe('follower');
+  // The server copies a snapshot after 4 MiB, and then retains less than two of these commands.
+  for (let i = 0; i < 5; i++) await creator.propose(text);
+  const sent = bulkBytes(creator, 'sent');
+  await creator.snapshot();
+  const page = async (): Promise<Notes> => (await openHost(today, 'socket')).join(notes, creator.invite, tuned);
+  await expect
+    .poll(async () => {
+      const joined = await page();
+      await joined.barrier();
+      expect(joined.state).toHaveLength(5);
+      return bulkBytes(joined, 'received');
+    }, patiently)
+    .toBeLessThan(text.length);
+  expect(bulkBytes(creator, 'sent') - sent).toBeLessThan(text.length);
+
+  const old = await (await openHost(released, 'socket')).join(notesBy(released.defineMachine), creator.invite);
+  expect(await old.propose('old')).toBe(6);
+  let losses = 0;
+  let heartbeats = 0;
+  old.on('trace', ({ name }) => {
+    if (name.startsWith('Become')) losses++;
+    if (name === 'ReceiveHeartbeat') heartbeats++;
+  });
+  await expect.poll(() => heartbeats, patiently).toBeGreaterThan(7);
+  expect(losses).toBe(0);
+}, 120_000);
+
+test('over WebRTC, snapshots are compressed between current pages, and plain to and from a released one', async () => {
+  const signaling = await SignalingProcess.start([]);
+  onTestFinished(() => signaling.stop());
+  const settings = {
+    snapshots: { entries: 2, bytes: 1e9 },
+    raft: { electionTicks: 20, heartbeatTicks: 4, trailingEntries: 0 },
+  };
+  const oldNotes = notesBy(released.defineMachine);
+  const creator = await (await openHost(today, 'webrtc')).create(notes, signaling.url, tuned);
+  await creator.propose(text);
+  await creator.snapshot();
+  const current = await (await openHost(today, 'webrtc')).join(notes, creator.invite, tuned);
+  expect(await current.propose('current')).toBe(2);
+  expect(bulkBytes(current, 'received')).toBeLessThan(text.length / 10);
+  const old = await (await openHost(released, 'webrtc')).join(oldNotes, creator.invite);
+  expect(await old.propose('old')).toBe(3);
+
+  const oldCreator = await (await openHost(released, 'webrtc')).create(oldNotes, signaling.url, { settings });
+  await oldCreator.propose(text);
+  await expect.poll(() => oldCreator.metrics().counters.snapshotsTaken, patiently).toBe(1);
+  const joined = await (await openHost(today, 'webrtc')).join(notes, oldCreator.invite, tuned);
+  expect(await joined.propose('current')).toBe(2);
+  expect(joined.metrics().counters.snapshotsInstalled).toBe(1);
+}, 120_000);
+
+test('`flotilla inspect` writes, inspects and imports a compressed file', async () => {
+  const [data, files] = [freshDirectory(), freshDirectory()];
+  const database = await node.LevelDatabase.open(data);
+  const host = await node.openNodeHost({ database });
+  await (await host.create(notes, null)).propose(text);
+  host.close();
+  await database.close();
+  const cli = await compileCommand('src/node/cli.ts');
+  const inspect = (...args: string[]): string =>
+    execFileSync(process.execPath, [cli, 'inspect', ...args], { encoding: 'utf8' });
+  const file = join(files, 'backup.gz');
+  const report = inspect(data, '--export', file, '--compress');
+  expect(statSync(file).size).toBeLessThan(text.length / 10);
+  expect(inspect(file)).toBe(report);
+  expect(inspect(join(files, 'restored'), '--import', file, '--as', 'group')).toContain('all records are intact');
+}, 60_000);
