@@ -2,9 +2,7 @@
  * Warns when a call shares something that is already open, and its machine or options therefore have no effect. This is
  * not an error, because equal code that is defined twice cannot be distinguished from closures over different values.
  */
-import { isTable } from '../encoding/immutable-sorted-map.ts';
 import { editHint } from '../machine/machine.ts';
-import { differenceOf } from '../machine/plain-difference.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -15,13 +13,12 @@ const isPlain = (value: unknown): value is Fields =>
   Array.isArray(value) || (value instanceof Object && Object.getPrototypeOf(value) === Object.prototype);
 
 /**
- * Compares arrays, plain objects and tables by content, machines by the options that defined them, and all other values
+ * Compares arrays and plain objects by content, machines by the options that defined them, and all other values
  * with `isSame`.
  */
 function isEqual(values: readonly unknown[], isSame: typeof Object.is, depth = 0): boolean {
   const [one, other] = values.map((value) => (value as Fields | null | undefined)?.definedBy ?? value);
   if (isSame(one, other)) return true;
-  if (isTable(one)) return differenceOf(one, other) === null;
   if (depth > maxDepth || !isPlain(one) || !isPlain(other)) return false;
   return Object.keys({ ...one, ...other }).every((key) => isEqual([one[key], other[key]], isSame, depth + 1));
 }

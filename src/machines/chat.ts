@@ -1,11 +1,12 @@
 /** A chat machine: all members see the messages in the same order. */
 import { orInvalid } from '../arguments.ts';
 import type { Index, NodeId } from '../core/types.ts';
-import { Table } from '../encoding/immutable-sorted-map.ts';
+import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
 import { checkedBy } from '../machine/schema.ts';
 import { checkText, fieldsOf } from './checks.ts';
+import { emptyTable } from './empty-table.ts';
 
 /** A command of the `chat` machine: posts one message. */
 export interface ChatCommand {
@@ -34,7 +35,7 @@ export type ChatState = Table<Index, ChatMessage>;
  * Creates a chat machine, in which all members see messages in the same order. A command returns the message's index.
  */
 export function chat(name = 'chat'): ReducerMachine<ChatState, ChatCommand, Index> {
-  return defineMachine({ name, initial: new Table<Index, ChatMessage>(), command: checkedBy(check), apply });
+  return defineMachine({ name, initial: emptyTable<Index, ChatMessage>(), command: checkedBy(check), apply });
 }
 
 /**

@@ -4,11 +4,12 @@
  */
 import { orInvalid } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
-import { Table } from '../encoding/immutable-sorted-map.ts';
+import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
 import { checkedBy } from '../machine/schema.ts';
 import { checkText, checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
+import { emptyTable } from './empty-table.ts';
 
 /** A command of the `keyValue` machine. */
 export type KeyValueCommand<Value> =
@@ -87,7 +88,7 @@ export interface KeyValueState<Value> {
 export function keyValue<Value>(
   name = 'key-value',
 ): ReducerMachine<KeyValueState<Value>, KeyValueCommand<Value>, KeyValueResult> {
-  const initial: KeyValueState<Value> = { entries: new Table(), leases: new Table(), nextEnd: null };
+  const initial: KeyValueState<Value> = { entries: emptyTable(), leases: emptyTable(), nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy<KeyValueCommand<Value>>(check), apply });
 }
 
@@ -173,7 +174,10 @@ function apply<Value>(
     }
     case 'grant': {
       const { ttlMs } = command;
-      return { state: withLease(state, index, { ttlMs, until: time + ttlMs, keys: new Table() }), result: done(index) };
+      return {
+        state: withLease(state, index, { ttlMs, until: time + ttlMs, keys: emptyTable() }),
+        result: done(index),
+      };
     }
     case 'keep': {
       const lease = state.leases.get(command.lease);

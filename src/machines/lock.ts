@@ -4,11 +4,12 @@
  * lock expired. Time advances only with commands.
  */
 import { orInvalid } from '../arguments.ts';
-import { Table } from '../encoding/immutable-sorted-map.ts';
+import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
 import { checkedBy } from '../machine/schema.ts';
 import { checkText, checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
+import { emptyTable } from './empty-table.ts';
 
 /** A command of the `lock` machine. */
 export type LockCommand =
@@ -78,7 +79,7 @@ export interface LockState {
  * commands, so an expired lock is released by the next command.
  */
 export function lock(name = 'lock'): ReducerMachine<LockState, LockCommand, LockResult> {
-  const initial: LockState = { locks: new Table(), token: 0, nextEnd: null };
+  const initial: LockState = { locks: emptyTable(), token: 0, nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy(check), apply });
 }
 

@@ -3,11 +3,12 @@
  * item in time, the item returns to its place. Time advances only with commands.
  */
 import type { Index } from '../core/types.ts';
-import { Table } from '../encoding/immutable-sorted-map.ts';
+import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
 import { checkedBy } from '../machine/schema.ts';
 import { checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
+import { emptyTable } from './empty-table.ts';
 
 /** A command of the `queue` machine. */
 export type QueueCommand<Body> =
@@ -69,7 +70,7 @@ export interface QueueState<Body> {
  * is acknowledged in time. Time advances only with commands.
  */
 export function queue<Body>(name = 'queue'): ReducerMachine<QueueState<Body>, QueueCommand<Body>, QueueResult<Body>> {
-  const initial: QueueState<Body> = { waiting: new Table(), taken: new Table(), nextEnd: null };
+  const initial: QueueState<Body> = { waiting: emptyTable(), taken: emptyTable(), nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy<QueueCommand<Body>>(check), apply });
 }
 
