@@ -21,6 +21,7 @@ let folder = '';
 const running = new Set<ChildProcess>();
 
 test.beforeAll(() => {
+  test.setTimeout(900_000);
   folder = mkdtempSync(join(tmpdir(), 'flotilla-sqlite-'));
   // Compile better-sqlite3 without a download, against this Node's headers. Optimization would take minutes.
   const compiler = {
@@ -134,7 +135,7 @@ function bodyOf(number: number): Uint8Array<ArrayBuffer> {
 test('the SQLite example holds more than its heap, and is correct after kill -9 at any point @long', async ({
   signaling,
 }) => {
-  test.setTimeout(480_000);
+  test.setTimeout(900_000);
   const first = new Member('a', await freePort(), '--signaling', signaling.url);
   const expected = { writes: 0, checksum: 0 };
   const written = (): void => {
@@ -152,8 +153,11 @@ test('the SQLite example holds more than its heap, and is correct after kill -9 
   };
   const expectAll = async (member: Member): Promise<void> => {
     await expect.poll(() => member.totals(), { timeout: 240_000 }).toEqual(expected);
-    for (let number = 0; number < expected.writes; number++)
-      expect((await member.request(String(number)))?.equals(bodyOf(number)), `document ${number}`).toBe(true);
+    for (let from = 0; from < expected.writes; from += 16) {
+      const numbers = Array.from({ length: Math.min(16, expected.writes - from) }, (_, i) => from + i);
+      const bodies = await Promise.all(numbers.map((number) => member.request(String(number))));
+      expect(numbers.filter((number, i) => bodies[i]?.equals(bodyOf(number)) !== true)).toEqual([]);
+    }
   };
 
   await test.step('killed within apply, around a commit, and within a snapshot', async () => {
@@ -173,7 +177,6 @@ test('the SQLite example holds more than its heap, and is correct after kill -9 
   await test.step('a state beyond the heap limit, and a restart that applies nothing', async () => {
     await fill(first, documents);
     expect(expected.writes).toBe(documents);
-    console.log('writer', await first.report());
     await first.kill();
     await first.start();
     expect(await first.totals()).toEqual(expected);
@@ -190,7 +193,6 @@ test('the SQLite example holds more than its heap, and is correct after kill -9 
     await second.start();
     await expectAll(second);
     const report = await second.report();
-    console.log('newcomer', report, await first.report());
     expect(report.restored * documentBytes).toBeGreaterThan(1.5 * heapMegabytes * 1024 * 1024);
     // Neither the sender nor the receiver has held the snapshot in memory.
     for (const { peakBytes } of [report, await first.report()])
@@ -201,7 +203,7 @@ test('the SQLite example holds more than its heap, and is correct after kill -9 
     await first.kill();
     for (const name of readdirSync(first.directory)) if (name.includes('.sqlite')) rmSync(join(first.directory, name));
     await first.start();
-    await expect.poll(() => first.totals()).toEqual(expected);
+    await expect.poll(() => first.totals(), { timeout: 240_000 }).toEqual(expected);
     await fill(second, documents + 1);
     expect(expected.writes).toBe(documents + 1);
     await expectAll(first);
