@@ -38,7 +38,7 @@ test.beforeAll(() => {
     });
   const filter = (path: string): boolean => !/sqlite\/(node_modules|data|package-lock\.json)$/.test(path);
   cpSync(at('examples/sqlite'), folder, { recursive: true, filter });
-  cpSync(at('e2e/sqlite-crashes.js'), join(folder, 'crashes.js'));
+  cpSync(at('e2e/sqlite-crashes.ts'), join(folder, 'crashes.ts'));
   const packed = run('npm', ['pack', '--silent', at('')]).trim();
   run('npm', ['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', `./${packed}`]);
   run(
@@ -84,7 +84,7 @@ class Member {
       '--import',
       'tsx',
       '--import',
-      './crashes.js',
+      './crashes.ts',
     ];
     const child = spawn(process.execPath, [...options, 'main.ts', ...this.#args], {
       cwd: folder,

@@ -8,11 +8,11 @@ import {
   type SnapshotWriter,
   type StreamingMachine,
 } from 'flotilla';
-import { type IDBPDatabase, openDB } from 'idb';
+import { type DBSchema, type IDBPDatabase, openDB } from 'idb';
 
 type Notes = readonly string[];
 
-interface Schema {
+interface Schema extends DBSchema {
   readonly notes: { readonly key: number; readonly value: string };
   readonly meta: { readonly key: 'checkpoint'; readonly value: Checkpoint };
 }

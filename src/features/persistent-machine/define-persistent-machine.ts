@@ -26,7 +26,7 @@ export interface PersistentMachineOptions<State, Context extends ApplyContext = 
    */
   create(version: number): StreamingMachine<State, Context>;
   /**
-   * Returns whether an error from the machine is a local fault, such as a full disk, which other members would not have.
+   * Returns whether an error from the machine is a local fault, such as a full disk, which other members lack.
    * The member then stops with STORAGE_FAILED. Any other error from `apply` rejects the command on every member.
    */
   isStorageError(error: unknown): boolean;

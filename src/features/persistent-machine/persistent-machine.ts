@@ -25,7 +25,7 @@ export interface StreamingMachine<State, Context extends ApplyContext = ApplyCon
   restore(index: Index, version: number): SnapshotWriter;
   /** Called when the group upgrades to `version`. Throwing rejects the upgrade, as in `apply`. */
   upgrade?(version: number): void;
-  /** Returns a 32-bit checksum of the state, to detect divergence. It is called often, so it must not scan the state. */
+  /** Returns a 32-bit checksum of the state, to detect divergence. It is called often, so keep it fast. */
   digest?(): number;
   /** Returns an independent copy that persists nothing. Required for `group.optimistic`. */
   fork?(): StreamingMachine<State, Context>;

@@ -1,6 +1,6 @@
 /**
- * Bounds the log of a persistent machine, which is held in memory until a snapshot covers it. For other machines the log
- * may grow as large as their state, and large commands may arrive faster than a snapshot is stored.
+ * Bounds the log of a persistent machine, which is held in memory until a snapshot covers it. Otherwise it could
+ * grow as large as the state, or faster than a snapshot is stored.
  */
 import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Runs an application's `StreamingMachine` as a `MachineInstance`. It separates storage errors from rejections, and ends
- * the streams that a member abandons. Used for temporary replicas, and by `checkpointed-store.ts`.
+ * Runs an application's `StreamingMachine` as a `MachineInstance`. It separates storage errors from rejections, and
+ * ends the streams that a member abandons. Used for temporary replicas, and by `checkpointed-store.ts`.
  */
 import { invalid } from '../../arguments.ts';
 import type { Index } from '../../core/types.ts';

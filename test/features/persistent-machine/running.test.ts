@@ -230,7 +230,11 @@ test('a storage error of a temporary machine halts its tab instead of rejecting 
 test('runs in a cluster of flotilla/testing', async () => {
   const files = new Map<string, LedgerFile>();
   const machine = definePersistentMachine(
-    ledgerOptions(({ host }) => files.get(host) ?? (files.set(host, new LedgerFile()).get(host) as LedgerFile)),
+    ledgerOptions(({ host }) => {
+      const file = files.get(host) ?? new LedgerFile();
+      files.set(host, file);
+      return file;
+    }),
   );
   const cluster = await openCluster({ machine });
   const [a, b] = cluster.members;
