@@ -3,23 +3,21 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
+import type { RegisterCommand } from '../toolkit/simulation/clients/register-machine.ts';
 import { expect, test } from './fixtures.ts';
 import { serve, through } from './served.ts';
 
+const put = (id: number, key: string): RegisterCommand => ({ id, key, input: { operation: 'put', value: id } });
+
 test('commands survive a freeze, a kill and a restart of the server that the cluster starts @long', async ({
   cluster,
-  lists,
 }) => {
-  const group = await cluster({
-    ...lists(),
-    server: { args: ['--keep-vote'] },
-    enter: (page, to) => through(to.server ?? '', () => true)(page, to),
-  });
-  const [a, b, c] = group.members;
+  const group = await cluster({ members: 2, server: { args: ['--keep-vote'] } });
+  const [a, b] = group.members;
   expect(await group.untilLeader()).toBe(group.server);
 
-  for (const fault of ['freeze', 'kill'] as const) {
-    await a.propose(`before ${fault}`);
+  for (const [id, fault] of (['freeze', 'kill'] as const).entries()) {
+    await a.propose(put(id, fault));
     await group.server[fault]();
     await expect(b.read({ timeoutMs: 500 })).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await group.describe()).toContain(`active fault: ${fault} the server`);
@@ -28,10 +26,10 @@ test('commands survive a freeze, a kill and a restart of the server that the clu
   }
 
   // With every page closed, only the server's data directory can supply the state.
-  for (const member of [a, b, c]) await member.close();
+  for (const member of [a, b]) await member.close();
   await group.server.restart();
-  const d = await group.join();
-  expect(await d.read()).toEqual(['before freeze', 'before kill']);
+  const c = await group.join();
+  expect((await c.read()).values).toEqual({ freeze: 0, kill: 1 });
 });
 
 test('opens a page that has its own server, and injects faults into the links to it @long', async ({
@@ -90,8 +88,8 @@ test("the guide's example: a page waits for its server, and loses nothing @long"
   const group = await cluster({ members: 2, server: true });
   const [a, b] = group.members;
   const outage = await group.server.kill();
-  const late = a.propose({ id: 1, key: 'list', input: { operation: 'put', value: 'milk' } });
+  const late = a.propose(put(1, 'milk'));
   await outage.undo();
   await late;
-  expect((await b.read()).values).toEqual({ list: 'milk' });
+  expect((await b.read()).values).toEqual({ milk: 1 });
 });

@@ -8,7 +8,7 @@ import { toBase64Url } from '../encoding/base64url.ts';
 import { notLoaded, RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
-import type { SharedStores, StoreLocks } from '../host/platform.ts';
+import type { SharedStores } from '../host/platform.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
@@ -31,6 +31,7 @@ import { watchNetwork } from './page-network.ts';
 import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
+import type { WorkerLocks } from './worker-locks.ts';
 import { pageFeatures } from '../features/page-features.ts';
 
 /** Storage and network options of a browser tab. */
@@ -269,7 +270,7 @@ async function openDatabase(
     const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };
     if (page.database !== null || locks === null) return { database };
-    let stores: StoreLocks = new WebLocks(locks, clock);
+    let stores: WebLocks | WorkerLocks = new WebLocks(locks, clock);
     if (isWorker) stores = new (await import('./worker-locks.ts').catch(notLoaded)).WorkerLocks(stores, locks, clock);
     return { database, shared: { database, durability: database.durability, locks: stores } };
   } catch (error) {
