@@ -255,12 +255,7 @@ export class CheckpointedStore<State, Command, Result>
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    try {
-      // Reading `state` records its last value.
-      void this.state;
-    } catch {
-      // The value before it stays visible, and the database must still be closed.
-    }
+    this.retainState();
     this.endStreams();
     this.failure ??= new RaftError('CLOSED', "the machine's database is closed");
     const done = closeDatabase(this.#init.database);

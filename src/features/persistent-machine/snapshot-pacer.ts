@@ -13,7 +13,7 @@ const maxWriteBytes = 8 * 1024 * 1024;
 
 export class SnapshotPacer {
   /** The bytes of commands after which a snapshot is due. */
-  limit: number = Infinity;
+  limit: number = Number.POSITIVE_INFINITY;
   #sinceSnapshot = 0;
   #sinceWrite = 0;
 

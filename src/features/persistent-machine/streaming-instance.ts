@@ -57,6 +57,15 @@ export class StreamingInstance<State, Result> implements MachineInstance<State, 
     return this.#state;
   }
 
+  /** Records the machine's state for the last time, before its database is closed. */
+  protected retainState(): void {
+    try {
+      if (this.failure === null) this.#state = this.#machine.state;
+    } catch {
+      // The previous value stays visible, and the database must still be closed.
+    }
+  }
+
   /** Called before each change of the state. */
   protected beforeChange(): void {
     // A temporary instance has no transactions.
@@ -149,13 +158,15 @@ export class StreamingInstance<State, Result> implements MachineInstance<State, 
     const writer = this.#attempt(() => this.#machine.restore(index, version));
     this.requireSynchronous('restore', writer);
     this.#writer = writer;
+    // Despite their types, these methods return a promise if the application declared them `async`.
+    const steps: { write(section: Uint8Array): unknown; end(): unknown } = writer;
     return {
-      add: (section) => this.#attempt(() => this.requireSynchronous('write', writer.write(section))),
+      add: (section) => this.#attempt(() => this.requireSynchronous('write', steps.write(section))),
       end: () => {
         this.#attempt(() => {
           this.beforeChange();
           this.#writer = null;
-          this.requireSynchronous('end', writer.end());
+          this.requireSynchronous('end', steps.end());
         });
         return this;
       },

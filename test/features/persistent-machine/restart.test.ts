@@ -79,7 +79,9 @@ test('returns the stored result for a command that is retried from the outbox', 
   await host.add(group, 'a');
   // The store is copied before the outbox learns the outcome, and the database after its commit.
   let { disk } = host;
-  host.file.before = (method) => void (method === 'apply' && (disk = cloneDisk(host.disk)));
+  host.file.before = (method) => {
+    if (method === 'apply') disk = cloneDisk(host.disk);
+  };
   await host.add(group, 'b');
   host.crash();
   host.file.before = () => undefined;
@@ -107,8 +109,8 @@ test('keeps the permissions, the group time and the command history', async () =
   expect(me?.role).toBe('owner');
   expect(await host.add(group, 'c')).toBe('3');
   expect(host.file.calls).toEqual(['apply c']);
-  const { value } = await tabs.outcome(group.commands({ from: 1 })[Symbol.asyncIterator]().next());
-  expect(value).toMatchObject({ command: bytes('a'), result: bytes('1') });
+  const first = await tabs.outcome(group.commands({ from: 1 })[Symbol.asyncIterator]().next());
+  expect(first.value).toMatchObject({ command: bytes('a'), result: bytes('1') });
   expect(host.file.calls).toEqual(['apply c']);
 });
 

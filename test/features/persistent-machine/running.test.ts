@@ -135,7 +135,9 @@ test('closing the group ends a snapshot that is being read', async () => {
   const tabs = new Tabs();
   const host = new LedgerHost(tabs, 0, shortLog);
   const group = await host.create();
-  host.file.before = (method) => void (method === 'section' && tabs.clock.defer(() => group.close()));
+  host.file.before = (method) => {
+    if (method === 'section') tabs.clock.defer(() => group.close());
+  };
   await host.add(group, ...large(12)).catch(() => undefined);
   expect([group.status().member.stopped?.code, host.file.readers, host.file.connections]).toEqual(['CLOSED', 0, 0]);
 });
