@@ -61,7 +61,7 @@ export type { AbsentMember } from './group/replica.ts';
 export type { FrameCounts, GroupMetrics, LaneCounts, TrafficMetrics } from './group/metrics.ts';
 export type { OutboxOption } from './host/opening-options.ts';
 export type { SnapshotPolicy } from './host/snapshots-option.ts';
-export type { TimingOptions } from './host/timing-option.ts';
+export type { TimingOptions } from './member/timing-option.ts';
 export type { CommandOptions, PendingCommand, Proposed } from './group/proposing.ts';
 export type { ReadOptions, ReadResult } from './group/reading.ts';
 export type { EndedInvite, InviteEntry, Invites, Me, NewInviteOptions, People, PersonEntry } from './group/people.ts';

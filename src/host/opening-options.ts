@@ -27,7 +27,7 @@ import { restoreKinds } from '../storage/restore-backup.ts';
 import type { TokenOptions } from '../transport/transport.ts';
 import { type Logger, validateLogger } from './logger.ts';
 import { logTailOf, snapshotOptionsOf, type SnapshotPolicy, validateSnapshotPolicy } from './snapshots-option.ts';
-import { timingInTicks, type TimingOptions, validateTiming } from './timing-option.ts';
+import { timingInTicks, type TimingOptions, validateTiming } from '../member/timing-option.ts';
 
 export interface OpeningOptions<Value> {
   /** Low-level member settings. Intended for tests, for example to force short logs. */

@@ -7,7 +7,7 @@ import type { Group } from '../group/group.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Host } from '../host/host.ts';
 import type { OpeningOptions } from '../host/opening-options.ts';
-import type { TimingOptions } from '../host/timing-option.ts';
+import type { TimingOptions } from '../member/timing-option.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import { decodeInvites, type Invite } from '../identity/invite.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { RaftError } from '../errors.ts';
-import type { TimingOptions } from '../host/timing-option.ts';
+import type { TimingOptions } from '../member/timing-option.ts';
 import { AlwaysOn, type AlwaysOnEvent } from './always-on.ts';
 import { type Log, logTo, openDatabase, serveMetrics } from './command-line.ts';
 import { requirePackages } from '../optional-package.ts';

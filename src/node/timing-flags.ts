@@ -1,6 +1,6 @@
 /** The options of `flotilla serve` and `flotilla member` that correspond to `timing`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { type TimingOptions, validateTiming } from '../host/timing-option.ts';
+import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
 
 function parseMilliseconds(text: string): number {
   if (/^\d+$/.test(text)) return Number(text);

@@ -14,7 +14,7 @@ import {
   type Validators,
 } from '../arguments.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
-import { type TimingOptions, validateTiming } from '../host/timing-option.ts';
+import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
 import type { ServerSettings } from '../node/serve/server-settings.ts';
 import { type PostgresOption, postgres } from './postgres/postgres-option.ts';
 import type { ServerLog } from './problem-log.ts';

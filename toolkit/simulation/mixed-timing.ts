@@ -1,6 +1,6 @@
 /** Gives the members of a plan different `timing` options (E24), for `npm run simulate -- --mixed-timing`. */
 import { seededRandom } from '../../src/core/random.ts';
-import { type TimingOptions, validateTiming } from '../../src/host/timing-option.ts';
+import { type TimingOptions, validateTiming } from '../../src/member/timing-option.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../src/member/member-options.ts';
 
 const timingStream = 41;

@@ -4,7 +4,7 @@
  * one can be shrunk.
  */
 import { type Random, seededRandom } from '../../src/core/random.ts';
-import type { TimingOptions } from '../../src/host/timing-option.ts';
+import type { TimingOptions } from '../../src/member/timing-option.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../src/machine/sessions.ts';
 import {
   type MemberOptions,

@@ -1,5 +1,5 @@
 /** The settings of a server that do not concern HTTP. `command.ts` derives them from the command line. */
-import type { TimingOptions } from '../../host/timing-option.ts';
+import type { TimingOptions } from '../../member/timing-option.ts';
 
 /** Reports a problem about `subject` that needs an operator's attention. Null reports that it is resolved. */
 export type Advise = (subject: string, advice: string | null) => void;

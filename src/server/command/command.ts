@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { extraOptions, type ExtraValues, loadExtras } from '../../../signaling-server/operations/command.ts';
 import { RaftError } from '../../errors.ts';
-import type { TimingOptions } from '../../host/timing-option.ts';
+import type { TimingOptions } from '../../member/timing-option.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { requirePackages } from '../../optional-package.ts';
 import {

@@ -8,7 +8,7 @@ import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { electionTicksFor } from '../../../src/core/options.ts';
 import type { TraceListener } from '../../../src/core/trace.ts';
 import type { NodeId, PersistentState } from '../../../src/core/types.ts';
-import { timingInTicks, type TimingOptions } from '../../../src/host/timing-option.ts';
+import { timingInTicks, type TimingOptions } from '../../../src/member/timing-option.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/sessions.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';

@@ -1,7 +1,7 @@
 /** The `timing` option: its validator, and its conversion to the ticks of the Raft core. */
 import { callOptions, integerInRange, invalid, type Validator } from '../arguments.ts';
 import type { RaftOptions } from '../core/options.ts';
-import { defaultMemberOptions } from '../member/member-options.ts';
+import { defaultMemberOptions } from './member-options.ts';
 
 /** The heartbeat interval and election timeout of one member. The members of a group may use different values. */
 export interface TimingOptions {
