@@ -2,7 +2,7 @@
  * Creates the features of a group and connects them to each other. This is the only file that knows more than one
  * feature: each declares a narrow interface for what it needs from another.
  */
-import type { LoadMembership } from '../group/members.ts';
+import type { LoadGroupCode } from '../group/load-group-code.ts';
 import type { LoadUpgrade } from '../group/proposing.ts';
 import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
 import type { OpeningGroup } from '../host/feature.ts';
@@ -35,7 +35,7 @@ export interface OptionalCode {
   readonly rooms: LoadRooms;
   readonly server: LoadServer;
   readonly upgrade: LoadUpgrade;
-  readonly membership: LoadMembership;
+  readonly group: LoadGroupCode;
   readonly logging: () => Promise<{ readonly attachLogger: typeof attachLogger }>;
   readonly presence: LoadPresence;
   readonly tuning: () => Promise<typeof Tuning>;
@@ -103,7 +103,7 @@ function createFeatures(
       },
       snapshot: async (options) => (await code.tuning()).takeSnapshot(context, options),
       loadUpgrade: code.upgrade,
-      loadMembership: code.membership,
+      loadCode: code.group,
     },
   };
 }

@@ -2,14 +2,14 @@
  * The features of a host in Node and in virtual time. Their optional code is imported up front, so that its timing is
  * deterministic. A page uses `page-features.ts`.
  */
+import * as group from '../group/on-demand-code.ts';
 import { Upgrade } from '../group/upgrade.ts';
 import type { Features } from '../host/feature-context.ts';
 import * as outbox from '../host/tab-outbox.ts';
 import { DurableCopies } from '../member/durable-copies.ts';
-import { requestChange } from '../member/membership-requests.ts';
 import { featuresWith, type OptionalCode } from './feature-set.ts';
 import { attachLogger } from './logging/group-log.ts';
-import { PresenceExchange } from './presence/presence-exchange.ts';
+import * as presence from './presence/presence-code.ts';
 import { recoveryCode } from './recovery/generation-changes.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { chooseAddress } from './server/server-address.ts';
@@ -25,8 +25,8 @@ export const optionalCode: OptionalCode = {
   rooms: () => Promise.resolve({ GroupRooms }),
   server: () => Promise.resolve({ serverFeatures }),
   upgrade: () => Upgrade,
-  presence: () => PresenceExchange,
-  membership: () => requestChange,
+  group: () => group,
+  presence: () => presence,
   logging: () => Promise.resolve({ attachLogger }),
   tuning: () => Promise.resolve(tuning),
   addresses: () => Promise.resolve({ chooseAddress }),

@@ -11,9 +11,9 @@ export const pageFeatures: Features = featuresWith({
   rooms: () => import('./rooms/group-rooms.ts').catch(notLoaded),
   server: () => import('./server/server-features.ts'),
   upgrade: () => import('../group/upgrade.ts').then(({ Upgrade }) => Upgrade, notLoaded),
-  membership: () => import('../member/membership-requests.ts').then(({ requestChange }) => requestChange, notLoaded),
   logging: () => import('./logging/group-log.ts'),
-  presence: () => import('./presence/presence-exchange.ts').then(({ PresenceExchange }) => PresenceExchange, notLoaded),
+  presence: () => import('./presence/presence-code.ts').catch(notLoaded),
   tuning: () => import('./tuning/tuning-code.ts').catch(notLoaded),
+  group: () => import('../group/on-demand-code.ts').catch(notLoaded),
   addresses: () => import('./server/server-address.ts'),
 });

@@ -15,14 +15,16 @@ import type { GroupStateDigest, LogEntry } from '../member/member-status.ts';
 import type { Member } from '../member/member.ts';
 import type { RestoredProposal } from '../member/proposal.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
+import { whenLoaded } from '../on-demand.ts';
 import type { Presence } from './presence.ts';
 import type { GroupDiagnosis, TransportDiagnosis } from '../transport/transport.ts';
 import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessAborted } from './calls.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import { Closable } from './closable.ts';
 import { type CommandsOptions, iterateCommands } from './committed-commands.ts';
-import { type LoadMembership, Members } from './members.ts';
-import { type OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
+import type { LoadGroupCode } from './load-group-code.ts';
+import { Members } from './members.ts';
+import type { OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
 import type { GroupMetrics } from './metrics.ts';
 import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
@@ -108,7 +110,7 @@ export interface GroupCapabilities<Value> {
   recover(): Promise<void>;
   snapshot(options: CallOptions): Promise<Index>;
   readonly loadUpgrade: LoadUpgrade;
-  readonly loadMembership: LoadMembership;
+  readonly loadCode: LoadGroupCode;
 }
 
 /** Options of `group.recover`. */
@@ -159,7 +161,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   readonly #proposing: Proposing<Command, Result>;
   readonly #reading: Reading<State>;
   /** @internal */
-  readonly oneTabJobs: OneTabJobs;
+  oneTabJobs: OneTabJobs | undefined;
   readonly #observables: {
     readonly state: Observable<State>;
     readonly optimistic: Observable<State>;
@@ -205,9 +207,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       changed: () => this.changed(),
     });
     this.#proposing.adopt(this.#member.restored);
-    this.members = new Members(replica, calls, capabilities.loadMembership);
+    this.members = new Members(replica, calls, capabilities.loadCode);
     this.#reading = new Reading(() => this.#member, calls);
-    this.oneTabJobs = new OneTabJobs(replica, clock);
     this.#observables = {
       state: new Observable(() => this.#member.state, clock),
       optimistic: new Observable(() => this.optimistic, clock),
@@ -348,7 +349,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     this.#hasStopped = this.#member.stopped !== null;
     for (const observable of Object.values(this.#observables)) observable.changed();
     this.calls.checkConditions();
-    this.oneTabJobs.reconcile();
+    this.oneTabJobs?.reconcile();
     this.#owner.changed();
   }
 
@@ -669,7 +670,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * must see every command uses `changes` of `flotilla/server`, for which the server retains the log.
    */
   commands(options: CommandsOptions = {}): AsyncIterableIterator<CommittedCommand<Command, Result>> {
-    return iterateCommands(() => this.#member, this.calls, options);
+    return iterateCommands(() => this.#member, this.calls, this.#capabilities.loadCode, options);
   }
 
   /**
@@ -688,9 +689,18 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * job in this tab. A function that is registered several times runs once, until every registration is cancelled.
    */
   runInOneTab(job: OneTabJob): () => void {
-    const remove = this.oneTabJobs.add(validateFunction(job, 'job'));
-    this.calls.onCall?.();
-    return remove;
+    validateFunction(job, 'job');
+    /** Cancels the job; null if that was requested while its code was loading. */
+    let remove: (() => void) | null | undefined;
+    void whenLoaded(this.#capabilities.loadCode(), (code) => {
+      if (remove === null) return;
+      remove = (this.oneTabJobs ??= new code.OneTabJobs(this.internals.replica, this.#clock)).add(job);
+      this.calls.onCall?.();
+    });
+    return () => {
+      remove?.();
+      remove = null;
+    };
   }
 
   /**

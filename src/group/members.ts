@@ -4,14 +4,13 @@ import { type MemberKind, memberKind, membersOf } from '../core/configuration.ts
 import type { Configuration, NodeId } from '../core/types.ts';
 import { validateMemberId, type HostId, hostOf, isHostId, memberIdPrefix } from '../ids.ts';
 import type { CancelMembershipRequest, requestChange } from '../member/membership-requests.ts';
+import { whenLoaded } from '../on-demand.ts';
 import type { MembershipRequest } from '../transport/messages.ts';
 import { type CallOptions, callValidators, type Calls, validateCallOptions } from './calls.ts';
+import type { LoadGroupCode } from './load-group-code.ts';
 import { checkMayChangeMembers, type SomeReplica } from './replica.ts';
 
 type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'withMembership'>;
-
-/** Returns the code that sends membership requests. A page downloads it at the first request. */
-export type LoadMembership = () => typeof requestChange | Promise<typeof requestChange>;
 
 /** Options of a membership change. */
 export interface ChangeOptions extends CallOptions {
@@ -56,10 +55,10 @@ export interface MemberEntry {
 export class Members {
   readonly #replica: () => ChangingReplica;
   readonly #calls: Calls;
-  readonly #load: LoadMembership;
+  readonly #load: LoadGroupCode;
 
   /** @internal */
-  constructor(replica: () => ChangingReplica, calls: Calls, load: LoadMembership) {
+  constructor(replica: () => ChangingReplica, calls: Calls, load: LoadGroupCode) {
     this.#load = load;
     this.#replica = replica;
     this.#calls = calls;
@@ -142,9 +141,7 @@ export class Members {
           failed(error as Error);
         }
       };
-      const loaded = this.#load();
-      if (loaded instanceof Promise) loaded.then(submit, failed);
-      else submit(loaded);
+      whenLoaded(this.#load(), (code) => submit(code.requestChange))?.catch(failed);
       return (_error, { code, reason }) => {
         isCancelled = true;
         cancel?.(code, reason);

@@ -61,11 +61,11 @@ export class OneTabJobs {
     };
   }
 
-  /** The current fencing token; null if this tab is not the one that runs the jobs, or the group has no quorum. */
   get size(): number {
     return this.#jobs.size;
   }
 
+  /** The current fencing token; null if this tab is not the one that runs the jobs, or the group has no quorum. */
   get #fence(): number | null {
     return hasQuorum(this.#replica()) ? this.#replica().member.jobFence : null;
   }

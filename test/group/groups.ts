@@ -1,5 +1,6 @@
 /** Groups over members in virtual time. A test controls their network and disks. */
 import { Group } from '../../src/group/group.ts';
+import * as groupCode from '../../src/group/on-demand-code.ts';
 import { Upgrade } from '../../src/group/upgrade.ts';
 import { GroupPeople, type PeopleHost } from '../../src/features/access-control/group-people.ts';
 import { Traffic } from '../../src/group/metrics.ts';
@@ -7,9 +8,9 @@ import type { Replica } from '../../src/group/replica.ts';
 import { LastSeen } from '../../src/host/last-seen.ts';
 import { type GroupId, hostOf, type InviteId } from '../../src/ids.ts';
 import { defaultPresenceTiming, definePresence } from '../../src/group/presence.ts';
-import { requestChange } from '../../src/member/membership-requests.ts';
 import { GroupPresence } from '../../src/features/presence/group-presence.ts';
-import { PresenceExchange } from '../../src/features/presence/presence-exchange.ts';
+import { DeferredExchange } from '../../src/features/presence/deferred-exchange.ts';
+import * as presenceCode from '../../src/features/presence/presence-code.ts';
 import { World } from '../member/world.ts';
 import type { SignalingState } from '../../src/transport/transport.ts';
 import { tableOf } from '../../src/features/access-control/access-policy.ts';
@@ -44,7 +45,10 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       },
     };
     const { id } = this.member(name);
-    const mechanism = new PresenceExchange({ id, clock, timing: defaultPresenceTiming, send: () => false });
+    const mechanism = new DeferredExchange(
+      { id, clock, timing: defaultPresenceTiming, send: () => false },
+      () => presenceCode,
+    );
     const presence = new GroupPresence({ id, clock, definition: definePresence(), mechanism });
     const replica = this.#replicaOf(name);
     const accessControl =
@@ -66,7 +70,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       capabilities: {
         snapshot: () => Promise.reject(new Error('only a host takes snapshots on request')),
         loadUpgrade: () => Upgrade,
-        loadMembership: () => requestChange,
+        loadCode: () => groupCode,
         presence,
         accessControl,
         invite: () => '',

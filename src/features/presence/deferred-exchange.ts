@@ -4,14 +4,18 @@
  */
 import type { NodeId } from '../../core/types.ts';
 import type { RaftError } from '../../errors.ts';
+import { type OnDemand, whenLoaded } from '../../on-demand.ts';
 import type { PresenceMessage } from '../../transport/messages.ts';
+import type * as PresenceCode from './presence-code.ts';
 import type { PresenceExchange, PresenceExchangeInit } from './presence-exchange.ts';
 import type { ReceivedPresence } from './receiver.ts';
 
-export type LoadPresence = () => typeof PresenceExchange | Promise<typeof PresenceExchange>;
+export type LoadPresence = OnDemand<typeof PresenceCode>;
 
 export class DeferredExchange {
   closed: RaftError | null = null;
+  /** Undefined until it has loaded. */
+  code: typeof PresenceCode | undefined;
   #loaded: PresenceExchange | undefined;
   #isRequested = false;
   readonly #init: PresenceExchangeInit;
@@ -30,9 +34,10 @@ export class DeferredExchange {
   #start(): void {
     if (this.#isRequested) return;
     this.#isRequested = true;
-    const use = (Exchange: typeof PresenceExchange): void => {
+    const use = (code: typeof PresenceCode): void => {
       if (this.#loaded ?? this.closed) return;
-      const exchange = (this.#loaded = new Exchange(this.#init));
+      this.code = code;
+      const exchange = (this.#loaded = new code.PresenceExchange(this.#init));
       exchange.whenChanged(this.#changed);
       for (const [peer, deliver] of this.#peers) {
         exchange.connected(peer);
@@ -40,9 +45,7 @@ export class DeferredExchange {
       }
       if (this.#value) exchange.set(this.#value);
     };
-    const code = this.#load();
-    if (code instanceof Promise) void code.then(use);
-    else use(code);
+    void whenLoaded(this.#load(), use);
   }
 
   whenChanged(changed: () => void): void {

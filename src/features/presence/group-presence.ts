@@ -11,35 +11,19 @@ import { differenceOf } from '../../machine/plain-difference.ts';
 import { parse } from '../../machine/schema.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../../observable.ts';
 import { maxPresenceBytes } from '../../transport/messages.ts';
-import type {
-  Presence,
-  PresenceDefinition,
-  PresenceEvents,
-  PresenceSnapshot,
-  Present,
-  Unfit,
-} from '../../group/presence.ts';
-import type { PresenceExchange } from './presence-exchange.ts';
-import type { ReceivedPresence } from './receiver.ts';
+import type { Presence, PresenceDefinition, PresenceEvents, PresenceSnapshot, Present } from '../../group/presence.ts';
+import type { DeferredExchange } from './deferred-exchange.ts';
+import type { PeerValues } from './peer-values.ts';
 
 type Listeners<Value> = {
   readonly [Event in keyof PresenceEvents<Value>]: Set<(value: PresenceEvents<Value>[Event]) => void>;
 };
 
-/** A received value with its validation result: the schema's output, or the reason why it is invalid. */
-interface Checked<Value> {
-  readonly shown: ReceivedPresence;
-  readonly outcome: Present<Value> | Unfit;
-}
-
-/** The maximum length of a validation error, which may quote an arbitrarily long part of the value. */
-const maxReasonLength = 300;
-
 export interface PresenceInit<Value> {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly definition: PresenceDefinition<Value>;
-  readonly mechanism: Pick<PresenceExchange, 'closed' | 'whenChanged' | 'others' | 'set'>;
+  readonly mechanism: DeferredExchange;
 }
 
 const byMember = (one: Present<unknown>, other: Present<unknown>): number => (one.member < other.member ? -1 : 1);
@@ -53,15 +37,18 @@ export class GroupPresence<Value> implements Presence<Value> {
   readonly #observable: Observable<PresenceSnapshot<Value>>;
   #snapshot: PresenceSnapshot<Value> = { self: null, others: [], all: [], unfit: [] };
   #mine: Present<Value> | null = null;
-  #checked = new Map<NodeId, Checked<Value>>();
-  /** The other members' values as last reported to the event listeners. */
-  #notified: readonly Present<Value>[] = [];
+  /** Undefined until the code for it has loaded. */
+  #peers: PeerValues<Value> | undefined;
 
   constructor(init: PresenceInit<Value>) {
     this.#init = init;
     this.#definition = init.definition;
     this.#observable = new Observable(() => this.#snapshot, init.clock);
-    this.#observable.on(() => this.#notify());
+    this.#observable.on(() =>
+      this.#peers?.notify((event, present) => {
+        for (const listener of [...this.#listeners[event]]) callListener(init.clock, listener, present);
+      }),
+    );
     init.mechanism.whenChanged(() => this.#refresh());
   }
 
@@ -79,7 +66,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     if (schema === null || schema === this.#definition.schema || schema === this.#otherSchema) return;
     if (this.#definition.schema === null) this.#definition = definition;
     else this.#otherSchema = schema;
-    this.#checked.clear();
+    this.#peers?.clear();
     this.#refresh();
   }
 
@@ -109,7 +96,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     const updated = clock.wallTime();
     this.#mine =
       own === null ? null : { member: id, isSelf: true, value: own, since: before?.since ?? updated, updated };
-    this.#updateSnapshot();
+    this.#refresh();
   }
 
   update(change: Partial<Value>): void {
@@ -167,35 +154,13 @@ export class GroupPresence<Value> implements Presence<Value> {
     return () => this.#listeners[event].delete(own);
   }
 
-  /** Validates the other members' new values and updates the snapshot. Called when their values have changed. */
+  /** Validates the other members' new values and updates the snapshot. Called when any value has changed. */
   #refresh(): void {
     const { mechanism } = this.#init;
     if (mechanism.closed !== null) this.#mine = null;
-    const checked = new Map<NodeId, Checked<Value>>();
-    for (const shown of mechanism.others()) {
-      const known = this.#checked.get(shown.member);
-      checked.set(shown.member, known?.shown === shown ? known : this.#check(shown));
-    }
-    this.#checked = checked;
-    this.#updateSnapshot();
-  }
-
-  #check(shown: ReceivedPresence): Checked<Value> {
-    try {
-      return { shown, outcome: { ...shown, isSelf: false, value: this.#validate(shown.value) } };
-    } catch (error) {
-      return { shown, outcome: { member: shown.member, reason: reasonOf(error).slice(0, maxReasonLength) } };
-    }
-  }
-
-  #updateSnapshot(): void {
+    if (mechanism.code) this.#peers ??= new mechanism.code.PeerValues((value) => this.#validate(value));
     const before = this.#snapshot;
-    const others: Present<Value>[] = [];
-    const unfit: Unfit[] = [];
-    for (const { outcome } of this.#checked.values()) {
-      if ('reason' in outcome) unfit.push(outcome);
-      else others.push(outcome);
-    }
+    const { others, unfit } = this.#peers?.update(mechanism.others()) ?? before;
     const all = this.#mine === null ? others : [...others, this.#mine].sort(byMember);
     this.#snapshot = {
       self: this.#mine?.value ?? null,
@@ -204,23 +169,6 @@ export class GroupPresence<Value> implements Presence<Value> {
       unfit: areSame(unfit, before.unfit) ? before.unfit : unfit,
     };
     this.#observable.changed();
-  }
-
-  #notify(): void {
-    const before = new Map(this.#notified.map((present) => [present.member, present]));
-    const { others } = this.#snapshot;
-    this.#notified = others;
-    for (const present of others) {
-      const known = before.get(present.member);
-      before.delete(present.member);
-      if (known === undefined) this.#call(this.#listeners.join, present);
-      else if (known !== present) this.#call(this.#listeners.update, present);
-    }
-    for (const departed of before.values()) this.#call(this.#listeners.leave, departed);
-  }
-
-  #call<Payload>(listeners: ReadonlySet<(payload: Payload) => void>, payload: Payload): void {
-    for (const listener of [...listeners]) callListener(this.#init.clock, listener, payload);
   }
 }
 
@@ -232,5 +180,3 @@ function isRecord(value: unknown): value is object {
 function areSame(some: readonly unknown[], others: readonly unknown[]): boolean {
   return some.length === others.length && some.every((one, i) => one === others[i]);
 }
-
-const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { featuresWith } from '../../../src/features/feature-set.ts';
 import { optionalCode } from '../../../src/features/index.ts';
-import { PresenceExchange } from '../../../src/features/presence/presence-exchange.ts';
+import * as code from '../../../src/features/presence/presence-code.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
 
@@ -10,10 +10,10 @@ import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
 async function openPair() {
   const tabs = new Tabs();
   const download = { requests: 0, finish: (): void => undefined };
-  const loading = new Promise<typeof PresenceExchange>((resolve) => {
-    download.finish = () => resolve(PresenceExchange);
+  const loading = new Promise<typeof code>((resolve) => {
+    download.finish = () => resolve(code);
   });
-  const presence = (): Promise<typeof PresenceExchange> => {
+  const presence = (): Promise<typeof code> => {
     download.requests++;
     return loading;
   };

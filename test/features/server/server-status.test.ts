@@ -47,7 +47,7 @@ test('a group reports that it is not saved if the code for its server fails to l
   const code = { outbox: fail, orphans: fail, recovery: fail, rooms: fail, upgrade: fail, addresses: fail };
   const features = featuresWith({
     ...code,
-    membership: fail,
+    group: fail,
     presence: fail,
     server: fail,
     copies: fail,
