@@ -62,8 +62,11 @@ export async function loadMember(
   if (persistent !== null) {
     const retain = options.snapshots?.retain;
     if (retain !== undefined) {
-      const { retainSnapshots } = await import('../storage/snapshot-retention.ts').catch(notLoaded);
-      persistent = await retainSnapshots(storage, persistent, retain);
+      const apply = await import('../storage/snapshot-retention.ts').then(
+        ({ retainSnapshots }) => retainSnapshots,
+        notLoaded,
+      );
+      persistent = await apply(storage, persistent, retain);
     }
     const { openings: before = [] } = (await database.group(record.group)) ?? record;
     const [random = 0] = randomOf(platform)(1);
