@@ -249,7 +249,7 @@ export class CheckpointedStore<State, Command, Result>
       if (this.failure === null) throw error;
     }
     if (this.failure !== null) this.#member?.driver.fail(this.failure);
-    else if (this.#pacer.isDue) this.#member?.snapshots.take();
+    else if (this.#pacer.isDue(this.#member?.raft.snapshot?.bytes ?? 0)) this.#member?.snapshots.take();
   }
 
   close(): void {

@@ -12,13 +12,14 @@ const minWriteBytes = 256 * 1024;
 const maxWriteBytes = 8 * 1024 * 1024;
 
 export class SnapshotPacer {
-  /** The bytes of commands after which a snapshot is due. */
+  /** The bytes of commands after which a snapshot is due, unless the state is very large. */
   limit: number = Number.POSITIVE_INFINITY;
   #sinceSnapshot = 0;
   #sinceWrite = 0;
 
-  get isDue(): boolean {
-    return this.#sinceSnapshot >= this.limit;
+  /** Returns whether a snapshot is due. A very large state waits longer, which bounds the write amplification. */
+  isDue(lastSnapshotBytes: number): boolean {
+    return this.#sinceSnapshot >= Math.max(this.limit, lastSnapshotBytes / minLead);
   }
 
   applied(bytes: number): void {
