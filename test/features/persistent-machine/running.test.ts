@@ -1,5 +1,6 @@
 /** A running member with a persistent machine: snapshots, errors, divergence and tabs. */
 import { expect, test } from 'vitest';
+import type { NodeId } from '../../../src/core/types.ts';
 import { SnapshotPacer } from '../../../src/features/persistent-machine/snapshot-pacer.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import {
@@ -8,6 +9,7 @@ import {
   developmentMode,
   type PersistentMachine,
 } from '../../../src/index.ts';
+import { CommandContext } from '../../../src/machine/machine.ts';
 import { SectionReader } from '../../../src/machine/snapshot-stream.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { TestBrowser } from '../../host/browser.ts';
@@ -112,23 +114,13 @@ test('a new member receives a snapshot section by section, with its index, and r
   expect(second.file.contents.items).toEqual(large(12));
 });
 
-test('a lazy snapshot holds the state at its index, although large results delay its first section', async () => {
-  const tabs = new Tabs();
-  const host = new LedgerHost(tabs, 0, shortLog);
-  class Verbose extends Ledger {
-    override apply(command: Uint8Array): Uint8Array {
-      super.apply(command);
-      return new Uint8Array(400_000);
-    }
-  }
-  host.machine = ledgerOn(host.file, { open: () => new Verbose(host.file) });
-  const group = await host.create();
-  const proposals = numbered(12).map((item) => group.propose(bytes(item)));
-  await tabs.outcome(Promise.all(proposals).then(async () => group.propose(bytes('during the snapshot'))));
-  await tabs.until(() => group.metrics().counters.snapshotsTaken > 0, 'the snapshot');
-  host.crash();
-  host.file.contents = { items: [], checkpoint: null };
-  expect((await host.reopen()).state).toEqual([...numbered(12), 'during the snapshot']);
+test('a generator captures its state when the snapshot starts, not when its first section is stored', () => {
+  const instance = ledgerOn(new LedgerFile()).create(1);
+  const context = new CommandContext({ index: 1, term: 1 }, 0, 0, 'a' as NodeId, 1);
+  instance.apply(bytes('before'), context);
+  const sections = instance.snapshot(1);
+  instance.apply(bytes('after'), context);
+  expect([...sections].map(text)).toEqual(['before']);
 });
 
 test('closing the group ends a snapshot that is being read', async () => {
@@ -146,8 +138,11 @@ test('the log stays within its limit although the snapshot is larger', async () 
   const settings = { snapshots: { entries: 10_000, bytes: 100_000 }, maxLogBytes: 300_000 };
   const host = new LedgerHost(new Tabs(), 0, { settings });
   await host.add(await host.create(), ...large(40));
-  const sinceSnapshot = host.file.calls.length - host.file.calls.findLastIndex((call) => call.startsWith('snapshot'));
-  expect(sinceSnapshot).toBeLessThanOrEqual(6);
+  const intervals = host.file.calls
+    .map((call) => call[0])
+    .join('')
+    .split('s');
+  expect(Math.max(...intervals.map(({ length }) => length))).toBe(5);
 });
 
 test('a snapshot is stored faster than large commands arrive', () => {
