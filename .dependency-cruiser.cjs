@@ -85,7 +85,15 @@ const inMember = featureFiles(
 );
 
 /** The presence protocol, without the file that connects it to a host. */
-const presence = featureFiles('presence', 'group-presence', 'presence-exchange', 'receiver');
+const presence = featureFiles(
+  'presence',
+  'deferred-exchange',
+  'group-presence',
+  'peer-values',
+  'presence-code',
+  'presence-exchange',
+  'receiver',
+);
 
 /** The feature files that implement a part of `Group`. */
 const inGroup = featureFiles('access-control', 'group-people', 'invite-expiry');

@@ -11,7 +11,14 @@ import { differenceOf } from '../../machine/plain-difference.ts';
 import { parse } from '../../machine/schema.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../../observable.ts';
 import { maxPresenceBytes } from '../../transport/messages.ts';
-import type { Presence, PresenceDefinition, PresenceEvents, PresenceSnapshot, Present } from '../../group/presence.ts';
+import type {
+  Presence,
+  PresenceDefinition,
+  PresenceEvents,
+  PresenceSnapshot,
+  Present,
+  Unfit,
+} from '../../group/presence.ts';
 import type { DeferredExchange } from './deferred-exchange.ts';
 import type { PeerValues } from './peer-values.ts';
 
