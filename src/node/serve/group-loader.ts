@@ -89,11 +89,11 @@ export class GroupLoader {
       isHeldBack: (index: number) => feeds.needsLogBefore(index),
     };
     const { timing } = this.#context.deps.settings;
-    // `timing` is relative to the baseline of the pages (E24).
     const settings = {
       ...withoutHistory.settings,
       snapshots,
-      raft: { ...(timing && defaultMemberOptions.raft), ...raft },
+      // This replaces the member's Raft options as a whole, and the core's own defaults are faster.
+      raft: { ...defaultMemberOptions.raft, ...raft },
     };
     return this.#context.deps.loadLimit.run(() => {
       if (this.#context.isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
