@@ -128,8 +128,8 @@ function checkEnvironment(options: HostOptions, locks: LockManager | null): void
 }
 
 const noPage =
-  "not running in a browser (shared and service workers are unsupported): in Node, import from 'flotilla/node'; with server-side rendering, open the group " +
-  'only on the client';
+  "not running in a browser (shared and service workers are unsupported): in Node, import from 'flotilla/node'; " +
+  'with server-side rendering, open the group only on the client';
 
 /** Returns an error message about the first required browser feature that is missing, or null if none is. */
 function findMissingFeature({ storage }: HostOptions, locks: LockManager | null): string | null {

@@ -18,7 +18,7 @@ const minorWithVersionGuard = 4;
 
 /** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
 export interface UpgradingMember {
-  readonly raft: Pick<RaftCore, 'commit' | 'baselineTicks' | 'leader' | 'configuration'>;
+  readonly raft: Pick<RaftCore, 'commit' | 'leader' | 'configuration'> & { readonly baselineTicks: number };
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;

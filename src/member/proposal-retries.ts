@@ -5,7 +5,6 @@
  * Small commands are simply resent. Large ones are followed by a probe, a `Propose` without commands. It travels behind
  * them on every link up to the leader, which refuses it if a command before it is missing.
  */
-import type { RaftCore } from '../core/raft-core.ts';
 import type { NodeId, Term } from '../core/types.ts';
 import type { ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
@@ -25,7 +24,7 @@ const assumedBytesPerTimeout = 4096;
 
 export interface ProposalRetriesInit {
   readonly id: NodeId;
-  readonly raft: Pick<RaftCore, 'baselineTicks'>;
+  readonly raft: { readonly baselineTicks: number };
   readonly transport: Transport;
   readonly peers: Pick<PeerReports, 'linkTo' | 'minorOf'>;
   readonly proposals: { readonly inFlight: InFlight };
