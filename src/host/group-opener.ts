@@ -222,8 +222,8 @@ export class GroupOpener {
     if (mayBeInTab || (signaling !== null && others) || serverKeyOf(signaling) !== null) return;
     const message =
       signaling === null
-        ? 'the invite is for the tabs of one browser, which this page cannot find: create the group with a signaling server, ' +
-          'or pass its `transport`'
+        ? 'the invite is for the tabs of one browser, which this page cannot find: ' +
+          'create the group with a signaling server, or pass its `transport`'
         : noWebRtc;
     throw new RaftError('NOT_SUPPORTED', message);
   }

@@ -92,7 +92,9 @@ describe('the leadership checker', () => {
   /** Returns a new leader with an election timeout of three ticks, and functions that report its events. */
   function leaderWith(checkQuorum = true) {
     const checker = checkerWith({ electionTicks: 3, heartbeatTicks: 1, checkQuorum });
-    const run = runOf('n1', { raft: { term: 1, electionTicks: 3, ticks: 0 } });
+    const run = runOf('n1', {
+      raft: { term: 1, electionTicks: 3, ticks: 0, timing: { electionTicks: 3, heartbeatTicks: 1 } },
+    });
     tell(checker, run, 1, { name: 'BecomeLeader' });
     return {
       setTicks: (ticks: number) => Object.assign(run.raft, { ticks }),
