@@ -32,7 +32,7 @@ export async function handle<Result>(
   at: ServerProcess | null = server.serving,
 ): Promise<Result | null> {
   const { plan, ledger, deployed } = site;
-  const machine = machineOf(plan, { version: deployed, fault: null }, report);
+  const machine = (site.backendMachines[deployed] ??= machineOf(plan, { version: deployed, fault: null }, report));
   // Without an id, `open` creates a group if the name has none.
   const byName = plan.isCreatedByBackend && (site.id === null || site.kept !== null);
   if (!byName && site.id === null) return null;

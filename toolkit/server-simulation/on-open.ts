@@ -11,7 +11,7 @@ async function replicate({ report, scheduler }: Stage, site: Site, { backend }: 
   const { id, plan, deployed, ledger } = site;
   if (id === null) return;
   const startedAt = scheduler.now;
-  const machine = machineOf(plan, { version: deployed, fault: null }, report);
+  const machine = (site.backendMachines[deployed] ??= machineOf(plan, { version: deployed, fault: null }, report));
   try {
     const group = await backend.open({ name: plan.serverName, id, machine });
     ledger.checkRead('onOpen', startedAt, idsIn(group.state), false);

@@ -187,8 +187,10 @@ export class Page {
   /** Whether a conflict says that a recovery has left this browser out, and the model can explain why. */
   #isLeftOut(message: string): boolean {
     const { plan, mayUpgradeTwice, ledger } = this.site;
-    if (!message.includes('force-recovered elsewhere') || ledger.rollbacks === 0 || this.isKept) return false;
-    return (plan.accessControlFrom === 2 && mayUpgradeTwice) || this.#visitor.mayBeRemoved;
+    if (ledger.rollbacks === 0 || this.isKept) return false;
+    // If both sides have enabled access control, the old side is either denied admission, or rejects the recovery.
+    if (plan.accessControlFrom === 2 && mayUpgradeTwice) return true;
+    return message.includes('force-recovered elsewhere') && this.#visitor.mayBeRemoved;
   }
 
   #rejoin(): void {

@@ -1,6 +1,6 @@
 /** One group as the workload sees it: its pages, and the model of what its users may expect. */
 import type { GroupId } from '../../src/ids.ts';
-import type { Version } from './application.ts';
+import type { Machine, Version } from './application.ts';
 import type { Browser } from './browser.ts';
 import { Accounts } from './model/accounts.ts';
 import { type Acknowledgement, Ledger, type Write } from './model/ledger.ts';
@@ -34,6 +34,8 @@ export class Site {
   upgrade: Acknowledgement | null = null;
   /** Whether the group may have been recovered without the upgrade, which both generations can then make. */
   mayUpgradeTwice = false;
+  /** The backend's machine for each deployed version. A real backend also defines it only once. */
+  readonly backendMachines: Partial<Record<Version, Machine>> = {};
   /** A link that certainly admits a new editor, unless a rollback has dropped it. */
   entrance: { readonly link: Link; readonly made: Acknowledgement } | null = null;
   /** When a page first saw that the server keeps the group; null while the server need not have it. */
