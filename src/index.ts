@@ -14,6 +14,7 @@ import {
   validateObject,
 } from './arguments.ts';
 import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './browser/browser-host.ts';
+import { type ExportOptions, exportWithApplied } from './browser/storage-inspection.ts';
 import { RaftError } from './errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.ts';
 import type { Group } from './group/group.ts';
@@ -34,10 +35,10 @@ import {
   waitForState,
 } from './host/public-api.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from './features/rooms/enter-room.ts';
-import { type OpenGroupInfo, openGroupsOn } from './host/open-group-list.ts';
+import { appliedOn, type OpenGroupInfo, openGroupsOn } from './host/open-group-list.ts';
 import { validateFile, validateRestoreKind } from './host/opening-options.ts';
 import { validateGroupId, type GroupId } from './ids.ts';
-import type { GroupRecord } from './storage/database.ts';
+import type { Database, GroupRecord } from './storage/database.ts';
 import type { RestoreAs } from './storage/restore-backup.ts';
 import type { IceServer } from './transport/network/connection.ts';
 import { validateTransport } from './transport/transport-option.ts';
@@ -113,7 +114,6 @@ export {
 export type { CommittedCommand } from './machine/committed-command.ts';
 export {
   type ExportOptions,
-  exportStore,
   inspectStorage,
   inspectStoreFile,
   persistStorage,
@@ -357,6 +357,23 @@ async function storedGroup(host: Host, { name }: { readonly name: string }, id?:
 function changeStores<Result>(options: TabCallOptions, action: (host: Host) => Promise<Result>): Promise<Result> {
   throwIfAborted(options.signal);
   return unlessAborted(options.signal, useHost(options, action), 'unknown');
+}
+
+/**
+ * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. Anyone who has
+ * the file can read all of the group's data. The file also contains the group's secret, which is enough to join a group
+ * without access control.
+ * @param database the IndexedDB database name, as reported by `inspectStorage`, or an open custom database
+ * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if the database does not exist, STORAGE_FAILED, STORAGE_CORRUPT,
+ *   ABORTED
+ */
+export async function exportStore(
+  database: string | Database,
+  group: GroupId,
+  options: ExportOptions = {},
+): Promise<Blob> {
+  const applied = hosts.opened.map(({ ready }) => (ready === undefined ? 0 : appliedOn(ready, group)));
+  return exportWithApplied(database, group, options, Math.max(0, ...applied));
 }
 
 /** Options of `importStore`. */

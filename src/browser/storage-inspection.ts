@@ -3,6 +3,7 @@
  * functions work while other tabs have the stores open, and never modify them.
  */
 import { callOptions, flag, text, validateSignal } from '../arguments.ts';
+import type { Index } from '../core/types.ts';
 import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import { validateFile } from '../host/opening-options.ts';
 import type { GroupId } from '../ids.ts';
@@ -91,30 +92,34 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
 export interface ExportOptions extends Pick<CallOptions, 'signal'>, CompressionOption {}
 
 /**
- * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. Anyone who has
- * the file can read all of the group's data. The file also contains the group's secret, which is enough to join a group
- * without access control.
- * @param database the IndexedDB database name, as reported by `inspectStorage`, or an open custom database
- * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if the database does not exist, STORAGE_FAILED, STORAGE_CORRUPT,
- *   ABORTED
+ * Implements `exportStore`.
+ * @param applied the index up to which this tab has applied the group's log; 0 if it does not have the group open
  */
-export async function exportStore(
+export async function exportWithApplied(
   database: string | Database,
   group: GroupId,
-  options: ExportOptions = {},
+  options: ExportOptions,
+  applied: Index,
 ): Promise<Blob> {
   (typeof database === 'object' ? validateCustomDatabase : aName)(database, 'database');
   const { signal, compression } = callOptions<ExportOptions>({ signal: validateSignal, compression: flag })(options);
   throwIfAborted(signal);
   const exported =
-    typeof database === 'string' ? exportAll(database, group, signal) : blobOf(exportCustom(database, group), signal);
+    typeof database === 'string'
+      ? exportAll(database, group, applied, signal)
+      : blobOf(exportCustom(database, group), signal);
   return unlessAborted(signal, compression === true ? exported.then(compressBackup) : exported);
 }
 
-async function exportAll(database: string, group: GroupId, signal: AbortSignal | undefined): Promise<Blob> {
+async function exportAll(
+  database: string,
+  group: GroupId,
+  applied: Index,
+  signal: AbortSignal | undefined,
+): Promise<Blob> {
   const opened = await IndexedDbDatabase.open(database, { mustExist: true });
   try {
-    await waitForCommitIndex(opened, group);
+    await waitForCommitIndex(opened, group, applied);
     return await blobOf(exportGroup(opened, group), signal);
   } finally {
     await opened.close();

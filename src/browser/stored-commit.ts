@@ -1,9 +1,10 @@
 /**
  * Makes `exportStore` include the latest commands of an open group (D14). The member may run in another tab, possibly
- * with an older version of the library, so `Database.flush` cannot reach it. Every acknowledged command is already in
- * its log, and it persists the commit index within 200 ms.
+ * with an older version of the library, so `Database.flush` cannot reach it. Every command that it has acknowledged is
+ * already in its log, and it persists the commit index within 200 ms. A secondary tab can be ahead of that log, because
+ * the member passes on committed entries while it is writing them.
  */
-import type { PersistentState } from '../core/types.ts';
+import type { Index, PersistentState } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
 import { storeOf } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
@@ -15,9 +16,13 @@ import { StoredState } from '../storage/stored-state.ts';
  */
 const pausesMs = [50, 100, 150, 200, 500, 1000, 1000];
 
-/** Waits until the stored commit index covers all commands currently in the log, or for at most 3 seconds. */
-export async function waitForCommitIndex(database: RecordDatabase, group: GroupId): Promise<void> {
-  const target = (await readState(database, group))?.entries.findLast(({ kind }) => kind === 'command')?.index ?? 0;
+/**
+ * Waits until the stored commit index covers all commands currently in the log, and the index that this tab has
+ * `applied`, or for at most 3 seconds.
+ */
+export async function waitForCommitIndex(database: RecordDatabase, group: GroupId, applied: Index): Promise<void> {
+  const last = (await readState(database, group))?.entries.findLast(({ kind }) => kind === 'command');
+  const target = Math.max(applied, last?.index ?? 0);
   for (const pauseMs of pausesMs) {
     const state = await readState(database, group);
     if (state === null || state.hardState.commit >= target) return;

@@ -1,6 +1,6 @@
-/** Implements `listOpenGroups`. Only a program that calls it downloads this file. */
+/** Describes the open groups, for `listOpenGroups` and `exportStore`. Only their callers download this file. */
 import type { RoleName } from '../core/trace.ts';
-import type { NodeId } from '../core/types.ts';
+import type { Index, NodeId } from '../core/types.ts';
 import type { MemberEntry } from '../group/members.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { GroupId } from '../ids.ts';
@@ -53,3 +53,11 @@ export function openGroupsOn(host: Host): OpenGroupInfo[] {
     };
   });
 }
+
+/**
+ * Returns the applied index of a group on a host; 0 if it is not open there.
+ * @throws RaftError CLOSED
+ * @internal
+ */
+export const appliedOn = (host: Host, id: GroupId): Index =>
+  host.internals().groups.byId.get(id)?.group.status().member.applied ?? 0;

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openDB } from 'idb';
-import { afterAll, describe, expect, test } from 'vitest';
-import { exportStore, inspectStorage, inspectStoreFile, persistStorage } from '../../src/browser/storage-inspection.ts';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { exportWithApplied } from '../../src/browser/storage-inspection.ts';
 import { encodeConfiguration, bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { checkState } from '../../src/core/initial-state.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -15,6 +15,7 @@ import { RaftError } from '../../src/errors.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { hostOf } from '../../src/ids.ts';
+import { exportStore, inspectStorage, inspectStoreFile, persistStorage } from '../../src/index.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
@@ -97,6 +98,24 @@ describe('a backup file', () => {
     await fillSample(await freshTab());
     expect((await exportStore(name, group)).size).toBeGreaterThan(data.byteLength);
     expect(await codeOf(exportStore(name, otherGroup))).toBe('NO_SUCH_GROUP');
+  });
+
+  test('D14 includes a command that the exporting tab has applied before the primary tab has stored it', async () => {
+    const name = `files-${made + 1}`;
+    const database = await freshTab();
+    const store = await fillSample(database);
+    const hardState = { term: 3, vote: null, commit: 12 };
+    await store.write({ hardState });
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const file = exportWithApplied(name, group, {}, 13);
+    const outcome = file.then(() => 'exported');
+    const pause = (): Promise<string> =>
+      vi.getTimerCount() > 0 ? Promise.resolve('waiting') : new Promise(setImmediate).then(pause);
+    expect(await Promise.race([outcome, pause()])).toBe('waiting');
+    await store.write({ entries: range(13, 13, 3), hardState: { ...hardState, commit: 13 } });
+    vi.runOnlyPendingTimers();
+    expect((await inspectStoreFile(await file)).hardState?.commit).toBe(13);
   });
 
   test('export and inspection can be aborted before and while they run', async () => {
