@@ -2,7 +2,7 @@
  * A Worker with accounts, server rendering and a change feed. Names that start with `signed` have access control, and
  * `onOpen` copies the commands of those that start with `fed` to the object `Mirror`.
  */
-import { edgeServer, type EdgeServer } from '../../src/edge/index.ts';
+import { edgeServer, type EdgeServer, type LogFields } from '../../src/edge/index.ts';
 import type { ObjectNamespace } from '../../src/edge/workers-runtime.ts';
 import type { RaftError } from '../../src/errors.ts';
 import { list, signedList } from './machines.ts';
@@ -41,9 +41,19 @@ async function mirror({ MIRROR }: Env, change: Partial<Mirrored> = {}): Promise<
   return (await MIRROR.get(MIRROR.idFromName('all')).fetch(request)).json() as Promise<Mirrored>;
 }
 
+/** What the objects have logged, as `LEVEL EVENT`. */
+const logged = new Set<string>();
+const logAt =
+  (level: string) =>
+  ({ event }: LogFields) =>
+    logged.add(`${level} ${event}`);
+
 const flotilla: EdgeServer<Env> = edgeServer<Env>({
   url: '/sync',
   closeAfterMs: 1000,
+  // oxlint-disable-next-line no-console -- tests read the server's problems from the output of workerd
+  log: (problem) => console.warn(JSON.stringify(problem)),
+  logger: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
   maxGroups: 2,
   allowedOrigins: ['https://app.example'],
   limits: { maxConnections: 6, maxConnectionsPerAddress: 5 },
@@ -96,6 +106,7 @@ async function act(request: Request, env: Env): Promise<unknown> {
   const backend = flotilla.backend(env, request);
   const machine = name.startsWith('signed') ? signedList : list;
   if (action === 'timers') return intervals.size;
+  if (action === 'logged') return [...logged];
   if (action === 'mirror') return mirror(env, name === '' ? {} : { isPaused: name === 'pause' });
   if (action === 'forward') return (await env.GROUPS.get(env.GROUPS.idFromName(name)).fetch(request)).status;
   if (action === 'delete') return (await backend.delete({ name })).deleted;

@@ -46,10 +46,12 @@ test('a server with long heartbeats exchanges compressed snapshots, and plain on
   const server = await ServerProcess.start(freshDirectory(), ...timing);
   const creator = await (await openHost(today, 'socket')).create(notes, server.signaling, tuned);
   await expect.poll(() => creator.status().member.role, patiently).toBe('follower');
-  // The server copies a snapshot after 4 MiB, and then retains less than two of these commands.
-  for (let i = 0; i < 5; i++) await creator.propose(text);
-  const sent = bulkBytes(creator, 'sent');
+  // The server copies a snapshot after 4 MiB, and then retains one large command. It can ask before the creator has
+  // applied the last command, which the snapshot then lacks, so that command is a short one.
+  for (let i = 0; i < 4; i++) await creator.propose('x'.repeat(1_040_000));
   await creator.snapshot();
+  const sent = bulkBytes(creator, 'sent');
+  await creator.propose('x'.repeat(40_000));
   const page = async (): Promise<Notes> => (await openHost(today, 'socket')).join(notes, creator.invite, tuned);
   await expect
     .poll(async () => {
