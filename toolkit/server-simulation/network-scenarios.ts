@@ -12,7 +12,7 @@ import type { SimProcess } from './world/scheduler.ts';
 const counter = defineMachine({
   name: 'counter',
   initial: 0,
-  apply: (sum, add: number) => ({ state: sum + add, result: 0 }),
+  apply: (count, _padding: string) => ({ state: count + 1, result: 0 }),
 });
 
 export type Route = 'a server' | 'WebRTC';
@@ -23,7 +23,7 @@ interface Tab {
   readonly group: Pick<Group<number, never, unknown>, 'invite' | 'status' | 'on' | 'state'>;
   readonly report: (event: NetworkEvent) => void;
   /** Resolves with the time that a command has taken. */
-  readonly write: () => Promise<number>;
+  readonly write: (bytes?: number) => Promise<number>;
 }
 
 export const inTab = <Result>(process: SimProcess, action: () => Promise<Result>): Promise<Result> =>
@@ -41,9 +41,9 @@ async function openTab(stage: Stage, route: Route, invite: string | null): Promi
     const group = await (invite === null ? host.create(counter, address) : host.join(counter, invite));
     const { connector } = host.internals().groups;
     const report = limitEvents(plainTimers, (event) => connector.recheck?.(event));
-    const write = async (): Promise<number> => {
+    const write = async (bytes: number): Promise<number> => {
       const since = scheduler.now;
-      await group.propose(1, { timeoutMs: 60_000 });
+      await group.propose('x'.repeat(bytes), { timeoutMs: 60_000 });
       return scheduler.now - since;
     };
     return {
@@ -51,7 +51,7 @@ async function openTab(stage: Stage, route: Route, invite: string | null): Promi
       process,
       group,
       report: (event) => process.later(() => report(event)),
-      write: () => inTab(process, write),
+      write: (bytes = 0) => inTab(process, () => write(bytes)),
     };
   });
 }
@@ -94,13 +94,18 @@ const changeNetwork =
     }
   };
 
-/** To a page, this is the same as a frozen server process whose names another process takes over. */
+/**
+ * To a page, this is the same as a frozen server process whose names another process takes over. The larger commands
+ * make the link expect an acknowledgement, as every few small ones do.
+ */
 const loseConnectionSilently: Scenario = async (stage) => {
   for (const tab of await gather(stage, 'a server')) {
-    await tab.write();
-    tab.browser.computer.network++;
-    expectAtMost(stage, 'the time to the next commit', await tab.write(), 5000);
-    await stage.scheduler.sleep(30_000);
+    for (const bytes of [0, 900, 4000]) {
+      await tab.write();
+      tab.browser.computer.network++;
+      expectAtMost(stage, `the time to commit ${bytes} bytes`, await tab.write(bytes), 5000);
+      await stage.scheduler.sleep(30_000);
+    }
   }
 };
 

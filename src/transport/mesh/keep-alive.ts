@@ -106,10 +106,10 @@ export class KeepAlive {
     return this.#init.end === 'client' && !this.#needsFrames;
   }
 
-  /** Whether a large frame is partly sent or partly received. */
-  get #isTransferring(): boolean {
+  /** Returns whether a frame is partly received, or more than `bytes` await an acknowledgement. */
+  #isTransferring(bytes: number): boolean {
     const progress = this.#init.progress();
-    return progress !== null && (progress.isReceiving || progress.pendingBytes > transferBytes);
+    return progress !== null && (progress.isReceiving || progress.pendingBytes > bytes);
   }
 
   /** Adapts to the remote host's minor version, and returns the argument for `Link.setPeer`. */
@@ -191,7 +191,7 @@ export class KeepAlive {
     if (this.#unansweredSince === null) return false;
     const isLongSilent = now - this.#lastReceived > longSilenceMs;
     const timeoutMs = this.#deadline(isLongSilent && this.#awaitsServer ? idleTimeoutMs : silenceTimeoutMs);
-    return now - this.#unansweredSince > timeoutMs && (isLongSilent || !this.#isTransferring);
+    return now - this.#unansweredSince > timeoutMs && (isLongSilent || !this.#isTransferring(transferBytes));
   }
 
   #isPingDue(now: number): boolean {
@@ -203,7 +203,7 @@ export class KeepAlive {
     if (this.#needsFrames) return silentMs > pingAfterMs || now - this.#lastSent > pingAfterMs;
     if (silentMs <= pingAfterMs) return false;
     const isAwaited = now - (this.#unansweredSince ?? now) >= responseMs;
-    return end === null || isAwaited || silentMs > idlePingAfterMs[end] || this.#isTransferring;
+    return end === null || isAwaited || silentMs > idlePingAfterMs[end] || this.#isTransferring(0);
   }
 
   /** Extends a deadline on a link with long round trips. */

@@ -46,6 +46,9 @@ const longestRetryMs = 15_000;
  */
 const refusedRetryMs = 30_000;
 
+/** Up to this many unacknowledged bytes are cheap to send again. A few small commands add up to that. */
+const maxRepeatedBytes = 8192;
+
 /** The limit of `MeshPeer.#slowness`. */
 const maxSlowness = 8;
 
@@ -270,9 +273,10 @@ export class MeshPeer {
     return this.#isLinked && this.#probe?.isPending !== true;
   }
 
+  /** Whether a new link would have to repeat a transfer that is worth waiting for. */
   get isTransferring(): boolean {
     const progress = this.#linked?.kind === 'tab' ? null : this.link?.progress();
-    return progress?.isReceiving === true || (progress?.pendingBytes ?? 0) > 0;
+    return progress?.isReceiving === true || (progress?.pendingBytes ?? 0) > maxRepeatedBytes;
   }
 
   /** Probes the link, or redials without waiting for the backoff if there is none. */
