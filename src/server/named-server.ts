@@ -56,7 +56,6 @@ export class NamedServer {
   readonly #holds = new Set<{ readonly end: () => void }>();
   /** The functions that end the connections which do not keep this name open. */
   readonly #passive = new Set<{ readonly end: () => void }>();
-  readonly #delays = new Set<{ readonly isBusy: () => boolean }>();
   readonly #hook: OpenHook | null;
   #usedAt = Number.NEGATIVE_INFINITY;
   #closingCore: Promise<void> | null = null;
@@ -151,16 +150,6 @@ export class NamedServer {
     return () => void this.#passive.delete(passive);
   }
 
-  /**
-   * Keeps an unused name open, and its `onOpen` running, while `isBusy` returns true. It is called about once per
-   * second. Returns a function that removes the check.
-   */
-  delayRelease(isBusy: () => boolean): () => void {
-    const delay = { isBusy };
-    this.#delays.add(delay);
-    return () => void this.#delays.delete(delay);
-  }
-
   /** Starts `onOpen`, which then runs until the name is unused. Call it when a page or a backend connects. */
   activate(): void {
     this.#hook?.setActive(true);
@@ -190,8 +179,7 @@ export class NamedServer {
 
   /** Returns whether nothing but the caller's `holds` connections needs the name: no call, backend or lagging feed. */
   isHeldOnlyBy(holds: number): boolean {
-    if (this.#holds.size > holds) return false;
-    return this.#hook?.isFailing !== true && ![...this.#delays].some(({ isBusy }) => isBusy());
+    return this.#holds.size <= holds && this.#hook?.isFailing !== true;
   }
 
   /** Ends `onOpen` and unloads the groups. Connections stay open, because a transfer of leadership needs them. */

@@ -79,19 +79,18 @@ test('applies pending commands once when the name is closed and reopened, and st
   expect((await server.flotilla.open(board)).state).toEqual([]);
 });
 
-test('the groups of onOpen do not keep their name open, but other handles and a delay do', async () => {
+test('the groups of onOpen do not keep their name open, but other handles do', async () => {
   const stopped = vi.fn();
   const server: Mounted = await mount({
     closeAfterMs: 100,
     onOpen: async (name) => (await server.flotilla.open({ name, machine: list })).on('stopped', stopped),
   });
   const group = await server.flotilla.open(board);
-  const isBusy = vi.fn(() => true);
-  namesOf(server).find('board')?.delayRelease(isBusy);
-  group.close();
-  await vi.waitFor(() => expect(isBusy).toHaveBeenCalled(), polling);
+  // Three checks of whether the name is unused take longer than `closeAfterMs`.
+  const checks = vi.spyOn(namesOf(server).find('board') ?? expect.fail(), 'tick');
+  await vi.waitFor(() => expect(checks.mock.calls.length).toBeGreaterThan(2), polling);
   expect(stopped).not.toHaveBeenCalled();
-  isBusy.mockReturnValue(false);
+  group.close();
   await vi.waitFor(() => expect(namesOf(server).find('board')).toBeNull(), polling);
   expect(stopped).toHaveBeenCalledOnce();
   expect(await namesOf(server).store.activeNames()).toEqual([]);
