@@ -1,4 +1,5 @@
 /** Compresses and decompresses gzip data with the platform's streams, for snapshot chunks and backup files. */
+import { concatenate } from './concatenate.ts';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
@@ -41,16 +42,10 @@ export class ExpandsTooMuch extends RangeError {
   override readonly name = 'ExpandsTooMuch';
 }
 
-export async function concatenate(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const all: Uint8Array[] = [];
   for await (const chunk of chunks) all.push(chunk);
-  const result = new Uint8Array(all.reduce((sum, { byteLength }) => sum + byteLength, 0));
-  let offset = 0;
-  for (const chunk of all) {
-    result.set(chunk, offset);
-    offset += chunk.byteLength;
-  }
-  return result;
+  return concatenate(all);
 }
 
 async function* sliced(chunks: Chunks): AsyncGenerator<Uint8Array> {

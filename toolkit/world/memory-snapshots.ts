@@ -1,5 +1,6 @@
 /** The snapshots of an in-memory store: the retained ones, and those being staged chunk by chunk. */
 import type { Snapshot } from '../../src/core/types.ts';
+import { concatenate } from '../../src/encoding/concatenate.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { SnapshotName, SnapshotPart } from '../../src/storage/storage.ts';
@@ -99,12 +100,5 @@ function length(parts: readonly Uint8Array[]): number {
 
 function concatenated(parts: readonly Uint8Array[]): Uint8Array {
   const [first] = parts;
-  if (first !== undefined && parts.length === 1) return first;
-  const all = new Uint8Array(length(parts));
-  let offset = 0;
-  for (const part of parts) {
-    all.set(part, offset);
-    offset += part.byteLength;
-  }
-  return all;
+  return first !== undefined && parts.length === 1 ? first : concatenate(parts);
 }

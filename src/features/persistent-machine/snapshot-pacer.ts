@@ -2,6 +2,7 @@
  * Bounds the log of a persistent machine, which is held in memory until a snapshot covers it. Otherwise it could
  * grow as large as the state, or faster than a snapshot is stored.
  */
+import { concatenate } from '../../encoding/concatenate.ts';
 import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
 
 /** A snapshot is stored at least this many times as fast as commands arrive, so the log grows by an eighth of it. */
@@ -42,21 +43,11 @@ export class SnapshotPacer {
     for (const part of splitIntoChunks(sections, partBytes)) {
       const wanted = Math.min(Math.max(minWriteBytes, minLead * this.#sinceWrite), maxWriteBytes);
       if (parts.push(part) * partBytes < wanted) continue;
-      const chunk = joined(parts);
+      const chunk = concatenate(parts);
       parts = [];
       this.#sinceWrite = 0;
       yield chunk;
     }
-    if (parts.length > 0) yield joined(parts);
+    if (parts.length > 0) yield concatenate(parts);
   }
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, { byteLength }) => sum + byteLength, 0));
-  let offset = 0;
-  for (const part of parts) {
-    whole.set(part, offset);
-    offset += part.byteLength;
-  }
-  return whole;
 }

@@ -3,7 +3,7 @@
  * is compressed by itself, so that a transfer can resume at any chunk and with any sender. Compression is asynchronous,
  * so in both directions the later messages of the bulk lane wait, which preserves their order. Control messages do not.
  */
-import { concatenate, gunzip, gzip } from '../../encoding/gzip.ts';
+import { gunzip, gzip, readAll } from '../../encoding/gzip.ts';
 import type { FrameSize } from '../../group/metrics.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AdmittedLink, LinkChannel } from '../../host/group-links.ts';
@@ -72,7 +72,7 @@ export class CompressedChannel implements LinkChannel {
   async #compress(frame: Uint8Array, outgoing: Outgoing): Promise<void> {
     const { link, admission } = this.#peer;
     const { record, member } = this.#replica;
-    const data = await concatenate(gzip([frame])).catch(() => frame);
+    const data = await readAll(gzip([frame])).catch(() => frame);
     const route = { from: member.id, to: admission.member };
     const compressed = link.encode(record.group, { kind: 'Compression', ...route, step: 'chunk', data });
     outgoing.frame = compressed.byteLength < frame.byteLength ? compressed : frame;
@@ -136,7 +136,7 @@ export class CompressedChannel implements LinkChannel {
   }
 
   async #chunkIn(data: Uint8Array): Promise<GroupMessage> {
-    const frame = this.#peer.link.decode(await concatenate(gunzip([data], maxFrameBytes)));
+    const frame = this.#peer.link.decode(await readAll(gunzip([data], maxFrameBytes)));
     if (frame?.group === this.#replica.record.group && isSnapshotChunk(frame.message)) return frame.message;
     throw new RangeError('it contains another kind of frame');
   }

@@ -5,6 +5,7 @@
  *     message   0xf1, flags (16 = this format, 1 = first of a packet, 2 = last), sender (8 bytes), data, CRC-32C
  */
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
+import { concatenate } from '../../encoding/concatenate.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 
 /** The sending side of a channel, which the application supplies. */
@@ -239,13 +240,7 @@ export class PacketChannel {
     }
     if ((flags & last) === 0) return null;
     this.forget(sender);
-    const packet = new Uint8Array(parts.reduce((sum, { byteLength }) => sum + byteLength, 0));
-    let offset = 0;
-    for (const part of parts) {
-      packet.set(part, offset);
-      offset += part.byteLength;
-    }
-    return packet;
+    return concatenate(parts);
   }
 
   /** Discards the incomplete packet of a sender. */

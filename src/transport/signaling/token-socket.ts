@@ -1,7 +1,7 @@
 /** Opens a signaling WebSocket that carries the application's access token. `Mesh` loads this file on demand. */
 import type { Timers } from '../timers.ts';
 import type { TokenOptions } from '../transport.ts';
-import { askToken, tokenFor, withQueryToken } from './access-token.ts';
+import { askToken, fitsSubprotocol, tokenFor, withQueryToken } from './access-token.ts';
 import type { WebSocketFactory } from './signaling-client.ts';
 
 /** Stands in for a WebSocket that cannot be opened before the token is known. */
@@ -18,9 +18,6 @@ export interface TokenSocketDeps {
   readonly openWebSocket: WebSocketFactory;
   readonly timers: Timers;
 }
-
-/** The characters of a subprotocol (RFC 6455, 4.1). They include those of a JWT and of base64url. */
-const subprotocol = /^[\w!#$%&'*+.^`|~-]+$/;
 
 /**
  * Gets a token, opens the socket, and connects `pending` to it.
@@ -54,7 +51,7 @@ export async function dialWithToken(
   let socket: WebSocket;
   if (token === undefined) socket = openWebSocket(url);
   // Proxies log URLs, but not headers. The server echoes the first subprotocol, so that is not the token.
-  else if (subprotocol.test(token)) socket = openWebSocket(url, ['flotilla', `bearer.${token}`]);
+  else if (fitsSubprotocol(token)) socket = openWebSocket(url, ['flotilla', `bearer.${token}`]);
   else socket = openWebSocket(withQueryToken(url, token));
   socket.binaryType = 'arraybuffer';
   socket.onmessage = (event) => pending.onmessage?.(event);
