@@ -53,7 +53,8 @@ export type { GroupStateDigest, LogEntry, MemberStatus } from './member/member-s
 export type { PeerStatus } from './member/peer-reports.ts';
 export type { CallOptions } from './group/calls.ts';
 export type { CommandsOptions } from './group/committed-commands.ts';
-export type { Group, GroupEvents, RecoverOptions, SelectOptions } from './group/group.ts';
+export type { GroupEvents } from './group/group-events.ts';
+export type { Group, RecoverOptions, SelectOptions } from './group/group.ts';
 export type { OneTabContext, OneTabJob } from './group/one-tab-jobs.ts';
 export type { ReadableStore } from './observable.ts';
 export type { Cause } from './group/cause.ts';

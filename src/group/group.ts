@@ -10,67 +10,27 @@ import { isMember } from '../core/configuration.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
-import type { MachineDefinition } from '../machine/machine.ts';
 import type { GroupStateDigest, LogEntry } from '../member/member-status.ts';
 import type { Member } from '../member/member.ts';
 import type { RestoredProposal } from '../member/proposal.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
 import { whenLoaded } from '../on-demand.ts';
 import type { Presence } from './presence.ts';
-import type { GroupDiagnosis, TransportDiagnosis } from '../transport/transport.ts';
+import type { GroupDiagnosis } from '../transport/transport.ts';
 import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessAborted } from './calls.ts';
-import type { Cause, Connectivity } from './cause.ts';
+import type { Cause } from './cause.ts';
 import { Closable } from './closable.ts';
 import { type CommandsOptions, iterateCommands } from './committed-commands.ts';
-import type { LoadGroupCode } from './load-group-code.ts';
+import type { GroupEvents } from './group-events.ts';
+import type { GroupCapabilities, GroupInit, GroupOwner } from './group-init.ts';
 import { Members } from './members.ts';
 import type { OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
 import type { GroupMetrics } from './metrics.ts';
-import { type CommandOptions, type LoadUpgrade, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
+import { type CommandOptions, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
 import type { Invites, Me, People } from './people.ts';
-import {
-  groupStatus,
-  type GroupStatus,
-  signalingStatus,
-  type StatusOverride,
-  type WaitingListener,
-  whyWaiting,
-} from './status.ts';
-
-/** The events of `group.on`, with the value that each listener receives. */
-export interface GroupEvents<State, Command, Result> {
-  /** `group.state` has changed. */
-  state: State;
-  /** `group.optimistic` has changed. */
-  optimistic: State;
-  /** `group.pending` has changed. */
-  pending: readonly PendingCommand<Command, Result>[];
-  /** `group.status()` returns a new object. Its fields may all be unchanged. */
-  status: GroupStatus;
-  /**
-   * A second history exists that will not be merged with this one. ROOM_CONFLICT: another group was created under the
-   * same room name. RECOVERED_TWICE: the group was force-recovered on both sides of a partition. COPIED: this browser's
-   * store was cloned or rolled back, and holds commands that the group lacks.
-   */
-  conflict: RaftError;
-  /**
-   * This tab has halted: it no longer applies commands, so `state` stops updating. The code is UPGRADE_REQUIRED,
-   * MACHINE_EXHAUSTED or DIVERGED. Ask the user to reload the page. Also available as `status().member.outgrown`. Two
-   * cases are temporary: MIGRATION_FAILED ends when `migrate` succeeds again, and a DIVERGED that stored data caused
-   * ends when the group's state has been loaded.
-   */
-  outgrown: RaftError;
-  /** This member has stopped; the error gives the reason. No further events follow. */
-  stopped: RaftError;
-  /**
-   * A Raft trace event of this tab's member: elections, votes, messages, log entries and the reasons for its decisions.
-   * The first event carries the full Raft state. Intended for tooling; `eventRecord` in `flotilla/devtools` converts an
-   * event to plain data.
-   */
-  trace: TraceEvent;
-}
+import { groupStatus, type GroupStatus, signalingStatus, type WaitingListener, whyWaiting } from './status.ts';
 
 /** Options of `group.select`. */
 export interface SelectOptions<Part> {
@@ -83,35 +43,6 @@ export interface SelectOptions<Part> {
 const validateSelectOptions = callOptions<SelectOptions<unknown>>({ isEqual: validateFunction, optimistic: flag });
 const validateName = text(200);
 const validateCount = validator('a number of entries', (given) => typeof given === 'number' && given >= 0);
-
-/** The fields of `GroupStatus` that do not come from the replica. */
-export type OwnerStatus = Connectivity & Pick<GroupStatus, 'server' | 'storage'> & StatusOverride;
-
-/** The host's side of an open group. */
-export interface GroupOwner {
-  status(): OwnerStatus;
-  /** Called after each change of the state or the status. */
-  changed(): void;
-  /** Called for each proposed command. */
-  proposed(): void;
-  sinceLeaderContact(): number | null;
-  diagnose(): Promise<TransportDiagnosis>;
-  rename(name: string): Promise<void>;
-}
-
-/** The members of `Group` that features implement. */
-export interface GroupCapabilities<Value> {
-  readonly presence: Presence<Value>;
-  /** Null if the machine does not define `may`. */
-  readonly accessControl: { readonly me: Me | null; readonly people: People; readonly invites: Invites } | null;
-  invite(): string;
-  readOnlyInvite(): string;
-  setFindable(isFindable: boolean): Promise<void>;
-  recover(): Promise<void>;
-  snapshot(options: CallOptions): Promise<Index>;
-  readonly loadUpgrade: LoadUpgrade;
-  readonly loadCode: LoadGroupCode;
-}
 
 /** Options of `group.recover`. */
 export interface RecoverOptions {
@@ -128,15 +59,6 @@ const validateRecoverOptions = callOptions<RecoverOptions>(
   },
   'acceptDataLoss',
 );
-
-export interface GroupInit<State, Command, Result, Value> {
-  readonly id: GroupId;
-  readonly clock: Clock;
-  readonly machine: MachineDefinition<State, Command, Result>;
-  readonly replica: Replica<State, Command, Result>;
-  readonly capabilities: GroupCapabilities<Value>;
-  readonly owner: GroupOwner;
-}
 
 /**
  * A replicated state machine, open in this tab or process. Read `state`, change it with `propose`, and observe it with

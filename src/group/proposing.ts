@@ -10,6 +10,7 @@ import { RaftError } from '../errors.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { convertPayload } from '../machine/command-conversion.ts';
 import { decodeCommand, maxMinimum } from '../machine/log-command.ts';
+import type { OnDemand } from '../on-demand.ts';
 import { mergeByTime, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
 import type { Member } from '../member/member.ts';
 import { type Cancellation, type CallOptions, callValidators, type Calls } from './calls.ts';
@@ -67,7 +68,7 @@ interface PendingFields<Result> {
 }
 
 /** Returns the class that runs an upgrade. A page downloads it first. */
-export type LoadUpgrade = () => typeof Upgrade | Promise<typeof Upgrade>;
+export type LoadUpgrade = OnDemand<typeof Upgrade>;
 
 export interface ProposingInit<Command, Result> {
   readonly loadUpgrade: LoadUpgrade;

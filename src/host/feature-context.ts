@@ -3,7 +3,7 @@
  * platform passes it to its `Host`.
  */
 import type { NodeId } from '../core/types.ts';
-import type { GroupCapabilities } from '../group/group.ts';
+import type { GroupCapabilities } from '../group/group-init.ts';
 import type { Invite } from '../identity/invite.ts';
 import type { GroupId, RandomBytes } from '../ids.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';

@@ -3,7 +3,8 @@
  * features, and never names one. `feature-context.ts` has the other direction: what the base offers to a feature.
  */
 import type { RaftError } from '../errors.ts';
-import type { Group, OwnerStatus } from '../group/group.ts';
+import type { OwnerStatus } from '../group/group-init.ts';
+import type { Group } from '../group/group.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
 import type { Invite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';

@@ -1,0 +1,52 @@
+/** What the host and its features supply to a `Group`. */
+import type { Clock } from '../clock.ts';
+import type { Index } from '../core/types.ts';
+import type { GroupId } from '../ids.ts';
+import type { MachineDefinition } from '../machine/machine.ts';
+import type { TransportDiagnosis } from '../transport/transport.ts';
+import type { CallOptions } from './calls.ts';
+import type { Connectivity } from './cause.ts';
+import type { LoadGroupCode } from './load-group-code.ts';
+import type { Invites, Me, People } from './people.ts';
+import type { Presence } from './presence.ts';
+import type { LoadUpgrade } from './proposing.ts';
+import type { Replica } from './replica.ts';
+import type { GroupStatus, StatusOverride } from './status.ts';
+
+/** The fields of `GroupStatus` that do not come from the replica. */
+export type OwnerStatus = Connectivity & Pick<GroupStatus, 'server' | 'storage'> & StatusOverride;
+
+/** The host's side of an open group. */
+export interface GroupOwner {
+  status(): OwnerStatus;
+  /** Called after each change of the state or the status. */
+  changed(): void;
+  /** Called for each proposed command. */
+  proposed(): void;
+  sinceLeaderContact(): number | null;
+  diagnose(): Promise<TransportDiagnosis>;
+  rename(name: string): Promise<void>;
+}
+
+/** The members of `Group` that features implement. */
+export interface GroupCapabilities<Value> {
+  readonly presence: Presence<Value>;
+  /** Null if the machine does not define `may`. */
+  readonly accessControl: { readonly me: Me | null; readonly people: People; readonly invites: Invites } | null;
+  invite(): string;
+  readOnlyInvite(): string;
+  setFindable(isFindable: boolean): Promise<void>;
+  recover(): Promise<void>;
+  snapshot(options: CallOptions): Promise<Index>;
+  readonly loadUpgrade: LoadUpgrade;
+  readonly loadCode: LoadGroupCode;
+}
+
+export interface GroupInit<State, Command, Result, Value> {
+  readonly id: GroupId;
+  readonly clock: Clock;
+  readonly machine: MachineDefinition<State, Command, Result>;
+  readonly replica: Replica<State, Command, Result>;
+  readonly capabilities: GroupCapabilities<Value>;
+  readonly owner: GroupOwner;
+}
