@@ -251,7 +251,7 @@ test("a booking can be cancelled from the user's second device or by an owner, b
   await expect(ben.getByText('0 of 40 seats are sold.')).toBeVisible();
 });
 
-test('the chat shows left-to-right and right-to-left text, and turns an https URL into a link but not a javascript: URL', async ({
+test('the chat shows left-to-right and right-to-left text, and turns an https URL into a link but not a javascript: URL @long', async ({
   openTab,
   demo,
   signaling,

@@ -69,14 +69,14 @@ test("authorize gets the cookies of the server's own origin", async ({ page, har
   expect([...application.seen]).toEqual(['GET session=ann', 'POST session=ann']);
 });
 
-test('authorize gets the cookies of an allowed origin', async ({ page, harness, profile }) => {
+test('authorize gets the cookies of an allowed origin @long', async ({ page, harness, profile }) => {
   await using application = await startApplication(harness, profile, { allowedOrigins: [new URL(harness).origin] });
   await create(page, harness, application.address);
   await untilKept(page);
   expect([...application.seen]).toEqual(['GET session=ann', 'POST session=ann']);
 });
 
-test('authorize gets the token of another origin, but not its cookies', async ({ page, harness, profile }) => {
+test('authorize gets the token of another origin, but not its cookies @long', async ({ page, harness, profile }) => {
   await using application = await startApplication(harness, profile);
   await create(page, harness, application.address);
   await expect.poll(() => application.log.join()).toContain('add its origin to `allowedOrigins`');
@@ -85,7 +85,7 @@ test('authorize gets the token of another origin, but not its cookies', async ({
   expect([...application.seen]).toEqual(['GET', 'GET Bearer sesame', 'POST Bearer sesame']);
 });
 
-test('a page registers with a server that accepts no cookies from it', async ({ page, harness, profile }) => {
+test('a page registers with a server that accepts no cookies from it @long', async ({ page, harness, profile }) => {
   await using application = await startApplication(harness, profile, {}, true);
   await create(page, harness, application.address);
   await untilKept(page);

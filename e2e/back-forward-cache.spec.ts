@@ -31,7 +31,7 @@ async function leave(page: Page): Promise<() => Promise<void>> {
   };
 }
 
-test('a page restored from the back-forward cache keeps working, and its in-flight command resolves', async ({
+test('a page restored from the back-forward cache keeps working, and its in-flight command resolves @long', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 2, isolation: 'none' });

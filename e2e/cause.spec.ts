@@ -26,7 +26,7 @@ async function inviteOf(page: Page): Promise<string> {
   return page.url();
 }
 
-test('a joining page shows a progress bar until the state has loaded', async ({
+test('a joining page shows a progress bar until the state has loaded @long', async ({
   page: guest,
   demo,
   openTab,

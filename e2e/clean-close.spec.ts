@@ -14,7 +14,7 @@ declare const options: Options;
 const storedCommit = (page: Page): Promise<number | undefined> =>
   page.evaluate(async () => (await flotilla.inspectStorage())[0]?.hardState?.commit);
 
-test('D14 a reload right after a commit keeps the commit index', async ({ cluster, lists }) => {
+test('D14 a reload right after a commit keeps the commit index @long', async ({ cluster, lists }) => {
   const group = await cluster({ members: 1, isolation: 'browser', ...lists({ autopilot: false }) });
   const { page } = await group.join();
   const loaded = page.waitForEvent('load');
@@ -29,7 +29,7 @@ test('D14 a reload right after a commit keeps the commit index', async ({ cluste
   expect(await storedCommit(page)).toBe(await page.evaluate(() => Number(sessionStorage.getItem('applied'))));
 });
 
-test('D14 an export right after a commit includes that commit, from both the primary tab and a secondary tab', async ({
+test('D14 an export right after a commit includes that commit, from both the primary tab and a secondary tab @long', async ({
   cluster,
   lists,
 }) => {

@@ -228,7 +228,7 @@ test('with one browser per member, killing a browser leaves the other member ope
   await expect(group).toAgree();
 });
 
-test('a member can join with a different invite, and an error thrown in a page keeps its code and outcome', async ({
+test('a member can join with a different invite, and an error thrown in a page keeps its code and outcome @long', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 1 });

@@ -147,7 +147,7 @@ test('large and concurrent commands are replicated intact, and tabs reconnect af
   });
 });
 
-test("with `member: 'tab'` each tab is a separate member, and a duplicated tab cannot open the original's store", async ({
+test("with `member: 'tab'` each tab is a separate member, and a duplicated tab cannot open the original's store @long", async ({
   cluster,
   lists,
 }) => {

@@ -23,7 +23,7 @@ async function write(page: Page | Frame, value: number): Promise<unknown> {
 /** A signaling address at which no server listens. */
 const nowhere = encodeURIComponent('ws://127.0.0.1:9');
 
-test('without WebRTC, the tabs of a browser share a group, even while offline', async ({ cluster, harness }) => {
+test('without WebRTC, the tabs of a browser share a group, even while offline @long', async ({ cluster, harness }) => {
   const group = await cluster({
     members: 2,
     isolation: 'none',
@@ -52,7 +52,7 @@ test('without WebRTC or a reachable signaling server, the tabs of a browser shar
   }
 });
 
-test('a page whose network chunk fails to load still commits, and connects to other tabs once the chunk loads', async ({
+test('a page whose network chunk fails to load still commits, and connects to other tabs once the chunk loads @long', async ({
   browserContext,
   harness,
 }) => {

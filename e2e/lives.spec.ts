@@ -128,7 +128,7 @@ test('a new member can write although the creator leaves right after sending it 
   }
 });
 
-test('after the tabs of one browser close one by one, a new tab has the full state and can write', async ({
+test('after the tabs of one browser close one by one, a new tab has the full state and can write @long', async ({
   cluster,
   lists,
 }) => {

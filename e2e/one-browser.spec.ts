@@ -12,7 +12,7 @@ declare const options: Options;
 const idIn = (tab: ListMember) => tab.evaluate(({ memberId }) => memberId);
 const membersIn = (tab: ListMember) => tab.evaluate(({ members }) => members.list);
 
-test('a stored group can be reopened while another tab of the same origin has a different group open', async ({
+test('a stored group can be reopened while another tab of the same origin has a different group open @long', async ({
   cluster,
   lists,
 }) => {
@@ -79,7 +79,7 @@ test('three tabs share one member, each can read and write, and the state persis
   expect(await next.state()).toEqual(written);
 });
 
-test('tabs that all reload at the same time still share the same single member', async ({ cluster, lists }) => {
+test('tabs that all reload at the same time still share the same single member @long', async ({ cluster, lists }) => {
   const { members: tabs } = await cluster({ members: 3, isolation: 'none', ...lists({ hasServer: false }) });
   const member = await idIn(tabs[0]);
   await tabs[1].propose('before');
@@ -123,7 +123,7 @@ for (const [how, end] of Object.entries(ends)) {
   });
 }
 
-test('another tab takes over when the primary tab freezes, and the frozen tab resumes as a secondary tab', async ({
+test('another tab takes over when the primary tab freezes, and the frozen tab resumes as a secondary tab @long', async ({
   cluster,
   lists,
 }) => {

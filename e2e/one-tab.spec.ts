@@ -37,7 +37,7 @@ test('a single tab can write immediately, shares its state with a second tab, an
   expect(await first.propose('and on')).toBe(4);
 });
 
-test('persistent storage is requested only once, on the first command', async ({ cluster, lists }) => {
+test('persistent storage is requested only once, on the first command @long', async ({ cluster, lists }) => {
   const { enter, ...tabs } = lists({ member: 'tab', hasServer: false });
   const group = await cluster({
     members: 1,

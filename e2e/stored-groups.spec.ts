@@ -23,7 +23,7 @@ const backUp = (member: ListMember): Promise<Uint8Array<ArrayBuffer>> =>
 const lookInto = ({ page }: ListMember, file: Uint8Array<ArrayBuffer>): Promise<StoreReport> =>
   page.evaluate((bytes) => flotilla.inspectStoreFile(new Blob([bytes])), file);
 
-test('an exported store can be inspected and imported in another browser after the original site data is cleared', async ({
+test('an exported store can be inspected and imported in another browser after the original site data is cleared @long', async ({
   cluster,
   lists,
 }) => {
@@ -97,7 +97,10 @@ async function steal(victim: ListMember): Promise<string | null> {
   return number;
 }
 
-test('a stolen lock stops the member at once, and the next tab takes over its store', async ({ cluster, lists }) => {
+test('a stolen lock stops the member at once, and the next tab takes over its store @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 1, isolation: 'none', ...lists({ member: 'tab' }) });
   const [victim] = group.members;
   await victim.propose('before');
@@ -109,7 +112,10 @@ test('a stolen lock stops the member at once, and the next tab takes over its st
   await expect.poll(() => next.state()).toEqual(['before']);
 });
 
-test('a frozen page whose lock was stolen stops when it wakes, and writes nothing', async ({ cluster, lists }) => {
+test('a frozen page whose lock was stolen stops when it wakes, and writes nothing @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 1, isolation: 'none', ...lists({ member: 'tab' }) });
   const [victim] = group.members;
   await victim.propose('before');
@@ -131,7 +137,7 @@ test('D12 relaxed durability is shown in the status', async ({ cluster, lists })
   expect((await members[0].status()).member.durability).toBe('relaxed');
 });
 
-test('a member that exceeds its storage quota stops with QUOTA_EXCEEDED, and the others keep committing', async ({
+test('a member that exceeds its storage quota stops with QUOTA_EXCEEDED, and the others keep committing @long', async ({
   cluster,
   lists,
 }) => {

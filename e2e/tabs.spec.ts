@@ -83,7 +83,7 @@ test.describe('tabs without a signaling server', () => {
     });
   });
 
-  test('a duplicated tab gets its own host identity and joins as another member', async ({ cluster, lists }) => {
+  test('a duplicated tab gets its own host identity and joins as another member @long', async ({ cluster, lists }) => {
     const tabs = lists({ member: 'tab', hasServer: false });
     const group = await cluster({ members: 1, isolation: 'none', ...tabs });
     const [first] = group.members;

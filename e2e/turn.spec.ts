@@ -83,7 +83,7 @@ function expectRelayed(peers: readonly PeerDiagnosis[], count: number): void {
   }
 }
 
-test('two tabs and a Node member form a group through a TURN server only @webrtc', async ({ cluster, lists }) => {
+test('two tabs and a Node member form a group through a TURN server only @webrtc @long', async ({ cluster, lists }) => {
   test.skip(!isInstalled, 'coturn is not installed: apt-get install coturn');
   const turn = await startTurn();
   try {

@@ -3,7 +3,7 @@ import type { HistogramReading } from '../src/index.ts';
 import { prometheusText } from '../src/node/prometheus.ts';
 import { expect, test } from './fixtures.ts';
 
-test('the machine upgrades once a majority has the new code, and an old tab gets UPGRADE_REQUIRED until it reloads', async ({
+test('the machine upgrades once a majority has the new code, and an old tab gets UPGRADE_REQUIRED until it reloads @long', async ({
   cluster,
   lists,
 }) => {
@@ -47,7 +47,7 @@ test('the machine upgrades once a majority has the new code, and an old tab gets
 /** The mean, in milliseconds. */
 const mean = ({ sum, count }: HistogramReading): number => sum / count;
 
-test('metrics count commits exactly, and the latencies of the stages add up to the commit latency', async ({
+test('metrics count commits exactly, and the latencies of the stages add up to the commit latency @long', async ({
   cluster,
   lists,
 }) => {

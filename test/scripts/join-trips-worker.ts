@@ -1,6 +1,6 @@
 /**
- * The worker thread of `join-trips.test.ts`. It plays a visit with real hosts and a real server in virtual time, on a
- * network where any two computers are the same round trip apart, and reports the duration in round trips.
+ * The worker thread of `join-trips.long.test.ts`. It plays a visit with real hosts and a real server in virtual time,
+ * on a network where any two computers are the same round trip apart, and reports the duration in round trips.
  */
 import { parentPort } from 'node:worker_threads';
 import type { Group } from '../../src/group/group.ts';

@@ -3,18 +3,19 @@ import { runSeeds, seedsFrom } from '../../scripts/simulate-server/pool.ts';
 import { coverageGaps, seedsForCoverage, seedsForRareOutcomes } from '../../toolkit/server-simulation/coverage.ts';
 import { firstBackendSeed } from '../../toolkit/server-simulation/plan.ts';
 import type { RunResult } from '../../toolkit/server-simulation/report.ts';
+import { cases } from '../cases.ts';
 
 describe('the server simulation', () => {
   test(
-    'violates no invariant for eight seeds, and repeats a seed exactly after other runs',
+    'violates no invariant for the first seeds, and repeats a seed exactly after other runs',
     { timeout: 180_000 },
     async () => {
-      const results = await runSeeds([...seedsFrom(1, 8), 1, 2], { workers: 1 });
+      const results = await runSeeds([...seedsFrom(1, cases(8)), 1, 2], { workers: 1 });
       expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
       expect(coverageGaps(results)).toEqual([]);
       const hashes = results.map(({ hash }) => hash);
       expect(hashes.slice(-2)).toEqual(hashes.slice(0, 2));
-      expect(new Set(hashes).size).toBe(8);
+      expect(new Set(hashes).size).toBe(cases(8));
     },
   );
 

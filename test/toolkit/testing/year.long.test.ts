@@ -1,7 +1,8 @@
 /**
  * Tests the multi-week simulation of `npm run simulate`, and that it detects host rules that are disabled one at a
  * time. Each row ends with a seed that detects its mutant. The following seeds are tried too, in case a change alters
- * that seed's run. Mutants of the cloned-store rules that need fewer users are in `test/host/copies-chaos.test.ts`.
+ * that seed's run. Mutants of the cloned-store rules that need fewer users are in
+ * `test/host/copies-chaos.long.test.ts`.
  */
 import { expect, test } from 'vitest';
 import { hostMutants } from '../../../toolkit/testing/year/mutants.ts';
