@@ -26,7 +26,9 @@ test('D14 a reload right after a commit keeps the commit index @long', async ({ 
   });
   await loaded;
   await page.waitForFunction(() => 'flotilla' in globalThis);
-  expect(await storedCommit(page)).toBe(await page.evaluate(() => Number(sessionStorage.getItem('applied'))));
+  // The write of the unloaded page can still be under way.
+  const applied = await page.evaluate(() => Number(sessionStorage.getItem('applied')));
+  await expect.poll(() => storedCommit(page)).toBe(applied);
 });
 
 test('D14 an export right after a commit includes that commit, from both the primary tab and a secondary tab @long', async ({
