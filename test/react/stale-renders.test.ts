@@ -3,7 +3,8 @@ import { act, Activity, createElement, Fragment, type ReactNode, StrictMode, use
 import { createRoot } from 'react-dom/client';
 import { describe, expect, test, vi } from 'vitest';
 import { GroupProvider, useOpenGroup, useReplicated } from '../../src/react/index.ts';
-import { list, type List, listCalled, Tabs } from '../host/tabs.ts';
+import { RecordingLogger } from '../features/logging/recording-logger.ts';
+import { list, type List, listCalled, signalingUrl, Tabs } from '../host/tabs.ts';
 import { collectWarnings } from '../warnings.ts';
 
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
@@ -78,6 +79,35 @@ describe.each([
     await show({ name: 'garden' });
     await show({ name: 'garden', machine: listCalled('list') });
     expect(warnings).toEqual([expect.stringMatching(/`name`.*`key`/), expect.stringMatching(/`machine`.*reload/)]);
+  });
+
+  test('useOpenGroup logs one group, from mount to unmount, to the `logger` option', async () => {
+    const [warnings, tabs, logger] = [collectWarnings(), new Tabs(), new RecordingLogger()];
+    const host = tabs.open(0);
+    const openings: Promise<List>[] = [];
+    function App(): ReactNode {
+      useOpenGroup(
+        (options) => {
+          const opening = host.create(list, signalingUrl, options);
+          openings.push(opening);
+          return opening;
+        },
+        { logger },
+      );
+      return null;
+    }
+    const render = newRenderer();
+    await render(createElement(Mode, null, createElement(App)));
+    await act(() => tabs.opened(Promise.all(openings)));
+    await render(createElement(Mode, null, createElement(App)));
+    await render(null);
+    await tabs.until(() => logger.names.includes('group.closed'), 'the group to close');
+    expect(logger.names.filter((name) => name.startsWith('group.'))).toEqual([
+      'group.opened',
+      'group.ready',
+      'group.closed',
+    ]);
+    expect(warnings).toEqual([]);
   });
 
   test('useReplicated does not keep the value of the previous group', async () => {
