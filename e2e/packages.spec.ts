@@ -70,7 +70,7 @@ function install(name: string, ...dependencies: readonly string[]): string {
 /** Compiler options that omit the DOM types and also check the declaration files of libraries. */
 const forNode = '--strict --target es2022 --lib es2022 --types node --skipLibCheck false'.split(' ');
 
-test('the packed packages provide the entry points, both CLI commands, and a bundle for pages without a bundler', async ({
+test('the packed packages provide the entry points, both CLI commands, and a bundle for pages without a bundler @long', async ({
   browserContext,
 }) => {
   const project = install('packed', 'flotilla', 'flotilla-signaling', '@types/node', '@types/react', 'react');

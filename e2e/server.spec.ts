@@ -61,7 +61,7 @@ async function play(rounds: number, profile: string, harness: string): Promise<v
   }
 }
 
-test('after two browsers write through the server and close together, a third browser can write', ({
+test('after two browsers write through the server and close together, a third browser can write @long', ({
   profile,
   harness,
 }) => play(3, profile, harness));
