@@ -60,22 +60,25 @@ test('in a group of two, the follower becomes leader and keeps writing when the 
   await expect(group).toAgree();
 });
 
-test('writes continue in a group of four when the leader freezes, and later when it crashes @long', async ({
+test('writes continue in a group of four when the leader freezes, and later when the leader crashes @long', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 4 });
-  const [creator, friend] = group.members;
+  const [creator, friend, third, fourth] = group.members;
   expect(await group.untilLeader()).toBe(creator);
   await writingThrough(friend, group, async (writer) => {
     const lid = await creator.freeze();
     await writer.untilWritten(5);
     await lid.undo();
-    // Makes the creator the leader again, so that the crash causes a second failover.
+    // Meanwhile the autopilot may have replaced the creator as a voter. One of the last two is a voter in either case.
+    await group.until('another voter may go', ({ member: { votersToSpare } }) => (votersToSpare ?? 0) > 0);
     const leader = await group.untilLeader();
-    if (leader !== creator) await leader.transferLeadership(creator);
-    expect(await group.untilLeader()).toBe(creator);
+    const { id, members } = (await third.status()).member;
+    const next = members.some((member) => member.id === id && member.kind === 'voter') ? third : fourth;
+    if (leader !== next) await leader.transferLeadership(next);
+    expect(await group.untilLeader()).toBe(next);
     await writer.untilWritten(5);
-    await creator.crash();
+    await next.crash();
   });
 });
 
