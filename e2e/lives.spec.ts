@@ -64,17 +64,20 @@ test('writes continue in a group of four when the leader freezes, and later when
   cluster,
 }) => {
   const group = await cluster({ members: 4 });
-  const [creator, friend, third, fourth] = group.members;
+  const [creator, friend, third] = group.members;
   expect(await group.untilLeader()).toBe(creator);
   await writingThrough(friend, group, async (writer) => {
     const lid = await creator.freeze();
     await writer.untilWritten(5);
     await lid.undo();
-    // Meanwhile the autopilot may have replaced the creator as a voter. One of the last two is a voter in either case.
-    await group.until('another voter may go', ({ member: { votersToSpare } }) => (votersToSpare ?? 0) > 0);
     const leader = await group.untilLeader();
-    const { id, members } = (await third.status()).member;
-    const next = members.some((member) => member.id === id && member.kind === 'voter') ? third : fourth;
+    // Meanwhile the autopilot may have replaced the creator as a voter. These writes commit after any such change.
+    await writer.untilWritten(5);
+    await group.until('another voter may go', ({ member: { votersToSpare } }) => (votersToSpare ?? 0) > 0);
+    const { id } = (await creator.status()).member;
+    const { members } = (await friend.status()).member;
+    // Makes the creator the leader again if it still votes, so that the crash causes a second failover.
+    const next = members.some((member) => member.id === id && member.kind === 'voter') ? creator : third;
     if (leader !== next) await leader.transferLeadership(next);
     expect(await group.untilLeader()).toBe(next);
     await writer.untilWritten(5);
