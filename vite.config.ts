@@ -78,10 +78,7 @@ const config: ViteUserConfig = defineConfig({
       },
       { extends: true, test: { name: 'page', include: ['test/calls/*.test.ts'] } },
       // As with browser tests, `npm test` leaves these out, and CI does not.
-      {
-        extends: true,
-        test: { name: 'long', include: ['test/**/*.long.test.ts'], isolate: false, testTimeout: 180_000 },
-      },
+      { extends: true, test: { name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
     ],
     // For what hangs, not for what is slow: no test is about how fast a machine is.
     testTimeout: 60_000,

@@ -2,7 +2,7 @@
  * Tests groups of browsers with several tabs each, in virtual time. Tabs close, crash, freeze and reopen, so each
  * browser's member moves between tabs while clients use all of them.
  */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { keyValueModel } from '../../../toolkit/linearizability/key-value-model.ts';
 import { checkLinearizable } from '../../../toolkit/linearizability/linearizability.ts';
@@ -25,12 +25,12 @@ const ofTabs: readonly ClusterFault[] = [
   'all killed at once',
 ];
 
-test.each([
+describe.each([
   ['one browser with three tabs', 3, 3],
   ['two browsers with two tabs each', 4, 2],
   ['three browsers with two tabs each', 6, 2],
-])('%s: the history stays linearizable while tabs close, crash and freeze', async (_, members, tabs) => {
-  for (let seed = 1; seed <= 3; seed++) {
+])('%s', (_, members, tabs) => {
+  test.each([1, 2, 3])('the history stays linearizable while tabs close, crash and freeze, seed %i', async (seed) => {
     const safety = new TraceSafety();
     const broken: string[] = [];
     let steps = 0;
@@ -51,5 +51,5 @@ test.each([
     expect(operations).toBeGreaterThan(50);
     expect(checkLinearizable(keyValueModel, history).verdict, `seed ${seed}`).toBe('linearizable');
     await cluster.close();
-  }
+  });
 });
