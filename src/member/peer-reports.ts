@@ -121,9 +121,13 @@ export class PeerReports {
   #adoptedFor: { readonly configuration: Configuration; readonly changes: number } | null = null;
   /** The value of `#clockBase` at the last tick; null before the first. */
   #lastClockBase: number | null = null;
-  /** The cached `majorityVersion`, with the configuration and the value of `changes` for which it was computed. */
-  #majority: { readonly configuration: Configuration; readonly changes: number; readonly version: number } | null =
-    null;
+  /** The cached `majorityVersion`, with the inputs for which it was computed. */
+  #majority: {
+    readonly configuration: Configuration;
+    readonly changes: number;
+    readonly isAlone: boolean;
+    readonly version: number;
+  } | null = null;
   /** How far our wall clock is ahead of the peers' median, in milliseconds; null unless the skew exceeds one minute. */
   clockOffsetMs: number | null = null;
   /** Incremented whenever a link or a peer's report changes, so that `ChangeNotifier` can detect changes of `list`. */
@@ -418,13 +422,22 @@ export class PeerReports {
    * no majority is connected. A disconnected voter supports no version. A log-only voter supports any version that
    * another voter or its backend has. If its release predates access control, it supports only versions without `may`,
    * because those never enable access control (P15).
+   *
+   * A server that may lead two voters alone (W6) does not count the other voter while that is disconnected. It does not
+   * need that voter, and cannot demote it until a page has reported a `voterPolicy`, so its backend would be blocked.
    */
   get majorityVersion(): number {
-    const { configuration } = this.#init.raft;
-    if (this.#majority?.configuration !== configuration || this.#majority.changes !== this.changes) {
-      this.#majority = { configuration, changes: this.changes, version: this.#computeMajorityVersion(configuration) };
+    const { id, raft } = this.#init;
+    const { configuration } = raft;
+    const { changes } = this;
+    const isAlone = this.isAlwaysOn(id) && raft.electsItself;
+    let known = this.#majority;
+    if (known?.configuration !== configuration || known.changes !== changes || known.isAlone !== isAlone) {
+      const voters = configuration.voters.filter((voter) => !isAlone || this.isConnected(voter));
+      const version = this.#computeMajorityVersion({ ...configuration, voters });
+      known = this.#majority = { configuration, changes, isAlone, version };
     }
-    return this.#majority.version;
+    return known.version;
   }
 
   #computeMajorityVersion(configuration: Configuration): number {

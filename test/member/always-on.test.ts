@@ -1,5 +1,5 @@
 /** Log-only members, which run no machine, in a group with members that do. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
 import { Raft } from '../../src/core/raft.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -136,10 +136,11 @@ function peersOf(
   machineVersion: number,
   voterPolicy: VoterPolicy | null,
   withoutPeople: number = anyVersion,
+  raft: Raft = new Raft({ id: server, persistent: emptyState([server, page]), random: seededRandom(1) }),
 ): PeerReports {
   return new PeerReports({
     id,
-    raft: new Raft({ id: server, persistent: emptyState([server, page]), random: seededRandom(1) }),
+    raft,
     machine: { version: 1 },
     machineVersion,
     newestWithoutAccessControl: withoutPeople,
@@ -157,6 +158,20 @@ test('P15 a log-only voter without access-control support blocks the upgrade tha
   expect(ofPage.majorityVersion).toBe(1);
   ofPage.connected(server, anyVersion);
   expect(ofPage.majorityVersion).toBe(2);
+});
+
+test('W6 a server ignores the version of the other voter only if that is offline and the server may lead alone', () => {
+  const self = 'host.server' as NodeId;
+  const raft = new Raft({ id: self, persistent: emptyState([self, page]), random: seededRandom(1) });
+  const electsItself = vi.spyOn(raft, 'electsItself', 'get').mockReturnValue(false);
+  const ofServer = peersOf(self, anyVersion, null, anyVersion, raft);
+  ofServer.connected('host.backend' as NodeId, 2);
+  expect(ofServer.majorityVersion).toBe(0);
+  electsItself.mockReturnValue(true);
+  expect(ofServer.majorityVersion).toBe(2);
+  expect(peersOf(self, 2, null, anyVersion, raft).majorityVersion).toBe(0);
+  ofServer.connected(page, 1);
+  expect(ofServer.majorityVersion).toBe(1);
 });
 
 test.each([

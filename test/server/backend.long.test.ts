@@ -10,7 +10,7 @@ import { newGroupId } from '../../src/storage/new-member.ts';
 import { list } from '../host/tabs.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { until, visitor } from '../node/server-process.ts';
-import { guarded, guardedAt2 } from './backend-machines.ts';
+import { guarded, guardedAt2, listAt } from './backend-machines.ts';
 import { createInPage, mount, type Mounted, polling } from './mounted.ts';
 
 const board = { name: 'board', machine: list };
@@ -114,3 +114,37 @@ test('a lost group is not created again, and a restore brings back its owner and
   expect(await (await (await visitor()).join(guarded, restored.invite)).propose('b')).toBe(2);
   expect((await createInPage(flotilla.address('board'))).status().server?.problem).toMatch(/only group/);
 }, 90_000);
+
+/** Restarts the server without the page that created its group. The page remains one of the two voters. */
+async function restartWithOfflineVoter(...commands: string[]) {
+  const first = await mount({ keepVote: true });
+  const browser = await visitor();
+  const page = await browser.create(list, signalingOf(first.flotilla.address('board')));
+  await until(page, ({ server }) => server?.isKept === true);
+  for (const command of commands) await page.propose(command);
+  const { invite } = page;
+  await first.flotilla.close();
+  page.close();
+  return { flotilla: (await first.restart()).flotilla, browser, invite };
+}
+
+test('upgrades a group whose other voter is an offline page, and continues when that returns with old code', async () => {
+  const { flotilla, browser, invite } = await restartWithOfflineVoter('a');
+  const group = await flotilla.open({ name: 'board', machine: listAt(2) });
+  expect(group.status().quorum.missing).toHaveLength(1);
+  await group.upgrade();
+  expect(await group.propose('b')).toBe(2);
+
+  const outdated = await browser.join(list, invite);
+  await expect(outdated.barrier({ timeoutMs: Infinity })).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
+  expect(await group.propose('c')).toBe(3);
+  outdated.close();
+  expect(await (await browser.join(listAt(2), invite)).propose('d')).toBe(4);
+});
+
+test('writes the first command of a group whose other voter is an offline page', async () => {
+  const { flotilla } = await restartWithOfflineVoter();
+  const group = await flotilla.open(board);
+  expect(group.status().quorum.missing).toHaveLength(1);
+  expect(await group.propose('a')).toBe(1);
+});
