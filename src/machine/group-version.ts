@@ -4,7 +4,8 @@
  * Members with older code halt at an upgrade, so the leader limits the version: it stamps each command with the newest
  * version that a majority of the voters supports (`versionLimit`). The first command sets the group's version to that
  * limit. After that, only an upgrade entry changes the version, and only up to the limit in that entry. An upgrade
- * therefore never halts a majority, and every member reaches the same decision, even across leader changes.
+ * therefore never halts a voter that the group needs, and every member reaches the same decision, even across leader
+ * changes. A server that may lead alone does not count an offline voter: see `PeerReports.majorityVersion`.
  *
  * Every member rejects a command that was encoded for a newer version than the group runs, so no member has to guess
  * the meaning of a command or a snapshot.
