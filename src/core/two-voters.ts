@@ -119,6 +119,9 @@ export function advanceVoteVersion(replica: RaftState, leader: Leader): Index | 
   const { log, term, configuration, rules } = replica;
   if (otherVoterOfPair(replica) === null || log.commit < leader.sealIndex) return null;
   if (!rules.knowsCommit({ commitTerm: log.termAt(log.commit), term })) return null;
+  // A restart restores the configuration at the durable commit index. In an earlier one, this replica could be elected
+  // without the other voter, which the advance vote would have made a leader too.
+  if (replica.durableHardState.commit < configuration.version) return null;
   const stored = [replica.durableHardState, ...replica.pendingWrites.map(({ write }) => write.hardState)];
   const mayLeadAlone = stored.some((hardState) => hardState?.mayLeadAlone === true);
   return rules.mayLeaveVote({ mayLeadAlone }) ? configuration.version : null;

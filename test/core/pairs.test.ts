@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
-import { type Cluster, type ClusterInit, ledBy, node, ofKind, steps } from './cluster.ts';
+import { type Cluster, type ClusterInit, ledBy, node, ofKind, sent, steps } from './cluster.ts';
 
 const options = { heartbeatTicks: 1, electionTicks: 10 };
 
@@ -431,6 +431,36 @@ describe('the follower of a two-voter group', () => {
     cluster.member('a').restart();
     cluster.work('a');
     expect(cluster.member('a').raft.electsItself).toBe(false);
+  });
+
+  test('W4 does not take over from a leader whose store still records it as the sole voter', () => {
+    const cluster = ledBy('a', { members: ['a', 'b'], options, configuration: { voters: ['a'], learners: ['b'] } });
+    const a = cluster.member('a');
+    cluster.tick(3);
+    // A delayed vote request deposes `a` before its next write, so the promotion is stored without its commit index.
+    const promotion = cluster.change('a', 'voter b');
+    a.raft.step(sent('b>a', 'RequestVote', 2, { transfer: true }));
+    cluster.work('a');
+    // `a` is elected again. Its first entry becomes durable and commits the promotion, but that write stays in flight.
+    a.slowDisk = true;
+    a.raft.campaign();
+    cluster.work('a');
+    while (a.raft.configuration.version < promotion) {
+      a.flush();
+      cluster.work('a');
+    }
+    cluster.tick(3);
+    expect(cluster.member('b').status.commit).toBe(a.status.commit);
+    expect(a.disk.state.hardState.commit).toBeLessThan(promotion);
+
+    leave(cluster, 'a');
+    cluster.settle();
+    cluster.isolate('a');
+    a.restart();
+    a.slowDisk = false;
+    cluster.tick(5 * options.electionTicks);
+    expect(a.status.role).toBe('leader');
+    expect(cluster.member('b').status.role).not.toBe('leader');
   });
 
   test('W4 takes over when the leader shuts down while the snapshot with its promotion is being applied', () => {
