@@ -77,21 +77,29 @@ for (const kind of ['simple-peer', 'bare'] as const) {
   });
 }
 
-test('a link between two tabs closes when one of the tabs crashes', async ({ browserContext, harness }) => {
-  const pages: Page[] = [];
-  for (const [here, there] of [
-    ['a', 'b'],
-    ['b', 'a'],
-  ] as const) {
+test('a link between two tabs closes when one of the tabs crashes, even if its lock was granted late', async ({
+  browserContext,
+  harness,
+}) => {
+  const openPage = async (): Promise<Page> => {
     const page = await browserContext.newPage();
     await page.goto(`${harness}links.html`);
     await page.waitForFunction(() => 'linksPage' in globalThis);
-    await page.evaluate(([from, to]) => linksPage.watchTab(from, to), [here, there] as const);
-    pages.push(page);
-  }
-  const [first, second] = pages as [Page, Page];
+    return page;
+  };
+  const first = await openPage();
+  const second = await openPage();
+  const frames = (page: Page) => page.evaluate(() => linksPage.tabFrames);
   const ends = () => second.evaluate(() => linksPage.tabEnds);
-  await expect.poll(() => second.evaluate(() => linksPage.tabFrames)).toBeGreaterThan(0);
+  await first.evaluate(() => linksPage.delayLocks());
+  await first.evaluate(() => linksPage.watchTab('a', 'b'));
+  await second.evaluate(() => linksPage.watchTab('b', 'a'));
+  // Both tabs send at the same rate, so the first has sent several frames by now.
+  await expect.poll(() => frames(first)).toBeGreaterThan(3);
+  expect(await frames(second)).toBe(0);
+
+  await first.evaluate(() => linksPage.grantLocks());
+  await expect.poll(() => frames(second)).toBeGreaterThan(0);
   expect(await ends()).toEqual([]);
   await crashRenderer(first);
   await expect.poll(ends).toEqual(['closed-by-peer']);

@@ -23,6 +23,17 @@ const accept = (kind: LinkKind): Promise<string[]> =>
 const tabEnds: string[] = [];
 let tabFrames = 0;
 
+let grantLocks = (): void => undefined;
+
+/** Delays this tab's requests for Web Locks until `grantLocks` is called. */
+function delayLocks(): void {
+  const { locks } = navigator;
+  const request = locks.request.bind(locks);
+  const granted = new Promise<void>((resolve) => (grantLocks = resolve));
+  const delayed = (...call: Parameters<typeof request>) => granted.then(() => request(...call));
+  Object.assign(locks, { request: delayed });
+}
+
 /** Opens one end of a link to another tab, and sends a frame every 50 ms until the link closes. */
 function watchTab(here: string, there: string): void {
   const link = new BroadcastLink(
@@ -131,6 +142,8 @@ export interface LinksPage {
   useUnusedChannel(): Promise<LinkEnd>;
   openWithLateDescriptions(): Promise<LateOpening>;
   watchTab(here: string, there: string): void;
+  delayLocks(): void;
+  grantLocks(): void;
   /** Why the link to the other tab ended. */
   readonly tabEnds: readonly string[];
   /** The number of frames from the other tab. */
@@ -139,6 +152,8 @@ export interface LinksPage {
 
 const linksPage: LinksPage = {
   watchTab,
+  delayLocks,
+  grantLocks: () => grantLocks(),
   tabEnds,
   get tabFrames() {
     return tabFrames;

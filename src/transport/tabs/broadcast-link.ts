@@ -1,7 +1,8 @@
 /**
  * A link between two tabs of one browser over a dedicated BroadcastChannel, without a server or WebRTC. A
  * BroadcastChannel has no flow control and no close event. Each end therefore acknowledges frames, which bounds the
- * bytes in flight, and holds a Web Lock that the other end acquires when the tab closes or crashes.
+ * bytes in flight, and holds a Web Lock that the other end acquires when the tab closes or crashes. An end posts nothing
+ * until it holds that lock, because the other end would never notice a crash before then.
  */
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
@@ -49,6 +50,8 @@ export class BroadcastLink extends LinkEndpoint {
   readonly #closing = new AbortController();
   #release: () => void = () => undefined;
   #isHeld = false;
+  /** The messages that wait for this end's lock; null if messages are posted at once. */
+  #waiting: Content[] | null = null;
   #isWatching = false;
 
   constructor(init: BroadcastLinkInit, listener: LinkListener) {
@@ -60,13 +63,23 @@ export class BroadcastLink extends LinkEndpoint {
   }
 
   #holdLock(locks: LockManager): void {
-    const { localEnd: here } = this.#init;
-    void locks.request(`${channelOf(this.#init.name)}.${here}`, () => {
-      if (this.state === 'closed') return undefined;
-      this.#isHeld = true;
-      this.#acknowledge('control', 0);
-      return new Promise<void>((resolve) => (this.#release = resolve));
-    });
+    const { name, localEnd } = this.#init;
+    this.#waiting = [];
+    locks
+      .request(`${channelOf(name)}.${localEnd}`, () => {
+        if (this.state === 'closed') return undefined;
+        this.#isHeld = true;
+        this.#postWaiting();
+        this.#acknowledge('control', 0);
+        return new Promise<void>((resolve) => (this.#release = resolve));
+      })
+      .catch(() => this.close({ reason: 'broken', detail: 'the browser refused or revoked the Web Lock of the link' }));
+  }
+
+  #postWaiting(): void {
+    const waiting = this.#waiting ?? [];
+    this.#waiting = null;
+    for (const content of waiting) this.#post(content);
   }
 
   #acknowledge(lane: Lane, bytes: number): void {
@@ -98,11 +111,16 @@ export class BroadcastLink extends LinkEndpoint {
 
   protected override transmit(frame: Uint8Array, lane: Lane): void {
     this.#unacknowledgedBytes[lane] += frame.byteLength;
-    this.#post({ kind: 'frame', lane, frame });
+    // Posting copies a frame, but the caller may reuse the buffer of one that waits.
+    this.#post({ kind: 'frame', lane, frame: this.#waiting === null ? frame : Uint8Array.from(frame) });
   }
 
   #post(content: Content): void {
     if (this.state !== 'open') return;
+    if (this.#waiting !== null) {
+      this.#waiting.push(content);
+      return;
+    }
     const message: ChannelMessage = { to: this.#init.remoteEnd, isHeld: this.#isHeld, ...content };
     this.#channel.postMessage(message);
   }
@@ -131,7 +149,8 @@ export class BroadcastLink extends LinkEndpoint {
   }
 
   override close(end: LinkEnd = closedLocally): void {
-    // Sent before the state changes, since `#post` sends nothing on a closed link.
+    // Sent before the state changes, since `#post` sends nothing on a closed link. After `bye`, no lock is needed.
+    this.#postWaiting();
     this.#post({ kind: 'bye' });
     super.close(end);
   }
