@@ -1,10 +1,8 @@
-/** Locks and opens the outboxes of a browser's tabs. A page loads this file only if it uses an outbox. */
+/** Locks and opens the outboxes of a browser's tabs. */
 import type { GroupId } from '../ids.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
 import { loadFrom, type Storage } from '../storage/storage.ts';
 import type { SharedStores, StoreLock } from './platform.ts';
-
-export { bindOutbox } from '../member/outbox-sync.ts';
 
 /** An outbox that one tab has locked for its exclusive use. */
 export interface TabOutbox {

@@ -4,8 +4,6 @@
  *
  * The minimum delays acknowledgements, not commits. A commit rule would block the log at a command whose second disk
  * has gone, and with it the entries that admit another disk or lower the minimum.
- *
- * A page downloads this file once its group has a minimum. Until then, `Proposals` holds every outcome.
  */
 import { membersOf } from '../core/configuration.ts';
 import type { Index, NodeId } from '../core/types.ts';

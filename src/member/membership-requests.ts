@@ -4,8 +4,7 @@
  * (compare-and-set, M9), so at most one request per version takes effect. A request can therefore be resent to any
  * leader without being applied twice, and the next configuration shows whether it succeeded.
  *
- * A replica without leader contact sends its requests to its sync source, which relays them. A page downloads this file
- * at its first request.
+ * A replica without leader contact sends its requests to its sync source, which relays them.
  */
 import { decodeConfiguration, isJoint } from '../core/configuration.ts';
 import type { RaftCore } from '../core/raft-core.ts';

@@ -1,6 +1,6 @@
 /**
  * Tracks a member's pending upgrades, and decides when `CommandVersions` may send them. An upgrade is either proposed
- * by `group.upgrade` or restored from an outbox, so a page downloads this file only together with one of those.
+ * by `group.upgrade` or restored from an outbox.
  */
 import type { RaftCore } from '../core/raft-core.ts';
 import type { Index, NodeId } from '../core/types.ts';
