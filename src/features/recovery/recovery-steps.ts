@@ -1,6 +1,6 @@
 /**
- * The steps that replace a member after a forced recovery or a cloned store. They are rare, so a page loads this file
- * on demand. `GenerationChanges` and `CloneDetection` decide when to take them.
+ * The steps that replace a member after a forced recovery or a cloned store. `GenerationChanges` and
+ * `CloneDetection` decide when to take them.
  */
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
