@@ -82,7 +82,7 @@ export class CommandVersions {
     if (running === 0) return payloads;
     const { proposals } = this.#init;
     const { upgrades } = proposals;
-    const upgrade = upgrades?.first(running);
+    const upgrade = upgrades.first(running);
     const isFirst = sequence === proposals.settledTo + 1;
     // An upgrade is sent alone: the commands before it determine whether the state can be migrated, and its outcome
     // determines the version of the commands after it.
@@ -90,7 +90,7 @@ export class CommandVersions {
     const ready: Uint8Array[] = [];
     for (const payload of payloads) {
       const isHead = isFirst && ready.length === 0;
-      if (upgrades !== null && payload === upgrade?.payload) {
+      if (payload === upgrade?.payload) {
         if (!isHead) break;
         const prepared = upgrades.prepare(payload, this.#init, () => this.#currentWait());
         return prepared instanceof RaftError ? [this.#refuse(payload, prepared)] : prepared;
@@ -131,7 +131,7 @@ export class CommandVersions {
   #currentWait(): UpgradeWait {
     const { raft, peers, proposals } = this.#init;
     const running = this.#running;
-    const isUpgrading = proposals.upgrades?.first(running) !== undefined;
+    const isUpgrading = proposals.upgrades.first(running) !== undefined;
     const circumstances = [raft.contact?.term, running, peers.leadersVersionLimit, isUpgrading].join();
     if (this.#wait?.circumstances !== circumstances) {
       this.#wait?.cancelTransfer?.();
@@ -146,7 +146,7 @@ export class CommandVersions {
   #hold(send: (batch: ProposalBatch) => boolean): void {
     const { raft, proposals, untilCaughtUp } = this.#init;
     const wait = this.#currentWait();
-    proposals.upgrades?.sendAhead(this.#running, wait, this.#init, send);
+    proposals.upgrades.sendAhead(this.#running, wait, this.#init, send);
     if (wait.ticks < holdTimeouts * raft.baselineTicks || wait.isConfirming) return;
     // This member may merely be lagging, so it gives up only after a linearizable read.
     wait.isConfirming = true;

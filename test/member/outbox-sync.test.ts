@@ -4,7 +4,7 @@ import { type Random, seededRandom } from '../../src/core/random.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { SessionId } from '../../src/machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../../src/machine/replicated-machine.ts';
-import { bindOutbox } from '../../src/member/outbox-sync.ts';
+import { Outbox } from '../../src/member/outbox.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/proposal.ts';
 import type { ProposalBatch } from '../../src/member/proposal-queue.ts';
@@ -51,7 +51,7 @@ function run(store: SlowStore, keepsNew = true) {
     () => `s${++store.sessions}` as SessionId,
     { now: () => 0, wallTime: () => 0 },
     defaultProposalLimits,
-    keepsNew || store.outbox.commands.length > 0 ? bindOutbox({ storage: store, keepsNew }) : null,
+    keepsNew || store.outbox.commands.length > 0 ? new Outbox({ storage: store, keepsNew }) : null,
   );
   const outcomes: ProposalOutcome<number>[] = [];
   const add = (byte: number) => proposals.add(Uint8Array.of(byte), 0, (outcome) => outcomes.push(outcome));
@@ -507,7 +507,7 @@ class RestlessTab {
     const proposals = this.#proposals;
     if (this.#isWithoutOutbox) {
       this.#store.crash();
-      proposals.moveTo(bindOutbox({ storage: this.#store, keepsNew: true }));
+      proposals.moveTo(new Outbox({ storage: this.#store, keepsNew: true }));
       const notKept = proposals.list.filter(
         ({ sequence, outboxState }) => sequence === null && outboxState === 'not-kept',
       );
