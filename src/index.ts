@@ -206,7 +206,7 @@ const tabValidators: Validators<TabOptions> = {
   iceTransportPolicy: oneOf('all', 'relay'),
   tabLinks: flag,
   webrtc: oneOf('simple-peer', 'bare'),
-  // The code that is loaded for a custom database checks its methods.
+  // `lockDatabase` checks the methods of a custom database.
   database: validateObject,
   transport: validateTransport,
 };

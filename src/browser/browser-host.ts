@@ -5,7 +5,7 @@
  */
 import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
-import { notLoaded, RaftError } from '../errors.ts';
+import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
@@ -15,7 +15,7 @@ import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
 import type { Database } from '../storage/database.ts';
 import { mayStore, storageBlockedMessage } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
-import type { MemoryDatabase } from '../storage/memory.ts';
+import { MemoryDatabase } from '../storage/memory.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
@@ -25,13 +25,14 @@ import { isWorker, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
+import { lockDatabase } from './custom-database.ts';
 import { sharedDatabase } from './database-names.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
 import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
-import type { WorkerLocks } from './worker-locks.ts';
+import { WorkerLocks } from './worker-locks.ts';
 import { pageFeatures } from '../features/page-features.ts';
 
 /** Storage and network options of a browser tab. */
@@ -261,17 +262,13 @@ async function openDatabase(
   clock: WorkerClock,
 ): Promise<OpenedDatabase> {
   try {
-    if (storage === 'memory') {
-      return { database: await openMemory() };
-    }
-    if (storage !== 'indexeddb') {
-      return { database: await import('./custom-database.ts').then((code) => code.lockDatabase(storage), notLoaded) };
-    }
+    if (storage === 'memory') return { database: await openMemory() };
+    if (storage !== 'indexeddb') return { database: await lockDatabase(storage) };
     const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };
     if (page.database !== null || locks === null) return { database };
-    let stores: WebLocks | WorkerLocks = new WebLocks(locks, clock);
-    if (isWorker) stores = new (await import('./worker-locks.ts').catch(notLoaded)).WorkerLocks(stores, locks, clock);
+    const webLocks = new WebLocks(locks, clock);
+    const stores = isWorker ? new WorkerLocks(webLocks, locks, clock) : webLocks;
     return { database, shared: { database, durability: database.durability, locks: stores } };
   } catch (error) {
     clock.close();
@@ -281,8 +278,7 @@ async function openDatabase(
 }
 
 async function openMemory(): Promise<MemoryDatabase> {
-  const code = await import('../storage/memory.ts').catch(notLoaded);
-  return new code.MemoryDatabase(await makeIdentity());
+  return new MemoryDatabase(await makeIdentity());
 }
 
 /** Opens the named IndexedDB database. Falls back to an in-memory one if the browser cannot store the host's keys. */

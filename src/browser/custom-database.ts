@@ -1,4 +1,4 @@
-/** Prepares the `database` option for the host of a tab. Loaded on demand. */
+/** Prepares the `database` option for the host of a tab. */
 import { RaftError } from '../errors.ts';
 import { borrowDatabase, validateCustomDatabase } from '../storage/borrowed-database.ts';
 import type { Database } from '../storage/database.ts';

@@ -3,8 +3,8 @@
  * any time, even while the database is opening. A page resumes after the back-forward cache unless it had its own
  * database, which another tab may have taken since.
  */
-import { notLoaded, RaftError } from '../errors.ts';
-import type { LockedDatabase } from './tab-database.ts';
+import { RaftError } from '../errors.ts';
+import { type LockedDatabase, takeDatabase } from './tab-database.ts';
 
 /**
  * How long after `pagehide` a page in Firefox busy-waits before it sends its final messages. When a site's last tab
@@ -46,8 +46,7 @@ export class PageDatabase {
     const page = new PageDatabase(isLinked);
     if (!needsStorage) return page;
     try {
-      const lost = (reason: RaftError): void => page.#terminate(reason);
-      const database = await import('./tab-database.ts').then((code) => code.takeDatabase(lost), notLoaded);
+      const database = await takeDatabase((reason) => page.#terminate(reason));
       page.#database = database;
       if (page.#end !== null) database.lock.release();
       return page;

@@ -1,4 +1,4 @@
-/** Chooses and locks the database of a tab that is its own member. Loaded on demand, for `member: 'tab'`. */
+/** Chooses and locks the database of a tab that is its own member (`member: 'tab'`). */
 import { RaftError } from '../errors.ts';
 import type { StoreLock } from '../host/platform.ts';
 import { databasePrefix } from './database-names.ts';

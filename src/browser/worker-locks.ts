@@ -1,7 +1,7 @@
 /**
- * The store locks of a dedicated Web Worker, loaded on demand. A worker has no WebRTC, so as the primary it would
- * disconnect its browser's member from other browsers. It therefore gives the lock up to any tab that waits for it, and
- * continues as a secondary that syncs through that tab.
+ * The store locks of a dedicated Web Worker. A worker has no WebRTC, so as the primary it would disconnect its
+ * browser's member from other browsers. It therefore gives the lock up to any tab that waits for it, and continues as a
+ * secondary that syncs through that tab.
  */
 import type { Clock } from '../clock.ts';
 import type { StoreLock, StoreLocks } from '../host/platform.ts';

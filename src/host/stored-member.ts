@@ -1,7 +1,7 @@
 /** Loads and deletes a host's stored member of a group, and creates the in-memory store of a secondary tab. */
 import { emptyState } from '../core/initial-state.ts';
 import type { PersistentState } from '../core/types.ts';
-import { notLoaded, RaftError } from '../errors.ts';
+import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
@@ -9,6 +9,7 @@ import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
+import { retainSnapshots } from '../storage/snapshot-retention.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import type { OpeningGroup } from './feature.ts';
 import { type Platform, randomOf } from './platform.ts';
@@ -61,13 +62,7 @@ export async function loadMember(
   let persistent = await loadFrom(storage);
   if (persistent !== null) {
     const retain = options.snapshots?.retain;
-    if (retain !== undefined) {
-      const apply = await import('../storage/snapshot-retention.ts').then(
-        ({ retainSnapshots }) => retainSnapshots,
-        notLoaded,
-      );
-      persistent = await apply(storage, persistent, retain);
-    }
+    if (retain !== undefined) persistent = await retainSnapshots(storage, persistent, retain);
     const { openings: before = [] } = (await database.group(record.group)) ?? record;
     const [random = 0] = randomOf(platform)(1);
     const { hardState, entries } = persistent;

@@ -1,4 +1,4 @@
-/** An in-memory database. It backs `storage: 'memory'`, which persists nothing. A page loads it on demand. */
+/** An in-memory database. It backs `storage: 'memory'`, which persists nothing. */
 import type { HostIdentity, HostKeys } from '../identity/host-keys.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId, HostId } from '../ids.ts';

@@ -1,6 +1,6 @@
 /**
  * Implements the option `snapshots.retain` when a member's store is loaded: sets how many snapshots the store retains,
- * and falls back to an older one if the newest is corrupt. A page loads this module on demand.
+ * and falls back to an older one if the newest is corrupt.
  */
 import type { PersistentState, Snapshot } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';

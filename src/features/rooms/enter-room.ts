@@ -17,6 +17,7 @@ import {
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { resolveRoom } from './resolve-room.ts';
 import { deriveRoomKey, normalizeRoomName, validateRoomText } from './room-key.ts';
+import { logSearch } from './room-log.ts';
 import { roomProgress } from './room.ts';
 
 export interface NamedRoomOptions<State, Command, Result, Value>
@@ -54,12 +55,7 @@ export async function enterRoom<State, Command, Result, Value>(
   const { machine, name, password, id = null, signal } = options;
   const signaling = signalingIn(options);
   const { logger } = options;
-  const listener = logger
-    ? await import('./room-log.ts').then(
-        ({ logSearch }) => logSearch(logger, signaling, options.waiting),
-        () => options.waiting,
-      )
-    : options.waiting;
+  const listener = logger ? logSearch(logger, signaling, options.waiting) : options.waiting;
   const waiting = listener && notifyOnChange(listener);
   waiting?.(...roomProgress({ signaling: signaling === null ? 'none' : 'connecting' }, 1));
   const plain = normalizeRoomName(name);

@@ -13,7 +13,7 @@ import { PeerDiscovery, type PeerDiscoveryListener, type SignalPath } from '../s
 import type { SignalingChannel } from '../signaling/signaling-channel.ts';
 import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-client.ts';
 import type { SignalingMessage } from '../signaling/signals.ts';
-import type { PendingSocket } from '../signaling/token-socket.ts';
+import { openWithToken } from '../signaling/token-socket.ts';
 import { TabSignaling } from '../tabs/tab-signaling.ts';
 import type {
   Connector,
@@ -217,12 +217,7 @@ export class Mesh implements Connector {
     let attempt = 0;
     const open = (): WebSocket => {
       const calls = this.#entriesAt(url).flatMap(({ options }) => (options?.token ? options : []));
-      if (calls.length === 0) return openWebSocket(url);
-      const pending: PendingSocket = { close: () => (pending.isClosed = true) };
-      import('../signaling/token-socket.ts')
-        .then((code) => code.dialWithToken(pending, url, calls, attempt++, this.#deps))
-        .catch(() => pending.onclose?.({ reason: '' }));
-      return pending as WebSocket;
+      return calls.length === 0 ? openWebSocket(url) : openWithToken(url, calls, attempt++, this.#deps);
     };
     const client = this.#signalingClients.get(url) ?? new SignalingClient(url, open, timers);
     this.#signalingClients.set(url, client);

@@ -1,4 +1,4 @@
-/** Gets the application's access token from its `token` function. A page loads this file on demand. */
+/** Gets the application's access token from its `token` function. */
 import type { TokenOptions, TokenSource } from '../transport.ts';
 
 /** Shorter than the timeouts of a connection and a request, so that the status names the function as the cause. */

@@ -1,14 +1,12 @@
-/** Opens a signaling WebSocket that carries the application's access token. `Mesh` loads this file on demand. */
+/** Opens a signaling WebSocket that carries the application's access token. */
 import type { Timers } from '../timers.ts';
 import type { TokenOptions } from '../transport.ts';
 import { askToken, fitsSubprotocol, tokenFor, withQueryToken } from './access-token.ts';
 import type { WebSocketFactory } from './signaling-client.ts';
 
 /** Stands in for a WebSocket that cannot be opened before the token is known. */
-export interface PendingSocket {
-  /** Sets `isClosed`, until it is replaced by the method of the real socket. */
+interface PendingSocket {
   close(): void;
-  isClosed?: boolean;
   send?: WebSocket['send'];
   onmessage?: ((event: MessageEvent) => void) | null;
   onclose?: ((event: { readonly reason: string }) => void) | null;
@@ -20,19 +18,30 @@ export interface TokenSocketDeps {
 }
 
 /**
- * Gets a token, opens the socket, and connects `pending` to it.
+ * Returns a socket that opens once the application has supplied a token.
  * @param calls the options of the groups that share the connection. Their functions take turns, so that one group's
  *   outdated token cannot keep the others offline.
  * @param attempt the number of earlier dials of this connection
  */
-export async function dialWithToken(
+export function openWithToken(
+  url: string,
+  calls: readonly TokenOptions[],
+  attempt: number,
+  deps: TokenSocketDeps,
+): WebSocket {
+  const pending: PendingSocket = { close: () => undefined };
+  dial(pending, url, calls, attempt, deps).catch(() => pending.onclose?.({ reason: '' }));
+  return pending as WebSocket;
+}
+
+/** Gets a token, opens the socket, and connects `pending` to it. */
+async function dial(
   pending: PendingSocket,
   url: string,
   calls: readonly TokenOptions[],
   attempt: number,
   { openWebSocket, timers }: TokenSocketDeps,
 ): Promise<void> {
-  if (pending.isClosed === true) return;
   const sources = [...new Set(calls.flatMap((call) => tokenFor(call, url) ?? []))];
   const source = sources[attempt % sources.length];
   const cancelled = new AbortController();

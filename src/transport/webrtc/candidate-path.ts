@@ -1,4 +1,4 @@
-/** Reads the network path of a connection from its statistics. Loaded on demand, by `group.diagnose()`. */
+/** Reads the network path of a connection from its statistics, for `group.diagnose()`. */
 import type { LinkPath } from '../link.ts';
 
 interface CandidatePair {

@@ -5,6 +5,7 @@
  */
 import { type ChannelBinding, type Lane, lanes } from '../link.ts';
 import type { CarriedLink, ConnectionEnd, ConnectionFacts, ConnectionListener } from '../network/connection.ts';
+import { readPath } from './candidate-path.ts';
 
 /**
  * The SCTP stream id of each lane's data channel. The ids are high to avoid those that browsers assign automatically.
@@ -82,11 +83,7 @@ function factsOf(connection: RTCPeerConnection): ConnectionFacts {
         remote: fingerprints(connection.currentRemoteDescription?.sdp ?? ''),
       };
     },
-    path: () =>
-      import('./candidate-path.ts').then(
-        ({ readPath }) => readPath(connection),
-        () => ({ kind: 'webrtc', local: null, remote: null, rttMs: null }),
-      ),
+    path: () => readPath(connection),
   };
 }
 
