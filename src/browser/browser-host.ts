@@ -5,11 +5,11 @@
  */
 import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
-import { RaftError } from '../errors.ts';
+import { notLoaded, RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
-import { randomBytes } from '../identity/crypto.ts';
+import { loadSeedWorkaround, randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
 import type { Database } from '../storage/database.ts';
@@ -155,6 +155,7 @@ function configurationOf({ iceServers, iceTransportPolicy }: HostOptions): Requi
 export async function openBrowserHost(options: HostOptions, listener: SharedHostListener): Promise<Host> {
   const locks = await usableLocks();
   checkEnvironment(options, locks);
+  await loadSeedWorkaround().catch(notLoaded);
   const connections = new OpenConnections();
   const needsStorage = options.storage === 'indexeddb' && options.member === 'tab';
   const page = await PageDatabase.take(needsStorage, () => connections.size > 0);

@@ -72,12 +72,23 @@ export function keyPairOf(seed: Uint8Array): Promise<KeyPair> {
   });
 }
 
+const loadCurve = () => import('./curve.ts');
+
+/**
+ * Loads the code for `importAsJwk` if this engine needs it. A page calls this before it opens a group, because an open
+ * group derives further keys, for example for a room that another member announces.
+ */
+export async function loadSeedWorkaround(): Promise<void> {
+  const withLeadingZero = new Uint8Array(32).fill(1, 1);
+  await importAsPkcs8(withLeadingZero).catch(loadCurve);
+}
+
 /**
  * Imports a seed as a JWK, for which the public key must be computed first. This is a workaround for WebKitGTK, which
  * rejects a PKCS #8 seed with a leading zero byte.
  */
 async function importAsJwk(seed: Uint8Array): Promise<KeyPair> {
-  const { publicKeyOfSeed } = await import('./curve.ts');
+  const { publicKeyOfSeed } = await loadCurve();
   const publicKey = await publicKeyOfSeed(seed);
   const jwk = { kty: 'OKP', crv: 'Ed25519', d: toBase64Url(seed), x: toBase64Url(publicKey) };
   return { privateKey: await subtle.importKey('jwk', jwk, 'Ed25519', false, ['sign']), publicKey };

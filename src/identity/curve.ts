@@ -1,6 +1,6 @@
 /**
  * Ed25519 in JavaScript, for the cases in which WebCrypto engines fail or disagree. Pages load this file only for a
- * group with access control, or when their engine rejects a seed.
+ * group with access control, or if their engine rejects some seeds.
  */
 import { etc, getPublicKeyAsync, Point } from '@noble/ed25519';
 

@@ -1,7 +1,8 @@
 /** The signature that names who has force-recovered a group (P14). */
 import { expect, test } from 'vitest';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
-import { signGeneration, recoveredBy } from '../../src/identity/recovery-proof.ts';
+import { recoveredBy } from '../../src/features/access-control/recovered-by.ts';
+import { signGeneration } from '../../src/identity/recovery-proof.ts';
 import type { GroupId } from '../../src/ids.ts';
 
 const id = (letter: string): GroupId => letter.repeat(22) as GroupId;

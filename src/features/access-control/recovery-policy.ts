@@ -10,7 +10,7 @@ import { tableAtLogEndOf, tableOf } from './access-policy.ts';
 import type { KeyStore } from './key-store.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
 import type { PeopleTable } from './people-table.ts';
-import { recoveredBy } from '../../identity/recovery-proof.ts';
+import { recoveredBy } from './recovered-by.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 export class RecoveryPolicy {

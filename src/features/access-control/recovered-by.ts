@@ -1,0 +1,17 @@
+/** Verifies the proof of who forced a recovery (P14), which `identity/recovery-proof.ts` creates. */
+import { bufferSource, publicKeyBytes } from '../../identity/crypto.ts';
+import { verifyPortably } from '../../identity/curve.ts';
+import type { Generation } from '../../identity/group-generation.ts';
+import { hostIdOf } from '../../identity/host-keys.ts';
+import { recoveryStatement } from '../../identity/recovery-proof.ts';
+import type { GroupId, HostId } from '../../ids.ts';
+
+/** Returns the host that forced a generation's last recovery, or null if the proof is missing or invalid. */
+export async function recoveredBy(group: GroupId, generation: Generation): Promise<HostId | null> {
+  const { proof = new Uint8Array(0) } = generation.at(-1) ?? {};
+  const key = proof.subarray(0, publicKeyBytes);
+  const signature = proof.subarray(publicKeyBytes);
+  // Verify portably, so that all engines accept the same recoveries.
+  const isValid = await verifyPortably(key, signature, recoveryStatement(group, generation));
+  return isValid ? hostIdOf(bufferSource(key)) : null;
+}
