@@ -34,6 +34,7 @@ import {
   type WaitOptions,
   waitForState,
 } from './host/public-api.ts';
+import { loadAccounts } from './features/page-features.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from './features/rooms/enter-room.ts';
 import { appliedOn, type OpenGroupInfo, openGroupsOn } from './host/open-group-list.ts';
 import { validateFile, validateRestoreKind } from './host/opening-options.ts';
@@ -299,11 +300,7 @@ export async function openRoom<State, Command, Result, Value = unknown>(
     'name',
   );
   const read = validate(options);
-  return enterRoom(
-    read,
-    (action) => useHost(read, action),
-    () => import('./features/server/account-room.ts').then(({ openByAccount }) => openByAccount),
-  );
+  return enterRoom(read, (action) => useHost(read, action), loadAccounts);
 }
 
 /**

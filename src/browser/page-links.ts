@@ -3,7 +3,6 @@
  * while the first group is opening.
  */
 import type { HostSigner } from '../identity/host-keys.ts';
-import { serverKeyOf } from '../identity/invite.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
 import type { Timers } from '../transport/timers.ts';
@@ -72,11 +71,7 @@ export function connectPage(
   const meshDeps: MeshDeps = {
     ...deps,
     isAsking: watchPermissionPrompt(),
-    openWebSocket: (url, protocols) => {
-      // Load the code for a server's link while its WebSocket opens. The connection attempt reports a failure.
-      if (serverKeyOf(url) !== null) import('../transport/socket/sealed-connection.ts').catch(() => undefined);
-      return open(url, protocols);
-    },
+    openWebSocket: open,
     connect: connections.watched(
       socketConnect({ open, webRtc: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),
     ),

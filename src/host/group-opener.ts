@@ -71,7 +71,7 @@ export class GroupOpener {
           throw new RaftError('INVALID_INVITE', 'the invite does not match the stored group: ask for a new link');
       }
       const { discardsMember, change } = this.#groups.features.applyInvite(invite, stored);
-      const address = await this.#groups.features.chooseAddress(stored, invite, request.given);
+      const address = this.#groups.features.chooseAddress(stored, invite, request.given);
       if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
       if (stored === null || discardsMember) {
         const record = { ...fields, ...change, ...address, group, access, machine: request.machine.name };
@@ -89,9 +89,9 @@ export class GroupOpener {
 
   /** Opens a stored group. `change` is stored first, unless the group is already open. */
   open(request: OpenRequest, record: GroupRecord, change: GroupChange = {}): Promise<AnyGroup> {
-    return this.#openOnce(request, record.group, async () =>
+    return this.#openOnce(request, record.group, () =>
       this.#storeChange(record, {
-        ...(await this.#groups.features.chooseAddress(record, null, request.given)),
+        ...this.#groups.features.chooseAddress(record, null, request.given),
         ...change,
       }),
     );
@@ -106,8 +106,7 @@ export class GroupOpener {
     if (!shared.retain()) return null;
     try {
       const stored = given.address === null ? null : await this.#platform.database.group(shared.id);
-      if (stored !== null)
-        await this.#storeChange(stored, await this.#groups.features.chooseAddress(stored, null, given));
+      if (stored !== null) await this.#storeChange(stored, this.#groups.features.chooseAddress(stored, null, given));
       await this.#groups.get(shared.id)?.mergeOptions(machine, options);
       return shared;
     } catch (error) {

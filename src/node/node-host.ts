@@ -147,8 +147,8 @@ function serverGroupsOnly(all: Features, missing: RaftError): Features {
   return {
     ...all,
     // The address is known only after the stored record, the invite and the options have been compared.
-    async chooseAddress(...sources) {
-      const address = await all.chooseAddress(...sources);
+    chooseAddress(...sources) {
+      const address = all.chooseAddress(...sources);
       if (needsWebRtc(address.signaling)) throw missing;
       return address;
     },

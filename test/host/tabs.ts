@@ -2,9 +2,6 @@
  * Simulated tabs on one network in virtual time: real hosts with in-memory links and databases. A seed determines the
  * run, unless the test adds real I/O.
  */
-// The library loads these two on demand. Loading takes real time, during which virtual time would pass.
-import '../../src/features/access-control/access-control-feature.ts';
-import '../../src/identity/curve.ts';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Group } from '../../src/group/group.ts';

@@ -1,6 +1,6 @@
 /**
  * `openRoom` at a server's named address: joins the backend's group as the user's account, and otherwise continues with
- * an ordinary room. A page loads this file on demand.
+ * an ordinary room.
  */
 import { after, pause } from '../../clock.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';

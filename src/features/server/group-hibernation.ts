@@ -36,9 +36,12 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
 
   /** @param ended called when the server has woken up, or has failed to */
   constructor(context: FeatureContext, ended: () => void) {
-    const { group } = context;
     this.#context = context;
     this.#ended = ended;
+  }
+
+  start(): void {
+    const { group } = this.#context;
     group.calls.onCall = () => this.#used();
     // Presence travels between pages directly, so it needs the server only to set up a missing link.
     group.presence
@@ -122,6 +125,11 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     if (link.isServerLink !== true && !link.hasLeft) this.#connection?.wake();
   }
 
+  /** Joins a signaling connection that another group has opened, whose state is reported before the attachment ends. */
+  onAttached(): void {
+    this.onSignalingChanged();
+  }
+
   onSignalingChanged(): void {
     const { signalingControl, signaling, isAttached } = this.#context.attachment;
     if (!isAttached || !signalingControl) return;
@@ -134,6 +142,11 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     this.#connection?.groups.delete(this);
     this.#connection = null;
     this.#end();
+  }
+
+  /** A host that closes does not detach its groups. */
+  close(): void {
+    this.onDetached();
   }
 
   status(): StatusOverride {

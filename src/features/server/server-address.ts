@@ -1,7 +1,7 @@
 /**
  * Decides at which address a group's server is reached, when the stored record, an invite and the options disagree. A
  * server is identified by its key, so an address with the same key is the same server after a move. The address
- * matters for confidentiality: a page sends the group's secret to the key in it. A page loads this file on demand.
+ * matters for confidentiality: a page sends the group's secret to the key in it.
  */
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { Address, GivenAddress } from '../../host/feature-context.ts';
@@ -33,6 +33,8 @@ function followInvite(stored: GroupRecord, { signaling, access }: Invite): strin
  * That is not an error, because an application may pass the same options for groups of several servers.
  */
 export function chooseAddress(stored: GroupRecord | null, invite: Invite | null, given: GivenAddress): Address {
+  const { signaling = null } = stored ?? invite ?? {};
+  if ([invite?.signaling, given.address].every((other) => (other ?? signaling) === signaling)) return { signaling };
   const known = (stored && invite ? followInvite(stored, invite) : (stored ?? invite)?.signaling) ?? null;
   const { address, isRoom } = given;
   if (address === null) return { signaling: known };

@@ -6,14 +6,14 @@ import type { GroupFeature } from '../../host/feature.ts';
  * The group's server is also its signaling server, so a signaling connection shows that it responds. That does not hold
  * once a link to the server has closed: a dead signaling connection can look open for longer than the link.
  */
-export function trackServerAdmission({ attachment, group }: FeatureContext): GroupFeature {
+export function trackServerAdmission(context: FeatureContext): GroupFeature {
   let hadLink = false;
   const reset = (): void => {
-    hadLink = [...attachment.connections.links].some(({ link }) => link.isServerLink === true);
-    group.changed();
+    hadLink = [...context.attachment.connections.links].some(({ link }) => link.isServerLink === true);
+    context.group.changed();
   };
   return {
-    status: () => ({ awaitsServer: !hadLink && attachment.signaling.signaling === 'connected' }),
+    status: () => ({ awaitsServer: !hadLink && context.attachment.signaling.signaling === 'connected' }),
     onPeerConnected: ({ link }) => void (hadLink ||= link.isServerLink === true),
     onSignalingChanged: reset,
     onDetached: () => void (hadLink = false),

@@ -18,6 +18,8 @@ export interface ServerInvites {
    * register the group first; or with null if the group's ordinary invite admits the server.
    */
   forServer(): Promise<string | ServerStatus | null>;
+  /** Whether the last result of `forServer` granted no role, and the page has caught up since. */
+  readonly isOutdated: boolean;
 }
 
 /** The interval at which a page asks a reachable server why its member is missing from the group. */
@@ -83,6 +85,8 @@ export class ServerHosting implements GroupFeature {
 
   onMemberChanged(): void {
     if (this.#endLeaderWait !== null && this.#leader !== null) this.#endLeaderWait();
+    // Register again, as after a reconnect: the server may be waiting for an invite that admits it.
+    if (this.#invites?.isOutdated === true) this.onSignalingChanged();
   }
 
   onPeerConnected(): void {
@@ -97,6 +101,11 @@ export class ServerHosting implements GroupFeature {
     this.#cancelRegistration();
     this.#stopRechecking();
     this.#endLeaderWait?.();
+  }
+
+  /** A host that closes does not detach its groups. */
+  close(): void {
+    this.onDetached();
   }
 
   get #isConnected(): boolean {

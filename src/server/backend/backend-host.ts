@@ -23,10 +23,10 @@ export interface BackendHostInit extends Pick<Platform, 'database' | 'shared' | 
   readonly connect: WebSocketFactory;
 }
 
-const serverFeatures = (context: FeatureContext): GroupFeature => ({
-  ...trackServerWatermark(context),
-  status: () => ({ server: { isKept: true, problem: null } }),
-});
+const serverFeatures = (context: FeatureContext): GroupFeature[] => [
+  trackServerWatermark(context),
+  { status: () => ({ server: { isKept: true, problem: null } }) },
+];
 
 const features = featuresWith({ ...optionalCode, server: () => Promise.resolve({ serverFeatures }) });
 
