@@ -14,6 +14,7 @@ import {
   validateObject,
 } from './arguments.ts';
 import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './browser/browser-host.ts';
+import { preload } from './browser/preload.ts';
 import { type ExportOptions, exportWithApplied } from './browser/storage-inspection.ts';
 import { RaftError } from './errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.ts';
@@ -38,6 +39,7 @@ import { loadAccounts } from './features/page-features.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from './features/rooms/enter-room.ts';
 import { appliedOn, type OpenGroupInfo, openGroupsOn } from './host/open-group-list.ts';
 import { validateFile, validateRestoreKind } from './host/opening-options.ts';
+import { readInvite } from './identity/invite.ts';
 import { validateGroupId, type GroupId } from './ids.ts';
 import type { Database, GroupRecord } from './storage/database.ts';
 import type { RestoreAs } from './storage/restore-backup.ts';
@@ -257,6 +259,7 @@ export async function createGroup<State, Command, Result, Value = unknown>(
   const read = validateCreateOptions(options);
   const { machine, signal } = read;
   const signaling = signalingIn(read);
+  preload(read, signaling);
   const create = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(read, (host) => host.create(machine, signaling, read));
   return openUnlessAborted(signal, create, 'unknown');
@@ -274,6 +277,8 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
   options: JoinOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
   const read = validateJoinOptions(options);
+  const invite = readInvite(read.invite);
+  preload(read, invite.signaling ?? signalingIn(read));
   return joinByInvite(read, (action) => useHost(read, action));
 }
 
@@ -300,6 +305,7 @@ export async function openRoom<State, Command, Result, Value = unknown>(
     'name',
   );
   const read = validate(options);
+  preload(read, signalingIn(read));
   return enterRoom(read, (action) => useHost(read, action), loadAccounts);
 }
 
@@ -318,7 +324,7 @@ export async function openGroup<State, Command, Result, Value = unknown>(
   );
   const read = validate(options);
   const { machine, id, signal } = read;
-  signalingIn(read);
+  preload(read, signalingIn(read));
   const open = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(read, async (host) => host.open(machine, await storedGroup(host, machine, id), read));
   return waitForState(await openUnlessAborted(signal, open, 'not-done'), read);

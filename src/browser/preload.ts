@@ -1,0 +1,27 @@
+/** Starts the downloads of an opening call all at once. Otherwise each would wait for the step that precedes it. */
+import { needsAccessControl } from '../features/feature-set.ts';
+import { pageCode } from '../features/page-features.ts';
+import type { AnyMachine } from '../host/feature.ts';
+import type { OpeningOptions } from '../host/opening-options.ts';
+import { serverKeyOf } from '../identity/invite.ts';
+import type { BrowserHostOptions } from './browser-host.ts';
+
+export interface PreloadOptions
+  extends Pick<OpeningOptions<unknown>, 'compression' | 'logger'>, Partial<Pick<BrowserHostOptions, 'webrtc'>> {
+  readonly machine: Pick<AnyMachine, 'name' | 'hasPeople'>;
+}
+
+/**
+ * Requests the chunks that a call's options imply. Ignores failures: the code that needs a chunk imports it again.
+ * @param signaling the address in the call's options or invite; null if there is none
+ */
+export function preload({ machine, compression, logger, webrtc }: PreloadOptions, signaling: string | null): void {
+  const usesSimplePeer = signaling !== null && webrtc !== 'bare' && typeof RTCPeerConnection !== 'undefined';
+  const downloads: Promise<unknown>[] = [import('./page-links.ts')];
+  if (needsAccessControl(machine)) downloads.push(pageCode.accessControl());
+  if (serverKeyOf(signaling) !== null) downloads.push(pageCode.server());
+  if (compression === true) downloads.push(pageCode.compression());
+  if (logger) downloads.push(pageCode.logging());
+  if (usesSimplePeer) downloads.push(import('../transport/webrtc/simple-peer-connection.ts'));
+  void Promise.allSettled(downloads);
+}
