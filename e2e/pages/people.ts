@@ -2,7 +2,7 @@
  * A test page for access-controlled groups. It simulates a user who patches the library's internals from the console to
  * write as another user.
  */
-import { RaftCore } from '../../src/core/raft-core.ts';
+import { Raft } from '../../src/core/raft-core.ts';
 import * as flotilla from '../../src/index.ts';
 import {
   decodeHeader,
@@ -27,9 +27,9 @@ export interface PeoplePage {
   forge(victim: flotilla.PersonId, move: number): void;
 }
 
-let raft: RaftCore | null = null;
-const tick: RaftCore['tick'] = Reflect.get(RaftCore.prototype, 'tick');
-RaftCore.prototype.tick = function (...given): void {
+let raft: Raft | null = null;
+const tick: Raft['tick'] = Reflect.get(Raft.prototype, 'tick');
+Raft.prototype.tick = function (...given): void {
   // eslint-disable-next-line @typescript-eslint/no-this-alias
   raft = this;
   tick.apply(this, given);

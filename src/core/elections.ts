@@ -1,6 +1,6 @@
 /**
  * Leader election (paper, sections 5.2 and 5.4.1) with Pre-Vote (dissertation, section 9.6): a replica without a leader
- * first checks whether it could win, and starts a new term only if a majority agrees. `RaftCore` calls this module on
+ * first checks whether it could win, and starts a new term only if a majority agrees. `Raft` calls this module on
  * ticks, and `message-dispatch.ts` on vote responses. `voting.ts` implements the voter's side.
  */
 import { votersOf } from './configuration.ts';

@@ -21,7 +21,7 @@ import { RaftState } from './raft-state.ts';
 import { type Rules, standardRules } from './safety-rules.ts';
 import { slowPeriodOf } from './slow-heartbeats.ts';
 import { compact, isSendingOlderSnapshot, snapshotTaken } from './compaction.ts';
-import { type FollowerProgress, progressOfMember } from './status.ts';
+import { type FollowerProgress, progressOfMember, type RaftStatus, statusOf } from './status.ts';
 import type { RoleName, TraceListener } from './trace.ts';
 import { leave, standAside, transferLeadership, type TransferResult } from './leadership-transfer.ts';
 import { isPair, advanceVoteVersion, mayElectAlone } from './two-voters.ts';
@@ -60,8 +60,11 @@ export interface RaftInit {
   readonly drawElectionTimeout?: (electionTicks: number) => number;
 }
 
-/** The part of `Raft` that a member uses. The rest is in `raft.ts`, which a page does not download. */
-export class RaftCore {
+/**
+ * One Raft replica as a deterministic state machine without I/O. Supply inputs with `tick`, `step` and `propose`, then
+ * execute the effects that `ready` returns: persist, send and apply.
+ */
+export class Raft {
   readonly #replica: RaftState;
   #peerProtocol: PeerProtocol | null = null;
   #failure: InvariantViolation | null = null;
@@ -139,6 +142,11 @@ export class RaftCore {
   /** Enables communication with other replicas. Until then, the replica can lead and commit only as the sole voter. */
   enablePeers(peerProtocol: PeerProtocol): void {
     this.#peerProtocol = peerProtocol;
+  }
+
+  /** @deprecated The old name of `enablePeers`. */
+  hear(peerProtocol: PeerProtocol): void {
+    this.enablePeers(peerProtocol);
   }
 
   /** The protocol passed to `enablePeers`. Throws if `enablePeers` has not been called. */
@@ -493,6 +501,20 @@ export class RaftCore {
   }
 
   /**
+   * Reports that a whole `Ready` has been processed: persisted, sent and applied, including any installed snapshot. For
+   * drivers that finish one batch before the next; others call `persisted` and `applied` separately.
+   */
+  advance({ write, committed, snapshotParts }: Ready): void {
+    if (write !== null) {
+      this.persisted(write);
+      if (write.snapshot !== null && write.snapshot.index > this.appliedIndex) this.applied(write.snapshot.index);
+    }
+    const last = committed.at(-1);
+    if (last !== undefined) this.applied(last.index);
+    for (const part of snapshotParts) this.partStaged(part);
+  }
+
+  /**
    * Withholds the committed entries up to `index` from `ready`, because the machine has persisted their effects. Call
    * it before the first `ready`, and then report them with `applied`.
    * @internal
@@ -630,8 +652,17 @@ export class RaftCore {
     return pendingReads(this.#replica);
   }
 
-  /** @internal */
-  protected get state(): RaftState {
-    return this.#replica;
+  /**
+   * This replica's configured election timeout and heartbeat interval.
+   * @internal
+   */
+  get timing(): NonNullable<RaftOptions['timing']> {
+    const { options } = this.#replica;
+    return options.timing ?? options;
+  }
+
+  /** Returns a copy of this replica's state, for display and tests. */
+  status(): RaftStatus {
+    return statusOf(this.#replica);
   }
 }

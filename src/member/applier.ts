@@ -6,7 +6,7 @@
  * - The local state diverges from the group's. Entries are still applied, because replication needs the session table,
  *   but the application keeps seeing the last state from before the divergence was detected.
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import { type Entry, entryBytes, type Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { AppliedCommand, CommittedCommand } from '../machine/committed-command.ts';
@@ -22,7 +22,7 @@ import type { CommandSigning } from './member-policy.ts';
 export const digestInterval = 1024;
 
 export interface ApplierInit<State, Command, Result> {
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly machine: ReplicatedMachine<State, Command, Result>;
   /** The proposals to settle. Null for a provisional replica, which leaves them to its successor. */
   readonly proposals: Proposals<Result> | null;

@@ -6,7 +6,7 @@
  * its outcome. A placeholder that every member rejects is sent under the same number, and the first of the two to be
  * applied wins. A command of a newer version is briefly held back first, because an upgrade may be imminent.
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import { RaftError } from '../errors.ts';
 import { awaitingUpgrade, convertPayload } from '../machine/command-conversion.ts';
 import { encodePayload, maxVersion, versionOf } from '../machine/log-command.ts';
@@ -24,7 +24,7 @@ import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
 export const placeholder: Uint8Array = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
 
 export interface CommandVersionsInit extends UpgradingMember {
-  readonly raft: UpgradingMember['raft'] & Pick<RaftCore, 'contact'>;
+  readonly raft: UpgradingMember['raft'] & Pick<Raft, 'contact'>;
   readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'conversion'>;
   readonly machine: { readonly version: number | null; readonly stateError: RaftError | null };
   readonly peers: UpgradingMember['peers'] & Pick<PeerReports, 'leadersVersionLimit'>;

@@ -3,7 +3,7 @@
  * outcome. The leader appends its own and other members' commands. A replica without leader contact sends its commands
  * to its sync source, which relays them.
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
 import {
   encodeLogCommands,
@@ -52,7 +52,7 @@ interface SessionState {
 
 export interface ForwardingInit<Result> {
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly transport: Transport;
   readonly groupClock: GroupClock;
   readonly machine: SessionState;

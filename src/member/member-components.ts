@@ -5,7 +5,7 @@
 import type { Clock } from '../clock.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import { type RaftOptions, raftOptions } from '../core/options.ts';
-import { RaftCore, type RaftInit } from '../core/raft-core.ts';
+import { Raft, type RaftInit } from '../core/raft-core.ts';
 import type { Random } from '../core/random.ts';
 import type { TraceListener } from '../core/trace.ts';
 import type { NodeId, PersistentState } from '../core/types.ts';
@@ -81,7 +81,7 @@ export interface MemberInit<State, Command, Result> {
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
   /** Creates the Raft core. Simulations use this to observe the core or to inject bugs. */
-  readonly createRaft?: (init: RaftInit) => RaftCore;
+  readonly createRaft?: (init: RaftInit) => Raft;
   /** Replaces the default session table. Simulations use this to make sessions expire early. */
   readonly sessions?: Sessions;
 }
@@ -272,7 +272,7 @@ function startCore(
   }: Pick<MemberInit<never, never, never>, 'id' | 'persistent' | 'random' | 'trace' | 'createRaft'>,
   links: Deliveries,
   options: Partial<RaftOptions>,
-): RaftCore {
+): Raft {
   try {
     return createRaft({ id, persistent, random, options, links, ...(trace && { trace }) });
   } catch (cause) {
@@ -281,7 +281,7 @@ function startCore(
   }
 }
 
-const newRaft = (init: RaftInit): RaftCore => new RaftCore(init);
+const newRaft = (init: RaftInit): Raft => new Raft(init);
 
 /**
  * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read

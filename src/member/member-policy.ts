@@ -4,7 +4,7 @@
  * applied. The access-control feature implements it, and `openPolicy` is the default.
  */
 import type { Clock } from '../clock.ts';
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import type { Author } from '../machine/author.ts';
 import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/command-policy.ts';
@@ -24,7 +24,7 @@ export interface MemberPolicy {
 /** The parts of a member that its policy may use. */
 export interface PolicyContext {
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'requiresAccessControl' | 'version' | 'shared'>;
   readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit' | 'linked'>;
   readonly clock: Pick<Clock, 'now'>;

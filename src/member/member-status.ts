@@ -1,5 +1,5 @@
 /** A member's status as plain data, and the listener through which a member reports changes to its host. */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { RaftStatus } from '../core/status.ts';
 import type { Entry, Index, NodeId, Term } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
@@ -69,7 +69,7 @@ export interface MemberStatus extends ReplicaStatus {
 /** The components from which the status is read. @internal */
 export interface StatusSources {
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly storage: Pick<Storage, 'durability' | 'problem'>;
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'hasState' | 'stateError'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'refusal'>;
@@ -160,7 +160,7 @@ export interface LogEntry<Command> {
  * @param commandOf decodes the command of an entry; returns null for an entry without a command
  */
 export function logTail<Command>(
-  raft: RaftCore,
+  raft: Raft,
   count: number,
   commandOf: (entry: Entry) => Command | null,
 ): LogEntry<Command>[] {

@@ -7,7 +7,7 @@
  * A replica without leader contact sends its requests to its sync source, which relays them.
  */
 import { decodeConfiguration, isJoint } from '../core/configuration.ts';
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { ChangeRefused, MembershipRequest, MembershipRequestRefusal } from '../transport/messages.ts';
@@ -67,7 +67,7 @@ export function requestChange(
 
 export class MembershipRequests implements OwnRequests {
   readonly #service: MembershipService;
-  readonly #raft: RaftCore;
+  readonly #raft: Raft;
   readonly #pending: Set<PendingRequest> = new Set();
   /** The leader, term and next hop of the last send, as one key. When it changes, all requests are resent. */
   #lastLeadership = '';

@@ -2,7 +2,7 @@
  * Serves requests for membership changes and leadership transfers: the leader proposes them, and a sync source relays
  * them for a replica without leader contact. `membership-requests.ts` sends this member's own requests.
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import type { Outcome, RaftError } from '../errors.ts';
 import type {
@@ -30,7 +30,7 @@ export interface OwnRequests {
 
 export class MembershipService {
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly transport: Transport;
   /** This member's own requests; null until it makes one. */
   own: OwnRequests | null = null;
@@ -40,7 +40,7 @@ export class MembershipService {
   /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
   readonly #relayed: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
 
-  constructor(id: NodeId, raft: RaftCore, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
+  constructor(id: NodeId, raft: Raft, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
     this.id = id;
     this.raft = raft;
     this.transport = transport;

@@ -1,10 +1,10 @@
 /** Sends the core's messages on the control or bulk lane, and drops messages that a later one supersedes. */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { AppendEntries, AppendEntriesResponse, BulkMessage, Message, MessageKind, NodeId } from '../core/types.ts';
 import type { Transport } from '../transport/transport.ts';
 
 export interface OutgoingMessagesInit {
-  readonly raft: Pick<RaftCore, 'role' | 'term' | 'reportUnsent'>;
+  readonly raft: Pick<Raft, 'role' | 'term' | 'reportUnsent'>;
   readonly transport: Transport;
   /** Runs `action` in a separate, later event. See `Clock.later`. */
   readonly later: (action: () => void) => void;

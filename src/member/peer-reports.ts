@@ -6,7 +6,7 @@
 import type { Clock } from '../clock.ts';
 import { isMember, isVoter, type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
 import { quorumIndex } from '../core/quorum.ts';
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
@@ -80,7 +80,7 @@ export const visiblePage: PageFacts = { isHidden: false, isPhone: false };
 
 export interface PeerReportsInit {
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   /** The replicated machine. Its `version` is the one that the group runs; null before the first command. */
   readonly machine: { readonly version: number | null };
   /** The version of the machine in this member's code. */
@@ -103,7 +103,7 @@ export interface PeerReportsInit {
 export interface PeerDeps {
   /** The id of the local member. */
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly transport: Transport;
   readonly peers: PeerReports;
 }

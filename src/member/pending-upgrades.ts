@@ -2,7 +2,7 @@
  * Tracks a member's pending upgrades, and decides when `CommandVersions` may send them. An upgrade is either proposed
  * by `group.upgrade` or restored from an outbox.
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../machine/log-command.ts';
@@ -18,7 +18,7 @@ const minorWithVersionGuard = 4;
 
 /** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
 export interface UpgradingMember {
-  readonly raft: Pick<RaftCore, 'commit' | 'leader' | 'configuration'> & { readonly baselineTicks: number };
+  readonly raft: Pick<Raft, 'commit' | 'leader' | 'configuration'> & { readonly baselineTicks: number };
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;

@@ -2,7 +2,7 @@
  * Tracks one member's linearizable reads while they wait for their read index (dissertation, section 6.4). Reads have
  * no side effects, so a failed read is retried until it succeeds or is cancelled.
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { FailedRead, ReadyRead } from '../core/effects.ts';
 import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -19,7 +19,7 @@ interface WaitingRead {
 const maxReads = 10_000;
 
 export class Reads {
-  readonly #raft: RaftCore;
+  readonly #raft: Raft;
   /** The reads that have to be submitted to the core, for the first time or as a retry. */
   readonly #waiting: Set<WaitingRead> = new Set();
   /** The reads that were submitted to the core, by the context number that the core returned. */
@@ -27,7 +27,7 @@ export class Reads {
   /** The number of ticks until reads are submitted again after a refusal. */
   #ticksToWait = 0;
 
-  constructor(raft: RaftCore) {
+  constructor(raft: Raft) {
     this.#raft = raft;
   }
 

@@ -3,7 +3,7 @@
  * the log as far as possible, and retries once. If the retry fails too, the member stops, because it must never guess
  * what was stored (D8).
  */
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Write } from '../core/effects.ts';
 import type { Index, LogStart } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
@@ -99,7 +99,7 @@ export class StorageWriter {
  * up to the stored commit index.
  */
 export class CommitFlusher {
-  readonly #raft: Pick<RaftCore, 'hardStateWithCommit'>;
+  readonly #raft: Pick<Raft, 'hardStateWithCommit'>;
   readonly #storage: Storage;
   #pending = 0;
   /**
@@ -108,7 +108,7 @@ export class CommitFlusher {
    */
   #state: 'open' | 'sealed' | 'closing' = 'open';
 
-  constructor(raft: Pick<RaftCore, 'hardStateWithCommit'>, storage: Storage) {
+  constructor(raft: Pick<Raft, 'hardStateWithCommit'>, storage: Storage) {
     this.#raft = raft;
     this.#storage = storage;
     storage.onFlush?.(() => this.#flush());
@@ -151,11 +151,11 @@ const slowLeaderIdleTicks = 60;
  * is normally included in other writes. It gets its own write after a short idle period, or when a caller waits for it.
  */
 export class CommitSaver {
-  readonly #raft: Pick<RaftCore, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>;
+  readonly #raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>;
   #ticksSinceWrite = 0;
   #saved: (() => void) | null = null;
 
-  constructor(raft: Pick<RaftCore, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>) {
+  constructor(raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>) {
     this.#raft = raft;
   }
 

@@ -5,14 +5,14 @@
  * source as soon as it can, because a reader can neither relay its commands nor repair its state.
  */
 import { isMember } from '../core/configuration.ts';
-import type { RaftCore } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft-core.ts';
 import type { Random } from '../core/random.ts';
 import type { NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 
 export interface SyncSourceInit {
   readonly id: NodeId;
-  readonly raft: RaftCore;
+  readonly raft: Raft;
   readonly random: Random;
   /** Returns whether this replica has read-only access. */
   readonly isReadOnly: () => boolean;

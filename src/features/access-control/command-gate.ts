@@ -5,7 +5,7 @@
  * release compute the same state.
  */
 import { membersOf, votersOf } from '../../core/configuration.ts';
-import type { RaftCore } from '../../core/raft-core.ts';
+import type { Raft } from '../../core/raft-core.ts';
 import type { NodeId } from '../../core/types.ts';
 import { type HostId, hostOf } from '../../ids.ts';
 import { decodePayload, encodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';
@@ -22,7 +22,7 @@ export interface MissedTime {
 }
 
 export interface CommandGateInit {
-  readonly raft: Pick<RaftCore, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
+  readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
   readonly table: PeopleTable;
   readonly peers: Pick<PeerReports, 'isAwaitingReportOf' | 'isAlwaysOn'>;
   readonly missedTime?: MissedTime;

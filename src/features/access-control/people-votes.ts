@@ -4,7 +4,7 @@
  * voter policy.
  */
 import { isVoter, membersOf, type MemberStep, votersOf } from '../../core/configuration.ts';
-import type { RaftCore } from '../../core/raft-core.ts';
+import type { Raft } from '../../core/raft-core.ts';
 import type { Configuration, Index, NodeId } from '../../core/types.ts';
 import { hostOf } from '../../ids.ts';
 import type { PeopleTable } from './people-table.ts';
@@ -15,7 +15,7 @@ import type { MembershipPolicy } from '../../member/member-policy.ts';
 export const accessChangeReason = 'a user was removed or changed role';
 
 interface PeopleVotesInit {
-  readonly raft: Pick<RaftCore, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
+  readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly people: PeopleTable;
 }
 
