@@ -2,7 +2,7 @@
  * A test page for access-controlled groups. It simulates a user who patches the library's internals from the console to
  * write as another user.
  */
-import { Raft } from '../../src/core/raft-core.ts';
+import { Raft } from '../../src/core/raft.ts';
 import * as flotilla from '../../src/index.ts';
 import {
   decodeHeader,

@@ -6,7 +6,7 @@
  * - The local state diverges from the group's. Entries are still applied, because replication needs the session table,
  *   but the application keeps seeing the last state from before the divergence was detected.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import { type Entry, entryBytes, type Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { AppliedCommand, CommittedCommand } from '../machine/committed-command.ts';

@@ -6,7 +6,7 @@
  * its outcome. A placeholder that every member rejects is sent under the same number, and the first of the two to be
  * applied wins. A command of a newer version is briefly held back first, because an upgrade may be imminent.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import { RaftError } from '../errors.ts';
 import { awaitingUpgrade, convertPayload } from '../machine/command-conversion.ts';
 import { encodePayload, maxVersion, versionOf } from '../machine/log-command.ts';

@@ -3,7 +3,7 @@
  * outcome. The leader appends its own and other members' commands. A replica without leader contact sends its commands
  * to its sync source, which relays them.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
 import {
   encodeLogCommands,

@@ -5,7 +5,7 @@
 import type { Clock } from '../clock.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import { type RaftOptions, raftOptions } from '../core/options.ts';
-import { Raft, type RaftInit } from '../core/raft-core.ts';
+import { Raft, type RaftInit } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
 import type { TraceListener } from '../core/trace.ts';
 import type { NodeId, PersistentState } from '../core/types.ts';

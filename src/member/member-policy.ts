@@ -4,7 +4,7 @@
  * applied. The access-control feature implements it, and `openPolicy` is the default.
  */
 import type { Clock } from '../clock.ts';
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import type { Author } from '../machine/author.ts';
 import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/command-policy.ts';

@@ -1,5 +1,5 @@
 /** A member's status as plain data, and the listener through which a member reports changes to its host. */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { RaftStatus } from '../core/status.ts';
 import type { Entry, Index, NodeId, Term } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';

@@ -7,7 +7,7 @@
  * A replica without leader contact sends its requests to its sync source, which relays them.
  */
 import { decodeConfiguration, isJoint } from '../core/configuration.ts';
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { ChangeRefused, MembershipRequest, MembershipRequestRefusal } from '../transport/messages.ts';

@@ -2,7 +2,7 @@
  * Serves requests for membership changes and leadership transfers: the leader proposes them, and a sync source relays
  * them for a replica without leader contact. `membership-requests.ts` sends this member's own requests.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import type { Outcome, RaftError } from '../errors.ts';
 import type {

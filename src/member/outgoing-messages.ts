@@ -1,5 +1,5 @@
 /** Sends the core's messages on the control or bulk lane, and drops messages that a later one supersedes. */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { AppendEntries, AppendEntriesResponse, BulkMessage, Message, MessageKind, NodeId } from '../core/types.ts';
 import type { Transport } from '../transport/transport.ts';
 

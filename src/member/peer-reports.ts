@@ -6,7 +6,7 @@
 import type { Clock } from '../clock.ts';
 import { isMember, isVoter, type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
 import { quorumIndex } from '../core/quorum.ts';
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';

@@ -2,7 +2,7 @@
  * Tracks a member's pending upgrades, and decides when `CommandVersions` may send them. An upgrade is either proposed
  * by `group.upgrade` or restored from an outbox.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../machine/log-command.ts';

@@ -2,7 +2,7 @@
  * Tracks one member's linearizable reads while they wait for their read index (dissertation, section 6.4). Reads have
  * no side effects, so a failed read is retried until it succeeds or is cancelled.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { FailedRead, ReadyRead } from '../core/effects.ts';
 import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';

@@ -10,7 +10,7 @@
  * the snapshot meanwhile, even if it has taken a newer one.
  */
 import type { LinkActivity } from '../core/link-activity.ts';
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
 import type { Index, NodeId, Snapshot } from '../core/types.ts';
 import { RaftError } from '../errors.ts';

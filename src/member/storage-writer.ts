@@ -3,7 +3,7 @@
  * the log as far as possible, and retries once. If the retry fails too, the member stops, because it must never guess
  * what was stored (D8).
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Write } from '../core/effects.ts';
 import type { Index, LogStart } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';

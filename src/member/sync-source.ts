@@ -5,7 +5,7 @@
  * source as soon as it can, because a reader can neither relay its commands nor repair its state.
  */
 import { isMember } from '../core/configuration.ts';
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
 import type { NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';

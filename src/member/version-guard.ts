@@ -5,7 +5,7 @@
  * The leader cannot always determine the active version: an unapplied upgrade may fail, and a log-only member does not
  * see that `migrate` threw. So it also accepts a command whose proposer had already applied the last upgrade.
  */
-import type { Raft } from '../core/raft-core.ts';
+import type { Raft } from '../core/raft.ts';
 import type { Index, Term } from '../core/types.ts';
 import { versionAfter } from '../machine/group-version.ts';
 import {

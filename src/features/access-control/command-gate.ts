@@ -5,7 +5,7 @@
  * release compute the same state.
  */
 import { membersOf, votersOf } from '../../core/configuration.ts';
-import type { Raft } from '../../core/raft-core.ts';
+import type { Raft } from '../../core/raft.ts';
 import type { NodeId } from '../../core/types.ts';
 import { type HostId, hostOf } from '../../ids.ts';
 import { decodePayload, encodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';

@@ -4,7 +4,7 @@
  * voter policy.
  */
 import { isVoter, membersOf, type MemberStep, votersOf } from '../../core/configuration.ts';
-import type { Raft } from '../../core/raft-core.ts';
+import type { Raft } from '../../core/raft.ts';
 import type { Configuration, Index, NodeId } from '../../core/types.ts';
 import { hostOf } from '../../ids.ts';
 import type { PeopleTable } from './people-table.ts';
