@@ -162,7 +162,7 @@ export class Driver<State, Command, Result> implements TickTarget {
   /** Fails the pending reads and membership requests with `reason`. */
   failCalls(reason: RaftError): void {
     const { reads, peerServices } = this.#deps;
-    peerServices.membership.own?.failAll(errorFactoryFor(reason));
+    peerServices.membershipRequests.failAll(errorFactoryFor(reason));
     reads.failAll(reason);
   }
 
@@ -375,7 +375,7 @@ export class Driver<State, Command, Result> implements TickTarget {
     applier.apply(entries);
     groupClock.applied();
     snapshots.applied(entries);
-    peerServices.membership.own?.applied(entries);
+    peerServices.membershipRequests.applied(entries);
   }
 
   #written(write: Write): void {

@@ -148,11 +148,11 @@ export function createComponents<State, Command, Result>(
       groupClock.applied();
       if (!applier.isStarting) peerServices.stateComparison.restored();
       applier.restored(index);
-      peerServices.membership.own?.restored(raft.configuration);
+      peerServices.membershipRequests.restored(raft.configuration);
     },
     halted: (index, error) => {
       applier.skipSnapshot(index, error);
-      peerServices.membership.own?.restored(raft.configuration);
+      peerServices.membershipRequests.restored(raft.configuration);
     },
   });
   const policy = memberPolicy.attach({
@@ -197,7 +197,7 @@ export function createComponents<State, Command, Result>(
     proposals,
     maxCommandBytes: limits.maxCommandBytes,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
-    membership: () => peerServices.membership,
+    membership: () => peerServices.membershipRequests,
   });
   const forwarding = new Forwarding({
     id,

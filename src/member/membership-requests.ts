@@ -12,7 +12,7 @@ import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { ChangeRefused, MembershipRequest, MembershipRequestRefusal } from '../transport/messages.ts';
 import { isFulfilled, requestErrors } from './membership-outcomes.ts';
-import type { MembershipService, OwnRequests } from './membership-service.ts';
+import type { MembershipService } from './membership-service.ts';
 
 export type MembershipOutcome =
   /** The change has been applied on this member. For a leadership transfer: this member knows the new leader. */
@@ -47,25 +47,7 @@ const maxPending = 100;
 /** The number of ticks to wait before retrying a request after a transient refusal. */
 const ticksAfterRefusal = 2;
 
-/** Returns the pending requests of the member that `service` belongs to. */
-export const requestsOf = (service: MembershipService): MembershipRequests =>
-  service.own instanceof MembershipRequests ? service.own : (service.own = new MembershipRequests(service));
-
-/**
- * Requests a membership change or a leadership transfer, from any member. `settle` is called once with the outcome.
- * @param ifVersion the configuration version that the change requires (compare-and-set); null for any version
- * @throws RaftError BUSY, MEMBERS_CHANGED, or the error that stopped the member
- */
-export function requestChange(
-  member: { withMembership<Value>(use: (service: MembershipService) => Value): Value },
-  request: MembershipRequest,
-  ifVersion: Index | null,
-  settle: (outcome: MembershipOutcome) => void,
-): CancelMembershipRequest {
-  return member.withMembership((service) => requestsOf(service).add(request, ifVersion, settle));
-}
-
-export class MembershipRequests implements OwnRequests {
+export class MembershipRequests {
   readonly #service: MembershipService;
   readonly #raft: Raft;
   readonly #pending: Set<PendingRequest> = new Set();

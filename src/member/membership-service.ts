@@ -3,8 +3,7 @@
  * them for a replica without leader contact. `membership-requests.ts` sends this member's own requests.
  */
 import type { Raft } from '../core/raft.ts';
-import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
-import type { Outcome, RaftError } from '../errors.ts';
+import type { Index, NodeId } from '../core/types.ts';
 import type {
   ChangeRefused,
   ChangeRequest,
@@ -18,22 +17,10 @@ import { membershipSteps, refusalsOfCore } from './membership-steps.ts';
 /** The maximum number of relayed requests whose refusals can be routed back. */
 const maxRelayed = 100;
 
-/** The events that a member passes on to its own pending requests. See `MembershipRequests`. */
-export interface OwnRequests {
-  tick(ticks: number): void;
-  forward(): void;
-  receiveRefusal(message: ChangeRefused): void;
-  applied(entries: readonly Entry[]): void;
-  restored(configuration: Configuration): void;
-  failAll(error: (outcome: Outcome) => RaftError): void;
-}
-
 export class MembershipService {
   readonly id: NodeId;
   readonly raft: Raft;
   readonly transport: Transport;
-  /** This member's own requests; null until it makes one. */
-  own: OwnRequests | null = null;
   /** Decides which members may request membership changes. */
   readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
   #requests = 0;
@@ -98,15 +85,12 @@ export class MembershipService {
     return null;
   }
 
-  /** Handles a refusal of this member's own request, or relays it to the replica that the request came from. */
-  receiveRefusal(message: ChangeRefused): void {
-    const { from, number, reason } = message;
+  /** Routes a refusal back to the replica whose request this member relayed. Returns false for any other refusal. */
+  relayRefusal({ from, number, reason }: ChangeRefused): boolean {
     const relayed = this.#relayed.get(number);
-    if (relayed?.to === from) {
-      this.#relayed.delete(number);
-      this.#refuse(relayed.by.from, relayed.by.number, reason);
-      return;
-    }
-    this.own?.receiveRefusal(message);
+    if (relayed?.to !== from) return false;
+    this.#relayed.delete(number);
+    this.#refuse(relayed.by.from, relayed.by.number, reason);
+    return true;
   }
 }

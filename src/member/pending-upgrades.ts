@@ -6,8 +6,7 @@ import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../machine/log-command.ts';
-import { requestsOf } from './membership-requests.ts';
-import type { MembershipService } from './membership-service.ts';
+import type { MembershipRequests } from './membership-requests.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposal } from './proposal.ts';
@@ -22,7 +21,7 @@ export interface UpgradingMember {
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;
-  readonly membership: () => MembershipService;
+  readonly membership: () => MembershipRequests;
 }
 
 type TrackedUpgrade = Pick<Proposal<unknown>, 'payload' | 'sequence' | 'isSentAhead' | 'whenSettled'>;
@@ -103,7 +102,7 @@ function migrationFailure(upgrade: Uint8Array, { definition, machine }: Upgradin
 /** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
 function requestLeader({ membership }: UpgradingMember, id: NodeId): () => void {
   try {
-    const cancel = requestsOf(membership()).add({ kind: 'transfer', id }, null, () => undefined);
+    const cancel = membership().add({ kind: 'transfer', id }, null, () => undefined);
     return () => cancel('ABORTED', 'the transfer is no longer needed');
   } catch (error) {
     if (!(error instanceof RaftError)) throw error;

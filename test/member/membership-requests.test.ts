@@ -5,11 +5,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import type { Configuration, Index, NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../src/member/member-options.ts';
-import {
-  type CancelMembershipRequest,
-  type MembershipOutcome,
-  requestChange,
-} from '../../src/member/membership-requests.ts';
+import { type CancelMembershipRequest, type MembershipOutcome } from '../../src/member/membership-requests.ts';
 import type { MemberMessage, MembershipRequest } from '../../src/transport/messages.ts';
 import { World } from './world.ts';
 
@@ -36,7 +32,7 @@ class Group extends World<string[], string, number> {
   change(name: string, request: MembershipRequest, ifVersion: Index | null = null): Change {
     const change: Change = {
       outcome: null,
-      cancel: requestChange(this.member(name), request, ifVersion, (outcome) => {
+      cancel: this.member(name).requestChange(request, ifVersion, (outcome) => {
         if (change.outcome !== null) throw new Error('a change ended twice');
         change.outcome = outcome;
       }),

@@ -6,7 +6,6 @@ import type { MembershipStep } from '../../src/core/configuration.ts';
 import type { RaftStatus } from '../../src/core/status.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
-import { requestChange } from '../../src/member/membership-requests.ts';
 import type { KeyValueInput, KeyValueOutput, RegisterValue } from '../linearizability/key-value-model.ts';
 import type { LinearizabilityVerdict } from '../linearizability/linearizability.ts';
 import { defaultMemberOptions, defaultVoterPolicy } from '../../src/member/member-options.ts';
@@ -389,7 +388,7 @@ export class SimulatedCluster {
     leader.run(() => {
       if (leader.member === null) return;
       try {
-        requestChange(leader.member, request, null, (outcome) => {
+        leader.member.requestChange(request, null, (outcome) => {
           if (outcome.kind === 'failed') refusal = outcome.error.message;
         });
       } catch (error) {
