@@ -6,8 +6,9 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
+import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster } from './cluster.ts';
-import { isCaught, SafetyChecker } from './safety.ts';
+import { SafetyChecker, withBrokenRule } from './safety.ts';
 
 function run(seed: number, rules: Rules = standardRules): SafetyChecker {
   const random = seededRandom(seed);
@@ -81,12 +82,13 @@ test('the random schedules produced enough commits and leader changes to be mean
   expect(leaderChanges).toBeGreaterThan(seeds.length * 4);
 });
 
+const pinned = new PinnedSeeds(import.meta.url);
+
 test.each<[string, Partial<Rules>]>([
   ['E3 votes for any log', { isUpToDate: () => true }],
   ['E4 votes more than once per term', { mayVoteInTerm: () => true }],
   ['R1 appends without the consistency check', { extendsLog: () => true }],
   ['R4 commits unverified entries', { followerCommit: ({ leaderCommit }) => leaderCommit }],
-])('the safety checks detect a replica with a broken rule: %s', (_, broken) => {
-  const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
-  expect(Array.from({ length: 100 }, (_, i) => i + 1).some(fails)).toBe(true);
-});
+])('the safety checks detect a replica with a broken rule: %s', mutantTest, (name, broken) =>
+  pinned.expectDetected(name, withBrokenRule(run, broken)),
+);

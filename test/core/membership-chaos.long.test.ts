@@ -9,8 +9,9 @@ import type { Transition } from '../../src/core/membership-proposals.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Configuration, Entry, Index, NodeId } from '../../src/core/types.ts';
+import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, type Member, node, shape } from './cluster.ts';
-import { demand, isCaught, SafetyChecker } from './safety.ts';
+import { demand, SafetyChecker, withBrokenRule } from './safety.ts';
 
 /** Checks the configuration invariants after every step. */
 class ConfigurationChecker {
@@ -224,11 +225,12 @@ test('the random schedules produced enough membership changes, transfers and lea
   expect(total('leadersRemoved')).toBeGreaterThan(seeds.length / 4);
 });
 
+const pinned = new PinnedSeeds(import.meta.url);
+
 test.each<[string, Partial<Rules>]>([
   ['M1 allows concurrent membership changes', { isChangeFree: () => true }],
   ['E3 votes for any log', { isUpToDate: () => true }],
   ['M19 adds a banned member', { mayComeIn: () => true }],
-])('the safety checks detect a replica with a broken rule: %s', { timeout: 60_000 }, (_, broken) => {
-  const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
-  expect(seeds.some(fails)).toBe(true);
-});
+])('the safety checks detect a replica with a broken rule: %s', mutantTest, (name, broken) =>
+  pinned.expectDetected(name, withBrokenRule(run, broken)),
+);

@@ -7,8 +7,9 @@ import { expect, test } from 'vitest';
 import { isVoter, type MembershipStep } from '../../src/core/configuration.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
+import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, ledBy, type Member, node } from './cluster.ts';
-import { isCaught, SafetyChecker } from './safety.ts';
+import { SafetyChecker, withBrokenRule } from './safety.ts';
 
 interface Exam {
   /** The total number of committed entries. */
@@ -119,14 +120,14 @@ test('W1 W4 W6 groups of two stay safe on random schedules', () => {
   expect(total('wonAlone')).toBeGreaterThan(seeds.length / 3);
 });
 
-/** Each row has a seed that exposes the broken rule immediately. Later seeds are tried if the schedules change. */
-test.each<[string, number, Partial<Rules>]>([
-  ['W2 commits alone past a membership change', 99, { commitAlone: ({ match }) => match }],
-  ['W5 hands over its vote unconditionally', 14, { mayLeaveVote: () => true }],
-])('the random schedules detect a broken rule: %s', (_, first, broken) => {
-  const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
-  expect(Array.from({ length: 500 }, (__, i) => first + i).some(fails)).toBe(true);
-});
+const pinned = new PinnedSeeds(import.meta.url);
+
+test.each<[string, Partial<Rules>]>([
+  ['W2 commits alone past a membership change', { commitAlone: ({ match }) => match }],
+  ['W5 hands over its vote unconditionally', { mayLeaveVote: () => true }],
+])('the random schedules detect a broken rule: %s', mutantTest, (name, broken) =>
+  pinned.expectDetected(name, withBrokenRule(run, broken)),
+);
 
 /** Runs one random step: completes a disk task, applies entries, or delivers one of the four oldest messages. */
 function goOn(cluster: Cluster, member: Member, random: Random): void {
@@ -250,29 +251,21 @@ test.each(moments)(
   },
 );
 
-/** Each row has a seed that exposes the broken rule immediately. */
-test.each<[string, string, number, Partial<Rules>]>([
-  [
-    'W1 commits alone too early',
-    'third voter is demoted',
-    27,
-    { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent },
-  ],
-  ['W4 takes over without the committed entries', 'other voter reconnects', 61, { maySucceed: () => true }],
+const unsafe = /different entries|another entry|conflicts with a committed entry|two leaders|lacks/;
+
+test.each<[string, string, Partial<Rules>]>([
+  ['W1 commits alone too early', 'third voter is demoted', { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent }],
+  ['W4 takes over without the committed entries', 'other voter reconnects', { maySucceed: () => true }],
   [
     'W4 counts a vote that was not handed over',
     'other voter reconnects',
-    54,
     { mayCountLastVote: ({ isNextTerm }) => isNextTerm },
   ],
-  ['W5 hands over its vote but still uses it', 'other voter reconnects', 101, { mayLeaveVote: () => true }],
-])('the random search detects the broken rule "%s" in the scenario "%s"', (_, name, first, broken) => {
-  const moment = moments.filter(([title]) => title === name);
-  const play = (seed: number): void =>
-    moment.forEach((each) => leaveDuringChange(seed, each, { ...standardRules, ...broken }));
-  expect(() => Array.from({ length: 400 }, (__, i) => play(first + i))).toThrow(
-    /different entries|another entry|conflicts with a committed entry|two leaders|lacks/,
-  );
+  ['W5 hands over its vote but still uses it', 'other voter reconnects', { mayLeaveVote: () => true }],
+])('the random search detects the broken rule "%s" in the scenario "%s"', mutantTest, (rule, name, broken) => {
+  const moment = moments.find(([title]) => title === name) ?? expect.fail();
+  const play = (seed: number, rules: Rules): void => leaveDuringChange(seed, moment, rules);
+  return pinned.expectDetected(rule, withBrokenRule(play, broken, unsafe));
 });
 
 test('W6 a leader that demotes the unreachable second voter is re-elected alone after a crash at any point', () => {

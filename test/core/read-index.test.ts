@@ -3,7 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Message } from '../../src/core/types.ts';
+import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, led, node, ofKind, sent } from './cluster.ts';
+import { withBrokenRule } from './safety.ts';
 import { cases } from '../cases.ts';
 
 const from = (name: string) => (message: Message) => message.from === node(name);
@@ -485,18 +487,7 @@ describe('on random schedules', () => {
   test.each<[string, Partial<Rules>]>([
     ['Q1 reads before an entry of its term commits', { knowsCommit: () => true }],
     ['Q2 serves unconfirmed reads', { isConfirmed: () => true }],
-  ])('the stale-read check detects a replica with a broken rule: %s', (_, broken) => {
-    const rules = { ...standardRules, ...broken };
-    const manySeeds = Array.from({ length: 200 }, (_, i) => i + 1);
-    const found = manySeeds.find((seed) => {
-      try {
-        readAtRandom(seed, rules);
-        return false;
-      } catch (error) {
-        expect(String(error)).toContain('what was committed');
-        return true;
-      }
-    });
-    expect(found).toBeDefined();
-  });
+  ])('the stale-read check detects a replica with a broken rule: %s', mutantTest, (name, broken) =>
+    new PinnedSeeds(import.meta.url).expectDetected(name, withBrokenRule(readAtRandom, broken, /what was committed/)),
+  );
 });

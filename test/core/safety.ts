@@ -2,21 +2,26 @@
  * Checks the safety properties of figure 3 of the Raft paper across a cluster. Tests run the checks after every step,
  * and most steps change no log, so only the logs that changed are compared again.
  */
+import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Entry, NodeId, Term } from '../../src/core/types.ts';
+import { failureOf, firstSeeds, type MutantRuns } from '../pinned-seeds.ts';
 import type { Cluster, Member } from './cluster.ts';
 
 export function demand(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
 }
 
-/** Returns true if `run` throws. */
-export function isCaught(run: () => unknown): boolean {
-  try {
-    run();
-    return false;
-  } catch {
-    return true;
-  }
+/** Returns the runs of a random schedule with a broken rule, which count as detected if their error matches `wrong`. */
+export function withBrokenRule(
+  run: (seed: number, rules: Rules) => unknown,
+  broken: Partial<Rules>,
+  wrong: RegExp = /./,
+): MutantRuns {
+  return {
+    detects: async (seed) => wrong.test(await failureOf(() => run(seed, { ...standardRules, ...broken }))),
+    passes: async (seed) => (await failureOf(() => run(seed, standardRules))) === '',
+    candidates: firstSeeds(600),
+  };
 }
 
 /** Returns true if two entries have the same term, kind and data. */

@@ -7,8 +7,9 @@ import { isVoter } from '../../src/core/configuration.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Index } from '../../src/core/types.ts';
+import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, ledBy, node } from './cluster.ts';
-import { demand, SafetyChecker } from './safety.ts';
+import { demand, SafetyChecker, withBrokenRule } from './safety.ts';
 
 const names = ['a', 'b', 'c'];
 
@@ -113,7 +114,7 @@ test('E22 E23 W7 commits and reads stay safe on random schedules, and the group 
     expect(results.reduce((sum, counts) => sum + counts[of], 0)).toBeGreaterThan(10 * seeds.length);
 });
 
-test('Q1 the random schedules detect a stale read by a leader whose stored commit index is behind', () => {
-  const broken: Rules = { ...standardRules, knowsCommit: () => true };
-  expect(() => Array.from({ length: 300 }, (_, i) => run(i + 1, broken))).toThrow(/stale read/);
+test('Q1 the random schedules detect a stale read by a leader whose stored commit index is behind', mutantTest, () => {
+  const runs = withBrokenRule(run, { knowsCommit: () => true }, /stale read/);
+  return new PinnedSeeds(import.meta.url).expectDetected('Q1 reads with an outdated commit index', runs);
 });

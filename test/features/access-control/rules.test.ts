@@ -4,10 +4,10 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type PeopleRules, standardPeopleRules } from '../../../src/features/access-control/rules.ts';
+import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { PlayedGroup, Wrong } from './played-group.ts';
 
-const given = process.env.PEOPLE_SEEDS;
-const seeds = { whole: Number(given ?? 150), broken: Number(given ?? 600) };
+const seedCount = Number(process.env.PEOPLE_SEEDS ?? 150);
 const steps = 120;
 
 // Capturing stack traces for refusals would take most of the run time.
@@ -34,7 +34,7 @@ function search(broken: Partial<PeopleRules>, first: number, last: number): stri
 }
 
 test('under random actions, people have exactly the permissions that they were granted', () => {
-  expect(search({}, 1, seeds.whole)).toBeNull();
+  expect(search({}, 1, seedCount)).toBeNull();
 });
 
 const right = standardPeopleRules;
@@ -42,8 +42,9 @@ const yes = (): boolean => true;
 const no = (): boolean => false;
 const atAnyTime: PeopleRules['mayTakeOver'] = (of) => right.mayTakeOver({ ...of, silentMs: Infinity });
 
-/** A row may end with the first seed to try, which shortens a long search. */
-test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: number]>([
+const seeds = new PinnedSeeds(import.meta.url);
+
+test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp]>([
   [
     'P1 a stolen device that acts as its owner again',
     { isFirstDevice: (of) => !of.isTaken },
@@ -65,7 +66,6 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: nu
     'P8 links that outlive a demotion',
     { endsInvite: (of) => of.left === null && right.endsInvite(of) },
     /with an earlier invite/,
-    390,
   ],
   [
     'P9 a link that is used too often',
@@ -84,6 +84,10 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: nu
     { isSecretDue: (after) => after !== cause && right.isSecretDue(after) },
     /knows its current secret/,
   ]),
-])('%s: the randomized test detects this injected bug', (_, broken, wrong, first = 1) => {
-  expect(search(broken, first, first + seeds.broken)).toMatch(wrong);
-});
+])('%s: the randomized test detects this injected bug', mutantTest, (name, broken, wrong) =>
+  seeds.expectDetected(name, {
+    detects: (seed) => wrong.test(search(broken, seed, seed) ?? ''),
+    passes: (seed) => search({}, seed, seed) === null,
+    candidates: firstSeeds(1000),
+  }),
+);
