@@ -10,6 +10,8 @@ import type { MemoryStores } from '../../src/storage/memory.ts';
 import { hostMutants } from '../../toolkit/testing/year/mutants.ts';
 import { cloneDisk, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../cases.ts';
+import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
+import { releaseCrypto } from '../seeded-crypto.ts';
 
 interface Life {
   /** The number of rounds in which a forced recovery was needed. */
@@ -114,17 +116,21 @@ test('I3 I4 I5 I6 cloned stores converge, and no stored acknowledged command is 
   expect((await search(true)).changed).toBeGreaterThan(0);
 });
 
-/** Each row has a rule and a seed that detects its violation. */
-test.each([
-  ['I1', 4],
-  ['I2', 6],
-  ['I4', 22],
-  ['I5', 2],
-])('%s is broken by a mutant, and the randomized test detects it', async (rule, seed) => {
-  const takeOut = hostMutants.find(({ breaks }) => breaks === rule)?.plant();
-  try {
-    await expect(search(true, seed, 1)).rejects.toThrow(`seed ${seed}`);
-  } finally {
-    takeOut?.();
-  }
-});
+const seeds = new PinnedSeeds(import.meta.url);
+
+test.each(['I1', 'I2', 'I4', 'I5'])(
+  '%s is broken by a mutant, and the randomized test detects it',
+  mutantTest,
+  (rule) => {
+    const { name, plant } = hostMutants.find(({ breaks }) => breaks === rule) ?? expect.fail();
+    const failure = (seed: number): Promise<string> => failureOf(() => live(seed, true).finally(releaseCrypto));
+    return seeds.expectDetected(name, {
+      detects: async (seed) => {
+        const takeOut = plant();
+        return (await failure(seed).finally(takeOut)) !== '';
+      },
+      passes: async (seed) => (await failure(seed)) === '',
+      candidates: firstSeeds(100),
+    });
+  },
+);

@@ -7,7 +7,6 @@
 import { expect } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Host } from '../../src/host/host.ts';
-import { peopleMutants } from '../../toolkit/testing/year/mutants.ts';
 import { releaseCrypto } from '../seeded-crypto.ts';
 import { Browsers, type FrameObserver, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 import { tableOf } from '../../src/features/access-control/access-policy.ts';
@@ -254,15 +253,5 @@ export async function search(from: number, count: number): Promise<void> {
     await play(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
-  }
-}
-
-/** Injects the mutant that breaks `rule`, and checks that the scenario for `seed` fails with `wrong`. */
-export async function expectMutantDetected(rule: string, wrong: RegExp, seed: number): Promise<void> {
-  const takeOut = peopleMutants.find(({ breaks }) => breaks === rule)?.plant();
-  try {
-    await expect(search(seed, 1)).rejects.toThrow(wrong);
-  } finally {
-    takeOut?.();
   }
 }

@@ -1,12 +1,11 @@
 /**
  * Tests the multi-week simulation of `npm run simulate`, and that it detects host rules that are disabled one at a
- * time. Each row ends with a seed that detects its mutant. The following seeds are tried too, in case a change alters
- * that seed's run. Mutants of the cloned-store rules that need fewer users are in
- * `test/host/copies-chaos.long.test.ts`.
+ * time. Mutants of the cloned-store rules that need fewer users are in `test/host/copies-chaos.long.test.ts`.
  */
 import { expect, test } from 'vitest';
 import { hostMutants } from '../../../toolkit/testing/year/mutants.ts';
 import { playYear } from '../../../toolkit/testing/year/year.ts';
+import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 
 test('three simulated weeks of cloned laptops, restored disks and deployments end with one group and one state', async () => {
   const report = await playYear({ seed: 1, weeks: 3 });
@@ -28,20 +27,17 @@ test("I6 a member detects that its history has diverged, even if that history is
   expect(report['told COPIED']).toBeGreaterThan(1);
 });
 
-const maxSeeds = 20;
+const seeds = new PinnedSeeds(import.meta.url);
 
 test.each([
-  ['I3 a member keeps running after it detects that its store is a clone', 'copies-go-on', 1],
-  ['C7 members never compare their states', 'states-not-compared', 2],
-  ['N5 only members that joined by room name advertise the group in the room', 'rooms-kept-secret', 1],
-])('%s: the simulation detects this injected bug', { timeout: 600_000 }, async (_, name, first) => {
+  ['I3 a member keeps running after it detects that its store is a clone', 'copies-go-on'],
+  ['C7 members never compare their states', 'states-not-compared'],
+  ['N5 only members that joined by room name advertise the group in the room', 'rooms-kept-secret'],
+])('%s: the simulation detects this injected bug', mutantTest, (_, name) => {
   const mutant = hostMutants.find((one) => one.name === name) ?? expect.fail();
-  for (let seed = first; seed < first + maxSeeds; seed++) {
-    try {
-      await playYear({ seed, weeks: 3, mutant });
-    } catch {
-      return;
-    }
-  }
-  expect.fail(`${name} was not noticed`);
+  return seeds.expectDetected(name, {
+    detects: async (seed) => (await failureOf(() => playYear({ seed, weeks: 3, mutant }))) !== '',
+    passes: async (seed) => (await failureOf(() => playYear({ seed, weeks: 3 }))) === '',
+    candidates: firstSeeds(20),
+  });
 });
