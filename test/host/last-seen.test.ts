@@ -1,6 +1,11 @@
 /** The status that names offline voters, also after a reload, and the number of persistent replicas (`copies`). */
 import { expect, test } from 'vitest';
+import type { NodeId } from '../../src/core/types.ts';
+import type { AdmittedLink } from '../../src/host/group-links.ts';
+import { LastSeen, type LastSeenInit } from '../../src/host/last-seen.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
+import { anyVersion } from '../../src/machine/log-command.ts';
+import type { Sightings } from '../../src/storage/database.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
 /** Creates tabs whose stores count as persistent. */
@@ -97,4 +102,27 @@ test('status().copies excludes in-memory members, and offline members that lack 
   const again = await reopened(tabs, 1);
   await tabs.until(() => again.state.length === 2, 'the second to have all');
   await tabs.until(() => copies() === 2, 'the copy');
+});
+
+test('a tab that has no configuration yet stores that a peer is the server, and stores no other peer', () => {
+  let stored: Sightings = {};
+  const open = (): LastSeen =>
+    new LastSeen({
+      clock: { wallTime: () => 0, every: () => () => undefined },
+      stored,
+      links: [],
+      isMember: () => false,
+      member: { lastCommand: 0, status: () => ({ members: [], leader: null }) } as unknown as LastSeenInit['member'],
+      save: (seen) => (stored = seen),
+    });
+  const linkTo = (member: string, machineVersion: number): AdmittedLink =>
+    ({
+      link: {},
+      admission: { member, machineVersion, point: { mark: 'mark', commit: 0 } },
+    }) as unknown as AdmittedLink;
+  const joining = open();
+  joining.reported(linkTo('page', 1), 0);
+  expect(stored).toEqual({});
+  joining.reported(linkTo('server', anyVersion), 0);
+  expect(open().wasServer('server' as NodeId)).toBe(true);
 });

@@ -6,6 +6,7 @@ import { admitCommands } from '../../../src/features/access-control/command-gate
 import { encodeOperation } from '../../../src/features/access-control/operations.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
+import type { HostDeps } from '../../../src/host/host.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { hostOf } from '../../../src/ids.ts';
 import { encodePayload } from '../../../src/machine/log-command.ts';
@@ -24,7 +25,8 @@ const controlled = defineMachine({ ...second, may: 'editor' });
 const fixed = { autopilot: false };
 const full = { ...fixed, settings: { maxLearners: 0 } };
 
-test('a browser that enables access control after a recovery lists the server, which is the only voter', async () => {
+/** Lets browser 2 enable access control in a group that the server, browser 1, has recovered and leads. */
+async function enableAfterRecovery(server: Partial<HostDeps> = {}) {
   const browsers = new Browsers();
   const [first, serverHost] = [await browsers.browser(0), await browsers.browser(1)];
   const created = await browsers.opened(first.create(open, signalingUrl, fixed));
@@ -41,15 +43,25 @@ test('a browser that enables access control after a recovery lists the server, w
   await browsers.outcome(forceNewGeneration(database, (await database.group(id)) ?? expect.fail(), randomBytes));
 
   // A full group keeps the browser outside the configuration, where every browser is until the leader has added it.
-  await browsers.opened((await browsers.browser(1)).join(statelessMachine, invite, full));
+  await browsers.opened((await browsers.browser(1, server)).join(statelessMachine, invite, full));
   const owner = await browsers.opened((await browsers.browser(2)).join(controlled, invite, fixed));
   await browsers.until(() => owner.me !== null, 'access control to begin');
+  return { browsers, owner };
+}
+
+test('a browser that enables access control after a recovery lists the server, which is the only voter', async () => {
+  const { browsers, owner } = await enableAfterRecovery();
   expect(owner.people.list.map((person) => [person.id, person.role])).toEqual([
     [browsers.person(2), 'owner'],
     [browsers.person(1), 'server'],
   ]);
   await browsers.outcome(owner.propose(2));
   expect(owner.state).toBe(3);
+});
+
+test("a browser that enables access control in a backend's group leaves the backend an owner", async () => {
+  const { browsers, owner } = await enableAfterRecovery({ isOwner: () => true });
+  expect(owner.people.list.find(({ id }) => id === browsers.person(1))?.role).toBe('owner');
 });
 
 test('the leader refuses a `begin` operation that omits a voter or a connected server', async () => {
