@@ -103,6 +103,16 @@ describe('the safety checkers', () => {
     expect(() => elect(runOf('n3', { terms: [] }), 3, [n2, n3])).toThrow('S4');
   });
 
+  it('invariant S4 accepts a late leader that lacks only what a later term has committed', () => {
+    for (const id of [n1, n2]) disks.set(id, diskOf([2]));
+    for (const voter of [n2, n3]) vote(voter, n3, 1);
+    const leader = runOf('n1', { terms: [2], commit: 1 });
+    elect(leader, 2, [n1, n2]);
+    invariants.traced(leader, eventOf(leader, { name: 'Commit' }, 2));
+    expect(invariants.committed).toBe(1);
+    expect(() => elect(runOf('n3', { terms: [] }), 1, [])).not.toThrow();
+  });
+
   it('invariants S5 and S13 catch a different command, a different state, and a different snapshot', () => {
     const agreedState = new AgreedState('start');
     const [one, other, third] = [runOf('n1', {}), runOf('n2', {}), runOf('n3', {})];

@@ -12,7 +12,7 @@ import {
   type Registers,
 } from '../../../../toolkit/simulation/clients/register-machine.ts';
 import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
-import type { AnyGroup } from '../../../../toolkit/simulation/faults/fault-context.ts';
+import type { AnyGroup, FaultContext } from '../../../../toolkit/simulation/faults/fault-context.ts';
 import { Operator } from '../../../../toolkit/simulation/faults/operator.ts';
 import { inviteOf } from '../../../../toolkit/simulation/faults/people-faults.ts';
 import { drawPlan } from '../../../../toolkit/simulation/plan.ts';
@@ -146,5 +146,39 @@ describe('invariant L8', () => {
     operator.heal();
     checkRepaired(healed);
     expect(leader.people?.authorOf(hostOf(newcomer.id))?.role).toBe('editor');
+  });
+});
+
+describe('the simulated operator loses no store that the group needs to stay live', () => {
+  function groupWithVictim() {
+    const healthy = healthyGroup();
+    const [victim, other] = healthy.group.processes.filter(({ id }) => id !== healthy.leader.id);
+    if (victim === undefined || other === undefined) throw new Error('the group has no followers');
+    expect(healthy.operator.canLose(victim)).toBe(true);
+    return { ...healthy, victim, other };
+  }
+
+  it('while a busy leader has not handled a request for a membership change', () => {
+    const { operator, leader, victim } = groupWithVictim();
+    leader.freeze();
+    operator.changes.add?.({} as FaultContext);
+    expect(operator.canLose(victim)).toBe(false);
+  });
+
+  it('while a membership change is in a log and not applied', () => {
+    const { operator, leader, member, victim, other } = groupWithVictim();
+    leader.run(() => member.proposeMembership([{ kind: 'remove', id: other.id }], {}));
+    expect(operator.canLose(victim)).toBe(false);
+  });
+
+  it('while a voter of the remaining quorum lacks the newest configuration', () => {
+    const { group, operator, leader, member, victim, other } = groupWithVictim();
+    other.freeze();
+    const { id } = group.addProcess('learner');
+    leader.run(() => member.proposeMembership([{ kind: 'add-learner', id }], {}));
+    const hasApplied = ({ raft }: Pick<typeof victim, 'raft'>): boolean =>
+      raft?.configuration.learners.includes(id) === true;
+    expect(group.until(() => [leader, victim].every(hasApplied), 10_000)).toBe(true);
+    expect(operator.canLose(victim)).toBe(false);
   });
 });

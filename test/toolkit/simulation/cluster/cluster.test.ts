@@ -170,6 +170,17 @@ describe('the network', () => {
     for (const path of network.paths) expect(path).toMatchObject(calm);
   });
 
+  it('does not hold new messages behind delayed ones after clearQueues()', () => {
+    const { queue, network, b, send } = connect();
+    Object.assign(network.path('a', 'b'), { minDelay: 60_000, maxDelay: 60_000 });
+    send(2);
+    Object.assign(network.path('a', 'b'), calm);
+    network.clearQueues();
+    send(1);
+    runAll(queue);
+    expect(b.heard).toEqual([1, 1, 2]);
+  });
+
   it('loses, repeats and reorders messages on demand', () => {
     const losing = connect({ loss: 300 });
     losing.send(200);
@@ -232,7 +243,7 @@ describe('the disk', () => {
     const queue = new EventQueue();
     const clock = new ProcessClock(queue);
     const storage = new SimStorage({ clock, disk, faults: { ...healthyDisk(() => delay), ...faults } });
-    return { queue, storage };
+    return { queue, clock, storage };
   }
 
   const emptyDisk = (): SimDisk => new SimDisk({ index: 0, term: 0, configuration: noMembers });
@@ -246,6 +257,18 @@ describe('the disk', () => {
     expect(disk.lastIndex).toBe(0);
     runAll(queue);
     expect(seen).toEqual([1, 3]);
+  });
+
+  it('is keeping a snapshot until a delayed process has handled the completion', () => {
+    const { queue, clock, storage } = open(emptyDisk());
+    const snapshot = { index: 1, term: 1, configuration: noMembers, id: 'snapshot', bytes: 2, checksum: 0 };
+    storage.stage({ snapshot, offset: 0, data: Uint8Array.of(0) }, () => undefined);
+    clock.freeze();
+    runAll(queue);
+    expect(storage.isKeepingSnapshot).toBe(true);
+    clock.thaw();
+    runAll(queue);
+    expect(storage.isKeepingSnapshot).toBe(false);
   });
 
   it('persists the chosen number of pending writes in a crash, and acknowledges none of them', () => {
