@@ -1,25 +1,38 @@
-import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+/** The scripted scenarios of the server simulation. They are in one file, so that they share a bundle and a worker. */
 import { afterAll, expect, test } from 'vitest';
-import { bundleServerWorker } from '../../scripts/simulate-server/bundle.ts';
-import type { RunResult } from '../../toolkit/server-simulation/report.ts';
+import { accessScenarios } from '../../toolkit/server-simulation/access-scenarios.ts';
+import { expiryScenarios } from '../../toolkit/server-simulation/expiry-scenarios.ts';
+import { networkScenarios } from '../../toolkit/server-simulation/network-scenarios.ts';
+import { outboxScenarios } from '../../toolkit/server-simulation/outbox-scenarios.ts';
 import { scenarios } from '../../toolkit/server-simulation/scenarios.ts';
+import { startSimulationWorker } from './simulation-worker.ts';
 
-const bundle = await bundleServerWorker(null);
-const worker = new Worker(bundle.path, { execArgv: [] });
-afterAll(async () => {
-  await worker.terminate();
-  bundle.remove();
-});
+const worker = await startSimulationWorker();
+afterAll(() => worker.close());
 
-test.each(Object.keys(scenarios))(
-  'a rolled-back data directory loses no write silently if %s',
-  { timeout: 300_000 },
-  async (scenario) => {
-    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
-      worker.postMessage({ seed, scenario });
-      const [{ violation, story }] = (await once(worker, 'message')) as [RunResult];
-      expect(violation, `seed ${seed}\n${story.join('\n')}`).toBeNull();
-    }
-  },
+const slow = { timeout: 300_000 };
+
+async function expectNoViolation(scenario: string, seeds: readonly number[]): Promise<void> {
+  for (const seed of seeds) {
+    const { violation, story } = await worker.run(seed, scenario);
+    expect(violation, `seed ${seed}\n${story.join('\n')}`).toBeNull();
+  }
+}
+
+test.each(Object.keys(scenarios))('a rolled-back data directory loses no write silently if %s', slow, (scenario) =>
+  expectNoViolation(scenario, [1, 2, 3, 4, 5, 6, 7, 8]),
 );
+
+test.each(Object.keys({ ...networkScenarios, ...accessScenarios }))('%s', slow, (scenario) =>
+  expectNoViolation(scenario, [1, 2, 3]),
+);
+
+// These seeds have access control by invite and by room name, and no access control.
+test.each(Object.keys(expiryScenarios))('%s', slow, (scenario) => expectNoViolation(scenario, [17, 32, 72]));
+
+test.each(Object.keys(outboxScenarios))('%s', slow, async (scenario) => {
+  // The plan of this seed has one group, with access control and an outbox.
+  const { violation, story } = await worker.run(8_400_202, scenario);
+  expect(violation, story.join('\n')).toBeNull();
+  expect(story.join('\n')).toContain('CLOSED, unknown');
+});

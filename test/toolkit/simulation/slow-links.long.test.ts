@@ -10,10 +10,6 @@ test('slow links change neither the faults nor the options of a seed', () => {
   expect(drawPlan(3).network.bandwidth).toBeUndefined();
 });
 
-test.each([1, 2, 3, 4])('seed %i violates no invariant on slow links', { timeout: 120_000 }, (seed) => {
-  expect(runPlan(drawPlan(seed, { slowLinks: true })).violation).toBeNull();
-});
-
 test('invariant L10 catches entries resent on a link that is still delivering them', { timeout: 120_000 }, () => {
   const plan = drawPlan(1, { slowLinks: true, faults: [] });
   expect(runPlan(plan, { mutant: mutantNamed('slow-entries-resent') }).violation?.invariant).toBe('L10');

@@ -1,0 +1,28 @@
+/** A worker thread of the server simulation that a test keeps for many runs, because starting one takes seconds. */
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { bundleServerWorker } from '../../scripts/simulate-server/bundle.ts';
+import type { RunResult } from '../../toolkit/server-simulation/report.ts';
+import type { ServerMutant } from '../../toolkit/server-simulation/server-mutant.ts';
+
+export interface SimulationWorker {
+  /** Runs a seed's random steps, or the named scenario. Only one run may be active at a time. */
+  run(seed: number, scenario?: string): Promise<RunResult>;
+  close(): Promise<void>;
+}
+
+export async function startSimulationWorker(mutant: ServerMutant | null = null): Promise<SimulationWorker> {
+  const bundle = await bundleServerWorker(mutant);
+  const worker = new Worker(bundle.path, { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 192 } });
+  return {
+    async run(seed, scenario) {
+      worker.postMessage(scenario === undefined ? seed : { seed, scenario });
+      const [result] = (await once(worker, 'message')) as [RunResult];
+      return result;
+    },
+    async close() {
+      await worker.terminate();
+      bundle.remove();
+    },
+  };
+}
