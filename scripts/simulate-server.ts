@@ -1,5 +1,4 @@
 /** `npm run simulate:server`: the real server and real hosts in virtual time, checked against six invariants. */
-import { readFileSync } from 'node:fs';
 import { coverageGaps, totalCounts } from '../toolkit/server-simulation/coverage.ts';
 import { serverMutants } from '../toolkit/server-simulation/mutants.ts';
 import type { RunResult } from '../toolkit/server-simulation/report.ts';
@@ -8,28 +7,25 @@ import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
 
 const help = `Usage: npm run simulate:server -- [--seeds N] [--from SEED] [--workers N] [--mutant NAME] [--counts]
-                                  [--skip-corpus]
        npm run simulate:server -- --seed SEED [--mutant NAME]
 
 Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
 Fails when an invariant is violated, or when the runs did not exercise what they should.
 
-  --seeds N       how many seeds (default 100); the seeds of the corpus run first
+  --seeds N       how many seeds (default 100)
   --from SEED     the first seed (default: random, and printed); from 4000000000 on, runs have names and a backend,
                   from 4100000000 on accounts, from 4200000000 on several server processes, and from 4250000000 on
                   hibernation
-  --skip-corpus   runs only those seeds
   --workers N     threads (default: one for each core)
   --counts        prints how often each step and outcome occurred
   --seed SEED     one run; prints its story and its hash, which is the same for the same seed and code
-  --mutant NAME   puts a known bug back, and skips the corpus`;
+  --mutant NAME   puts a known bug back`;
 
 const given = commandLine(help, {
   seeds: wholeNumber(100, 1, 10_000_000),
   from: wholeNumber(null, 0, maxSeed),
   workers: wholeNumber(null, 1, 256),
   counts: flagOption,
-  'skip-corpus': flagOption,
   seed: wholeNumber(null, 0, maxSeed),
   mutant: wordOption(serverMutants.map(({ name }) => name)),
 });
@@ -41,15 +37,9 @@ async function replay(seed: number): Promise<boolean> {
   return results.every(({ violation }) => violation === null);
 }
 
-function corpus(): readonly number[] {
-  const file = new URL('../test/toolkit/server-simulation/corpus.json', import.meta.url);
-  return (JSON.parse(readFileSync(file, 'utf8')) as readonly { readonly seed: number }[]).map(({ seed }) => seed);
-}
-
 async function runBatch(first: number): Promise<boolean> {
-  const known = mutant === null && !given['skip-corpus'] ? corpus() : [];
-  const seeds = [...known, ...seedsFrom(first, given.seeds)];
-  console.log(`seeds ${first} to ${first + given.seeds - 1}, after ${known.length} from the corpus`);
+  const seeds = seedsFrom(first, given.seeds);
+  console.log(`seeds ${first} to ${first + given.seeds - 1}`);
   let finished = 0;
   const done = ({ seed, violation }: RunResult): 'continue' => {
     progress('');

@@ -23,12 +23,12 @@ const help = `Usage: npm run simulate -- [--seeds N] [--from SEED] [--members N 
 Runs whole groups from seeds, each of at least 5,000 events, and checks them (docs/internals/simulation.md). Fails when an invariant
 is broken, when too little happened in a run, or when a kind of fault never happened in many seeds.
 
-  --seeds N       how many seeds (default 100); seeds that have failed before are run first
+  --seeds N       how many seeds (default 100)
   --from SEED     the first of them (default: drawn, and printed)
   --members N     founding members of each group (default: drawn from the seed)
   --hours N       a day instead of faults: for so many hours, hundreds of people come and go
-  --slow-links    links of 64 kbit/s and more, and some large commands; runs only the given seeds
-  --mixed-timing  members with different heartbeat intervals and election timeouts; runs only the given seeds
+  --slow-links    links of 64 kbit/s and more, and some large commands
+  --mixed-timing  members with different heartbeat intervals and election timeouts
   --workers N     threads (default: one for each core)
 
   --seed SEED     one run; prints its hash, which is always the same for the same seed and code

@@ -1,5 +1,5 @@
-/** Runs many seeds: first those that have ever failed, then new ones. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** Runs a batch of consecutive seeds, and reports their totals. */
+import { writeFileSync } from 'node:fs';
 import { progress } from '../shared/figures.ts';
 import { drawSeed } from '../shared/command-line.ts';
 import type { Job, RunJob, WeeksJob } from './jobs.ts';
@@ -24,33 +24,11 @@ export interface ManyOptions {
 const seedsForWeeks = 25;
 const weeks = 3;
 
-/** A seed that has failed before, and the bug that it found. */
-interface Remembered {
-  readonly seed: number;
-  readonly members: number | null;
-  readonly hours?: number;
-  readonly slowLinks?: boolean;
-  readonly mixedTiming?: boolean;
-  /** If set, the seed runs real hosts for this many weeks instead of Raft members. */
-  readonly weeks?: number;
-}
-
-function corpus(): Job[] {
-  const file = new URL('../../test/toolkit/simulation/corpus.json', import.meta.url);
-  const remembered = JSON.parse(readFileSync(file, 'utf8')) as readonly Remembered[];
-  return remembered.map(({ seed, members, hours = null, slowLinks, mixedTiming, weeks: length }) =>
-    length === undefined
-      ? { kind: 'run', seed, members, hours, slowLinks, mixedTiming }
-      : { kind: 'weeks', seed, weeks: length },
-  );
-}
-
 /** Returns whether all runs were correct. */
 export async function runMany(options: ManyOptions): Promise<boolean> {
   const { seeds, from, members, hours, slowLinks, mixedTiming, workers, asJson, out } = options;
   const first = from ?? drawSeed();
-  const remembered = hours === null && !slowLinks && !mixedTiming ? corpus() : [];
-  const fresh = Array.from({ length: seeds }, (_, i): RunJob => ({
+  const runs = Array.from({ length: seeds }, (_, i): RunJob => ({
     kind: 'run',
     seed: (first + i) % 2 ** 32,
     members,
@@ -59,12 +37,11 @@ export async function runMany(options: ManyOptions): Promise<boolean> {
     mixedTiming,
   }));
   const isOfAll = members === null && hours === null && !slowLinks && !mixedTiming;
-  const withHosts = fresh
+  const withHosts = runs
     .filter((_, i) => isOfAll && i % seedsForWeeks === seedsForWeeks - 1)
     .map(({ seed }): WeeksJob => ({ kind: 'weeks', seed, weeks }));
-  const jobs: readonly Job[] = [...remembered, ...withHosts, ...fresh];
-  if (!asJson)
-    console.log(`seeds ${first} to ${first + seeds - 1}, after ${remembered.length} that have failed before`);
+  const jobs: readonly Job[] = [...withHosts, ...runs];
+  if (!asJson) console.log(`seeds ${first} to ${first + seeds - 1}`);
   const totals = new Totals();
   const announce = (failure: string): void => {
     progress('');
@@ -89,7 +66,6 @@ export async function runMany(options: ManyOptions): Promise<boolean> {
     from: first,
     members,
     hours,
-    corpus: remembered.length,
     ...totals.toJSON(),
   });
   if (out !== null) writeFileSync(out, `${text}\n`);

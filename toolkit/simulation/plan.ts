@@ -91,7 +91,7 @@ const choicesPerFault = 6;
 /** The random stream for two-voter runs, also separate from the plan's. */
 const pairStream = 6;
 const hiddenStream = 7;
-/** The random stream for access control. It is chosen so that no seed of the regression corpus changes its run. */
+/** The random stream for access control. It is separate, so that it changes no other choice of a seed. */
 const peopleStream = 21;
 const bandwidthStream = 22;
 /** The rates of a station's uplink and downlink, in bytes per second: from 64 kbit/s to 100 Mbit/s. */

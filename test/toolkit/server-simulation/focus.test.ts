@@ -12,7 +12,7 @@ test('the first seeds of the ranges cover every simulation focus, and include un
   expect(new Set(drawn)).toEqual(new Set([...Object.keys(focuses), null]));
 });
 
-test('the seeds without a backend keep their focuses, on which the corpus depends', () => {
+test('the seeds without a backend keep their focuses, on which the scenarios and the mutants depend', () => {
   const first = [
     'loading',
     'size',
