@@ -61,7 +61,7 @@ const contracts = ['storage/storage', 'transport/transport', 'transport/messages
 
 /** The vocabulary that every layer but the core shares. */
 const vocabulary =
-  '^(src/(arguments|clock|errors|ids|observable|on-demand|optional-package|queue)|signaling-server/version)\\.ts$';
+  '^(src/(arguments|clock|errors|ids|observable|optional-package|queue)|signaling-server/version)\\.ts$';
 
 /** What the signaling server and its client have in common. */
 const protocol = '^signaling-server/protocol\\.ts$';
@@ -85,15 +85,7 @@ const inMember = featureFiles(
 );
 
 /** The presence protocol, without the file that connects it to a host. */
-const presence = featureFiles(
-  'presence',
-  'deferred-exchange',
-  'group-presence',
-  'peer-values',
-  'presence-code',
-  'presence-exchange',
-  'receiver',
-);
+const presence = featureFiles('presence', 'group-presence', 'peer-values', 'presence-exchange', 'receiver');
 
 /** The feature files that implement a part of `Group`. */
 const inGroup = featureFiles('access-control', 'group-people', 'invite-expiry');

@@ -74,7 +74,7 @@ export interface BrowserHostOptions {
    */
   readonly tabLinks: boolean;
   /**
-   * The WebRTC implementation. `simple-peer` (default) is loaded on demand; `bare` uses `RTCPeerConnection` directly.
+   * The WebRTC implementation. `simple-peer` (default) is a separate chunk; `bare` uses `RTCPeerConnection` directly.
    */
   readonly webrtc: 'simple-peer' | 'bare';
   /**

@@ -1,4 +1,4 @@
-/** The `logger` option: its types and its validator. `features/logging` produces the events, and loads on demand. */
+/** The `logger` option: its types and its validator. `features/logging` produces the events. */
 import { validator, type Validator } from '../arguments.ts';
 
 /** The structured part of a log event: its name, and flat values that depend on the name. */

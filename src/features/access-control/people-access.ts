@@ -1,6 +1,6 @@
 /**
  * Creates and connects the parts of access control for one group in one tab, and passes the member's changes to them.
- * It is loaded on demand, for machines that define `may` and for log-only members.
+ * It is loaded for machines that define `may` and for log-only members.
  */
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';

@@ -1,6 +1,6 @@
 /**
- * Writes the events of one open group to its `logger`. A page loads this file on demand, before the group attaches to
- * the links, so that no event is lost.
+ * Writes the events of one open group to its `logger`. A page loads this file while the group opens, before it
+ * attaches to the links, so that no event is lost.
  */
 import type { Snapshot } from '../../core/types.ts';
 import { connectionCause } from '../../group/find-cause.ts';

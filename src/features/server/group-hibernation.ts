@@ -74,7 +74,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
   get #needsLeader(): boolean {
     const { group, replicas } = this.#context;
     const { member, hasJoined } = replicas.networked;
-    return group.calls.size + (group.oneTabJobs?.size ?? 0) + member.proposals.length > 0 || !hasJoined;
+    return group.calls.size + group.oneTabJobs.size + member.proposals.length > 0 || !hasJoined;
   }
 
   pollIdle(): boolean {

@@ -26,8 +26,7 @@ const maxReasonLength = 300;
 /**
  * Sends the encrypted invite to the server, and retries with backoff until the server accepts it.
  * @param signaling the server's WebSocket address
- * @param key the server's public key. The caller parses it, because importing the invite code here would make bundlers
- *   split off an extra chunk that every page loads.
+ * @param key the server's public key
  * @param invite an invite with full access
  * @param changed called with the result of each attempt
  * @param options has the `token` function, which is read again for each attempt
