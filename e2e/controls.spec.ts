@@ -1,4 +1,4 @@
-/** Tests the optional controls in real pages, which load their code on demand and use the browser's own gzip. */
+/** Tests the optional controls in real pages, which use the browser's own gzip. */
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
 

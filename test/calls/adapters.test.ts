@@ -137,7 +137,7 @@ test('the calls of the adapters return a result or throw a RaftError, with any a
   await judgeCall(transport.addChannel({ send }), 'receive', { right: [Uint8Array.of(1)] }, 50);
 });
 
-// This test is last, because it replaces the modules that later tests would load on demand.
+// This test is last, because it replaces the modules that later tests would import dynamically.
 test('adapters from another copy of the library work, and their errors are instances of its RaftError', async () => {
   vi.resetModules();
   const copy = await import('../../src/index.ts');
