@@ -319,7 +319,7 @@ export class Driver<State, Command, Result> implements TickTarget {
       policy.revision,
       peerServices.autopilot.awaitsVote,
       peerServices.stallWatch.problem,
-      peerServices.copies?.available,
+      peerServices.copies.available,
     ];
     if (this.#changeNotifier.notify(applier.state, this.stopped, others)) this.#pacer.wake();
   }
