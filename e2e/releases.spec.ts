@@ -19,7 +19,8 @@ const withBuild = (url: string, build: Build): string =>
 const words = (count: number): string[] => Array.from({ length: count }, (_, i) => `word ${i + 1}`);
 
 for (const [first, second, long] of [
-  ['3c4d2b2', 'today', ''],
+  ['c185246a', 'today', ''],
+  ['3c4d2b2', 'today', ' @long'],
   ['today', '3c4d2b2', ' @long'],
   ['9e36701', 'today', ' @long'],
   ['today', '9e36701', ' @long'],
@@ -98,7 +99,8 @@ const enterWithRoles: Enter = (tab, to) =>
   );
 
 for (const [first, second, long] of [
-  ['3c4d2b2', 'today', ''],
+  ['c185246a', 'today', ''],
+  ['3c4d2b2', 'today', ' @long'],
   ['today', '3c4d2b2', ' @long'],
 ] as const satisfies readonly (readonly [Build, Build, string])[]) {
   test(`access control: an owner on build ${first} demotes, promotes and removes an editor on build ${second}${long}`, async ({

@@ -2,27 +2,21 @@
  * Loads the code of release 3c4d2b2 in Node, for tests in which old and new members share a group. Its modules get
  * today's types: `npm run check:api` keeps the public ones compatible.
  */
-import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as MainEntry from '../../src/index.ts';
 import type * as NodeEntry from '../../src/node/index.ts';
 import type * as NodeHost from '../../src/node/node-host.ts';
 import type * as SocketConnection from '../../src/transport/socket/socket-connection.ts';
-import { scriptDirectory } from '../compiled-command.ts';
-import { extract } from './archives.ts';
+import { unpackModules } from './released-package.ts';
 
-/** Vitest leaves files below `node_modules` to Node, and does not transform them. */
-const directory = resolve(scriptDirectory('3c4d2b2'), 'node_modules/flotilla');
-extract('3c4d2b2', 'node.br', directory);
-writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module' }));
+const source = unpackModules('3c4d2b2');
 
 /** Imports any module of the release by its path in `src/`, for example `host/host.js`. */
-export const importReleased = (path: string): Promise<unknown> =>
-  import(pathToFileURL(join(directory, 'src', path)).href);
+export const importReleased = (path: string): Promise<unknown> => import(pathToFileURL(join(source, path)).href);
 
 /** The path of the release's `flotilla` command. */
-export const releasedCli: string = join(directory, 'src/node/cli.js');
+export const releasedCli: string = join(source, 'node/cli.js');
 
 /** What a test needs to run a member. Use machines and databases only with the build that created them. */
 export type Build = Pick<typeof MainEntry, 'defineMachine'> &

@@ -1,0 +1,6 @@
+/** The same as `library.html`, with the library of release c185246a. */
+import * as flotilla from 'virtual:released/c185246a';
+import { listBy } from '../machine.ts';
+import { offer } from './offer.ts';
+
+offer(flotilla, listBy(flotilla.defineMachine));

@@ -1,0 +1,32 @@
+/**
+ * Loads the package of a release in Node. Its modules get today's types: `npm run check:api` keeps the public ones
+ * compatible.
+ */
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type * as MainEntry from '../../src/index.ts';
+import type * as NodeEntry from '../../src/node/index.ts';
+import type * as ServerEntry from '../../src/server/index.ts';
+import { scriptDirectory } from '../compiled-command.ts';
+import { extract, type Release } from './archives.ts';
+
+/** The public API of a build. Use machines and databases only with the build that created them. */
+export type Package = Pick<typeof MainEntry, 'defineMachine'> & typeof NodeEntry & typeof ServerEntry;
+
+/** Unpacks the modules of a release, and returns their folder `src`. */
+export function unpackModules(release: Exclude<Release, '9e36701'>): string {
+  // Vitest leaves files below `node_modules` to Node, and does not transform them.
+  const directory = resolve(scriptDirectory(release), 'node_modules/flotilla');
+  extract(release, 'node.br', directory);
+  writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module' }));
+  return join(directory, 'src');
+}
+
+/** Imports `flotilla/node`, `flotilla/server` and `defineMachine` of a release that has both entry points. */
+export async function importPackage(release: Exclude<Release, '9e36701' | '3c4d2b2'>): Promise<Package> {
+  const source = unpackModules(release);
+  const modules = ['machine/reducer.js', 'node/index.js', 'server/index.js'];
+  const imports = modules.map((path): Promise<unknown> => import(pathToFileURL(join(source, path)).href));
+  return Object.assign({}, ...(await Promise.all(imports))) as Package;
+}
