@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import react from '@vitejs/plugin-react';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { filledIn } from './scripts/shared/masthead.ts';
-import { smallSimplePeer } from './scripts/shared/simple-peer.ts';
+import { nodeShims } from './scripts/shared/node-shims/plugin.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -24,7 +24,7 @@ const config: ViteUserConfig = defineConfig({
   root: at('demo'),
   // The built pages work in any folder of any web server.
   base: './',
-  plugins: [react(), smallSimplePeer, filledIn],
+  plugins: [react(), nodeShims, filledIn],
   resolve: {
     alias: [
       ...Object.entries(paths).map(([name, [path = '']]) => ({ find: new RegExp(`^${name}$`), replacement: at(path) })),
@@ -45,7 +45,7 @@ const config: ViteUserConfig = defineConfig({
       'simple-peer',
       'zod',
     ],
-    rolldownOptions: { plugins: [smallSimplePeer] },
+    rolldownOptions: { plugins: [nodeShims] },
   },
   build: {
     outDir: at('dist/demo'),

@@ -5,9 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { build, type Rolldown } from 'vite';
-import { smallIdb } from '../scripts/shared/idb.ts';
-import { smallMsgpack } from '../scripts/shared/msgpack.ts';
-import { smallSimplePeer } from '../scripts/shared/simple-peer.ts';
+import { nodeShims } from '../scripts/shared/node-shims/plugin.ts';
 import type { Measure } from './measure.ts';
 
 const entry = 'page.ts';
@@ -20,9 +18,7 @@ async function chunksOf(): Promise<readonly Rolldown.OutputChunk[]> {
     configFile: false,
     logLevel: 'silent',
     plugins: [
-      smallSimplePeer,
-      smallMsgpack,
-      smallIdb,
+      nodeShims,
       { name: 'page', resolveId: (id) => (id === entry ? id : null), load: (id) => (id === entry ? page : null) },
     ],
     build: { write: false, rolldownOptions: { input: entry } },

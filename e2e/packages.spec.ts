@@ -150,7 +150,7 @@ test('installing from a git URL builds the package, including both CLI commands 
   expect(existsSync(join(project, 'node_modules/flotilla/dist/flotilla.js'))).toBe(true);
 });
 
-test('the packed packages pass publint and attw, and the README states the configured size budget @long', () => {
+test('the packed packages pass publint and attw, and the README states the configured size limit @long', () => {
   for (const file of packed.values()) {
     run(root, at('node_modules/.bin/publint'), 'run', file, '--strict');
     run(root, at('node_modules/.bin/attw'), file, '--profile', 'esm-only');
@@ -159,7 +159,7 @@ test('the packed packages pass publint and attw, and the README states the confi
     readonly 'size-limit': readonly { readonly limit: string }[];
   };
   expect(limits).toHaveLength(1);
-  expect(readFileSync(at('README.md'), 'utf8')).toContain(`The budget is ${limits[0]?.limit}`);
+  expect(readFileSync(at('README.md'), 'utf8')).toContain(`A check fails above ${limits[0]?.limit}`);
 });
 
 test('tabs of a blank Vite project form a group @long', async ({ browserContext }) => {

@@ -6,10 +6,9 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
-import { bundleCodecAndStorage, redirectImport } from './shared/bundled-dependencies.ts';
+import { bundleCodecAndStorage, bundleSimplePeer, licencesOf, redirectImport } from './shared/bundled-dependencies.ts';
 import { bundleFileServer } from './shared/file-server.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
-import { bundleSimplePeer } from './shared/simple-peer.ts';
 
 const output = 'dist/lib';
 const pageFile = 'dist/flotilla.js';
@@ -36,11 +35,9 @@ async function compileLibrary(): Promise<void> {
 async function bundlePageFile(): Promise<void> {
   await bundle({ entry: 'src/bundle.ts', outDir: 'dist', fileName: 'flotilla.js', isPublished: true });
   const { sources } = JSON.parse(readFileSync(`${pageFile}.map`, 'utf8')) as { readonly sources: readonly string[] };
-  const packages = new Set(sources.flatMap((path) => /node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []));
-  const licences = [...packages].map((folder) => `${folder}:\n${readFileSync(`${folder}/LICENSE`, 'utf8').trim()}`);
   const ours = `Flotilla ${version}, Apache-2.0: https://www.apache.org/licenses/LICENSE-2.0. It contains`;
   const [code = '', map = ''] = readFileSync(pageFile, 'utf8').split(/^(?=\/\/# sourceMappingURL)/m);
-  writeFileSync(pageFile, `${code}/*!\n${[ours, ...licences].join('\n\n')}\n*/\n${map}`);
+  writeFileSync(pageFile, `${code}/*!\n${ours}\n\n${licencesOf(sources)}\n*/\n${map}`);
 }
 
 /** Whether the build is up to date. For a git URL, npm runs this script twice. */

@@ -3,8 +3,7 @@
  * bundled dependencies as the package ships them.
  */
 import { cpSync, rmSync } from 'node:fs';
-import { bundleCodecAndStorage } from './shared/bundled-dependencies.ts';
-import { bundleSimplePeer } from './shared/simple-peer.ts';
+import { bundleCodecAndStorage, bundleSimplePeer } from './shared/bundled-dependencies.ts';
 
 const output = 'dist/size';
 

@@ -2,13 +2,12 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build, type InlineConfig, type Plugin, type PluginOption, preview } from 'vite';
-import { smallIdb } from './idb.ts';
-import { smallMsgpack } from './msgpack.ts';
-import { smallSimplePeer } from './simple-peer.ts';
-import { at } from './trim-dependency.ts';
+import { nodeShims } from './node-shims/plugin.ts';
 
-export { at };
+/** Resolves a path relative to the repository root. */
+export const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
 export interface Site {
   /** The base URL, with a trailing slash. */
@@ -28,7 +27,7 @@ export async function serve(folder: string, plugins: PluginOption[] = []): Promi
     root,
     plugins: [onlyPagesOf(root), uncompressed, plugins],
     build: { outDir, emptyOutDir: true, minify: false, reportCompressedSize: false },
-    worker: { plugins: () => [smallSimplePeer] },
+    worker: { plugins: () => [nodeShims] },
     // Allow cross-origin module loads, from sandboxed frames and from pages under other host names.
     preview: { host: '127.0.0.1', port: 0, cors: true, allowedHosts: true },
     logLevel: 'warn',
@@ -87,7 +86,7 @@ export async function bundle({
     configFile: false,
     root: at('src'),
     logLevel: 'warn',
-    plugins: [smallSimplePeer, smallMsgpack, smallIdb],
+    plugins: [nodeShims],
     // In the published bundle, `developmentMode` must see the application's build mode, if it has one.
     define: isPublished ? {} : { 'process.env.NODE_ENV': '"production"' },
     build: {

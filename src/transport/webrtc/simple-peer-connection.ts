@@ -22,7 +22,8 @@ export const simplePeer: Connect = (initiator, configuration, listener) => {
   const peer = new SimplePeer({
     initiator,
     channelConfig: { negotiated: true, id: ownChannelId },
-    config: configuration,
+    // Without `iceServers`, simple-peer would use public STUN servers of its own choice.
+    config: { iceServers: [], ...configuration },
   });
   const channels = new LaneChannels((peer as unknown as SimplePeerInternals)._pc, listener);
   let end: ConnectionEnd = { reason: 'closed-by-peer', detail: 'the connection was closed' };

@@ -1,0 +1,26 @@
+/**
+ * Resolves the Node modules that simple-peer imports to the small replacements in this folder. Their browser ports
+ * weigh about 20 kB after gzip, and expect Node's globals. Every build for a page uses this plugin.
+ */
+import { fileURLToPath } from 'node:url';
+import type { Rolldown } from 'vite';
+
+const shims = new Map([
+  ['buffer', './buffer.ts'],
+  ['randombytes', './random-bytes.ts'],
+  ['readable-stream', './stream.ts'],
+]);
+
+/** `enforce` makes Vite call the plugin before its own resolver. */
+export const nodeShims: Rolldown.Plugin & { readonly enforce: 'pre' } = {
+  name: 'node-shims',
+  enforce: 'pre',
+  resolveId: {
+    filter: { id: new RegExp(`^(?:${[...shims.keys()].join('|')})$`) },
+    handler(name, importer) {
+      const shim = shims.get(name);
+      const isSimplePeer = importer?.replaceAll('\\', '/').includes('/node_modules/simple-peer/') ?? false;
+      return shim !== undefined && isSimplePeer ? fileURLToPath(new URL(shim, import.meta.url)) : null;
+    },
+  },
+};
