@@ -1,5 +1,5 @@
 /**
- * The seeds at which a test file's randomized scenario detects each mutant, stored beside `NAME.test.ts` in
+ * The seeds at which a test file's randomized scenario detects each mutant, stored beside the test in
  * `NAME.seeds.json`. A test runs exactly its pinned seed. Under `npm run mutants`, it instead replaces a seed that is
  * missing or no longer detects the mutant. That command selects the tests whose title contains "detect".
  */

@@ -66,7 +66,9 @@ function extractServer(): (folder: 'data' | 'backups' | 'ann') => string {
 
 async function closedAfterTest<Closable extends { close(): unknown }>(opening: Promise<Closable>): Promise<Closable> {
   const opened = await opening;
-  onTestFinished(async () => void (await opened.close()));
+  onTestFinished(async () => {
+    await opened.close();
+  });
   return opened;
 }
 

@@ -1,8 +1,8 @@
 /**
  * A link between two tabs of one browser over a dedicated BroadcastChannel, without a server or WebRTC. A
  * BroadcastChannel has no flow control and no close event. Each end therefore acknowledges frames, which bounds the
- * bytes in flight, and holds a Web Lock that the other end acquires when the tab closes or crashes. An end posts nothing
- * until it holds that lock, because the other end would never notice a crash before then.
+ * bytes in flight, and holds a Web Lock that the other end acquires when the tab closes or crashes. An end posts
+ * nothing until it holds that lock, because the other end would never notice a crash before then.
  */
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
