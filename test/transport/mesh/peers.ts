@@ -28,9 +28,9 @@ export function entryOf(credentials: Credentials, signer: HostSigner, more: Part
   };
 }
 
-/** Waits, in real time, for a condition that depends on real cryptography. */
+/** Waits, in real time, for a condition that depends on real cryptography. The limit only names what hangs. */
 export async function until(holds: () => boolean, what: string): Promise<void> {
-  const end = performance.now() + 10_000;
+  const end = performance.now() + 50_000;
   while (!holds()) {
     if (performance.now() > end) throw new Error(`${what} did not happen in time`);
     await new Promise(setImmediate);
