@@ -72,7 +72,10 @@ export function keyPairOf(seed: Uint8Array): Promise<KeyPair> {
   });
 }
 
-const loadCurve = () => import('./curve.ts');
+async function loadPublicKeyOfSeed(): Promise<(seed: Uint8Array) => Promise<Uint8Array>> {
+  const { publicKeyOfSeed } = await import('./curve.ts');
+  return publicKeyOfSeed;
+}
 
 /**
  * Loads the code for `importAsJwk` if this engine needs it. A page calls this before it opens a group, because an open
@@ -80,7 +83,7 @@ const loadCurve = () => import('./curve.ts');
  */
 export async function loadSeedWorkaround(): Promise<void> {
   const withLeadingZero = new Uint8Array(32).fill(1, 1);
-  await importAsPkcs8(withLeadingZero).catch(loadCurve);
+  await importAsPkcs8(withLeadingZero).catch(loadPublicKeyOfSeed);
 }
 
 /**
@@ -88,7 +91,7 @@ export async function loadSeedWorkaround(): Promise<void> {
  * rejects a PKCS #8 seed with a leading zero byte.
  */
 async function importAsJwk(seed: Uint8Array): Promise<KeyPair> {
-  const { publicKeyOfSeed } = await loadCurve();
+  const publicKeyOfSeed = await loadPublicKeyOfSeed();
   const publicKey = await publicKeyOfSeed(seed);
   const jwk = { kty: 'OKP', crv: 'Ed25519', d: toBase64Url(seed), x: toBase64Url(publicKey) };
   return { privateKey: await subtle.importKey('jwk', jwk, 'Ed25519', false, ['sign']), publicKey };

@@ -15,7 +15,7 @@ export function demand(holds: boolean, what: string): void {
 export function withBrokenRule(
   run: (seed: number, rules: Rules) => unknown,
   broken: Partial<Rules>,
-  wrong: RegExp = /./,
+  wrong = /./,
 ): MutantRuns {
   return {
     detects: async (seed) => wrong.test(await failureOf(() => run(seed, { ...standardRules, ...broken }))),

@@ -44,7 +44,10 @@ function connect(configuration: ConnectionConfiguration = {}) {
     crypto,
     queueMicrotask,
     window: {},
-    setInterval: (callback: unknown) => intervals.add(callback) && callback,
+    setInterval: (callback: unknown) => {
+      intervals.add(callback);
+      return callback;
+    },
     clearInterval: (callback: unknown) => intervals.delete(callback),
   };
   const simplePeer = runInNewContext(`${output[0].code}; bundle.simplePeer`, page) as Connect;
