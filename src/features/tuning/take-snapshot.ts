@@ -19,7 +19,7 @@ const requestMs = 500;
 const reported = new WeakMap<GroupReplica, Index>();
 
 /** See `Group.snapshot`. */
-export function takeSnapshot(context: FeatureContext, options: CallOptions): Promise<Index> {
+export async function takeSnapshot(context: FeatureContext, options: CallOptions): Promise<Index> {
   const { group, platform } = context;
   return group.calls.run<Index>(validateCallOptions(options), (done, failed) => {
     const call = new SnapshotCall(context);
