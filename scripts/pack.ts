@@ -4,40 +4,28 @@
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
-import { bundleCodecAndStorage, bundleSimplePeer, licencesOf, redirectImport } from './shared/bundled-dependencies.ts';
-import { bundleFileServer } from './shared/file-server.ts';
+import { bundleLibrary, libraryFolder } from './pack/library.ts';
+import { licenceTexts, packagesOf } from './pack/licences.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
 
-const output = 'dist/lib';
 const pageFile = 'dist/flotilla.js';
 
-async function compileLibrary(): Promise<void> {
-  await promisify(execFile)(process.execPath, ['node_modules/typescript7/bin/tsc', '-p', 'tsconfig.build.json']);
-
-  // As a dependency, simple-peer would install fourteen more packages, and a bundler would include all of them.
-  const webrtc = `${output}/src/transport/webrtc`;
-  redirectImport(`${webrtc}/simple-peer-connection.js`, 'simple-peer', 'simple-peer.js');
-  await bundleSimplePeer(webrtc, 'simple-peer.js');
-
-  await bundleCodecAndStorage(output, 'js');
-  await bundleFileServer(`${output}/src/node/serve/file-response.js`);
-
-  // As a dependency, @noble/ed25519 would be missing from the import maps of existing pages.
-  const identity = `${output}/src/identity`;
-  const noble = (name: string): string => readFileSync(`node_modules/@noble/ed25519/${name}`, 'utf8');
-  redirectImport(`${identity}/curve.js`, '@noble/ed25519', 'noble-ed25519.js');
-  writeFileSync(`${identity}/noble-ed25519.js`, `/*!\n${noble('LICENSE')}*/\n${noble('index.js')}`);
+async function writeDeclarations(): Promise<void> {
+  const options = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly'];
+  await promisify(execFile)(process.execPath, ['node_modules/typescript7/bin/tsc', ...options]);
 }
 
 /** Builds the single-file bundle. It is built last, so its timestamp marks a complete build. */
 async function bundlePageFile(): Promise<void> {
   await bundle({ entry: 'src/bundle.ts', outDir: 'dist', fileName: 'flotilla.js', isPublished: true });
   const { sources } = JSON.parse(readFileSync(`${pageFile}.map`, 'utf8')) as { readonly sources: readonly string[] };
+  const licences = licenceTexts(packagesOf(sources.map((path) => join('dist', path))));
   const ours = `Flotilla ${version}, Apache-2.0: https://www.apache.org/licenses/LICENSE-2.0. It contains`;
   const [code = '', map = ''] = readFileSync(pageFile, 'utf8').split(/^(?=\/\/# sourceMappingURL)/m);
-  writeFileSync(pageFile, `${code}/*!\n${ours}\n\n${licencesOf(sources)}\n*/\n${map}`);
+  writeFileSync(pageFile, `${code}/*!\n${ours}\n\n${licences}\n*/\n${map}`);
 }
 
 /** Whether the build is up to date. For a git URL, npm runs this script twice. */
@@ -49,12 +37,13 @@ function isDone(): boolean {
       .filter((name) => !/^(dist|LICENSE)/.test(name))
       .map((name) => `${folder}/${name}`),
   );
-  return ['package-lock.json', 'tsconfig.build.json', ...sources].every((file) => statSync(file).mtimeMs < made);
+  const settings = ['package.json', 'package-lock.json', 'tsconfig.build.json'];
+  return [...settings, ...sources].every((file) => statSync(file).mtimeMs < made);
 }
 
 if (!isDone()) {
-  rmSync(output, { recursive: true, force: true });
+  rmSync(libraryFolder, { recursive: true, force: true });
   rmSync(pageFile, { force: true });
-  await Promise.all([compileLibrary(), bundleKitPages(`${output}/dist/playwright`)]);
+  await Promise.all([writeDeclarations(), bundleLibrary(), bundleKitPages(`${libraryFolder}/dist/playwright`)]);
   await bundlePageFile();
 }

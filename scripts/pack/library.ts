@@ -1,0 +1,88 @@
+/**
+ * Bundles all entries of the package together, so that each class and all module state exist once. Packages that
+ * `package.json` does not declare for applications are included, unmodified.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { build, type OutputChunk, type Plugin, type RenderedChunk } from 'rolldown';
+import { nodeShims } from '../shared/node-shims/plugin.ts';
+import { at } from '../shared/pages.ts';
+import { pageChunks } from './chunks.ts';
+import { licenceTexts, packagesOf } from './licences.ts';
+
+interface Manifest {
+  readonly exports: Readonly<Record<string, { readonly default: string }>>;
+  readonly bin: Readonly<Record<string, string>>;
+  readonly dependencies: object;
+  readonly peerDependencies: object;
+}
+
+export const libraryFolder = 'dist/lib';
+const licenceFile = 'THIRD-PARTY-LICENSES.txt';
+
+const readManifest = (path: string): Manifest => JSON.parse(readFileSync(at(path), 'utf8')) as Manifest;
+const manifest = readManifest('package.json');
+const installedPackages = [manifest, readManifest('signaling-server/package.json')].flatMap((each) =>
+  Object.keys({ ...each.dependencies, ...each.peerDependencies }),
+);
+
+function isExternal(id: string): boolean {
+  return id.startsWith('node:') || installedPackages.some((name) => id === name || id.startsWith(`${name}/`));
+}
+
+/** Returns the source file of each entry, by its path in `libraryFolder` without the extension. */
+function entries(): Record<string, string> {
+  const prefix = `./${libraryFolder}/`;
+  const files = [...Object.values(manifest.exports).map((entry) => entry.default), ...Object.values(manifest.bin)];
+  const names = files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length, -'.js'.length));
+  return Object.fromEntries([...names, 'signaling-server/index'].map((name) => [name, at(`${name}.ts`)]));
+}
+
+/**
+ * Bundles the static file server with its packages, which call `require` for Node's modules. In the main build, the
+ * bundler would define `require` in a helper chunk that pages load too.
+ */
+async function bundleFileServer(): Promise<OutputChunk> {
+  const input = at('src/node/serve/file-response.ts');
+  const { output } = await build({ input, cwd: at(''), platform: 'node', external: isBuiltin, write: false });
+  return output[0];
+}
+
+export async function bundleLibrary(): Promise<void> {
+  const fileServer = await bundleFileServer();
+  const withFileServer: Plugin = {
+    name: 'file-server',
+    load: { filter: { id: /file-response\.ts$/ }, handler: () => ({ code: fileServer.code, moduleType: 'js' }) },
+  };
+  const filesIn = ({ moduleIds }: Pick<RenderedChunk, 'moduleIds'>): string[] =>
+    moduleIds.flatMap((id) => (id === fileServer.facadeModuleId ? fileServer.moduleIds : id));
+  const notice = (chunk: RenderedChunk): string => {
+    const titles = packagesOf(filesIn(chunk)).map(({ title }) => title);
+    return titles.length === 0
+      ? ''
+      : `/*! Contains ${titles.join(', ')}. See flotilla/${libraryFolder}/${licenceFile} */`;
+  };
+  const { plugin, groups } = pageChunks();
+  const { output } = await build({
+    input: entries(),
+    cwd: at(''),
+    // The `browser` platform would replace `process.env.NODE_ENV`, which must be left to the application's bundler.
+    platform: 'neutral',
+    resolve: { mainFields: ['browser', 'module', 'main'] },
+    external: isExternal,
+    plugins: [nodeShims, withFileServer, plugin],
+    preserveEntrySignatures: 'strict',
+    // `'use client'` stays at the top of `flotilla/react`, because that module is an entry.
+    checks: { moduleLevelDirective: false },
+    transform: { target: 'es2022' },
+    output: {
+      dir: at(libraryFolder),
+      chunkFileNames: 'chunks/[name]-[hash].js',
+      codeSplitting: { groups },
+      minifyInternalExports: false,
+      postFooter: notice,
+    },
+  });
+  const files = output.flatMap((file) => (file.type === 'chunk' ? filesIn(file) : []));
+  writeFileSync(at(`${libraryFolder}/${licenceFile}`), `${licenceTexts(packagesOf(files))}\n`);
+}
