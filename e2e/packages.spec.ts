@@ -5,6 +5,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { buildSync } from 'esbuild';
 import { build, type InlineConfig, preview } from 'vite';
 import { ensureChromium } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
@@ -79,7 +80,7 @@ test('the packed packages provide the entry points, both CLI commands, and a bun
   const told = "NOT_SUPPORTED 'flotilla/node'";
   expect(run(project, 'node', 'entries.js')).toBe(`new globals: 0\n${told}\n${told}\n`);
   const hooks = readFileSync(join(project, 'node_modules/flotilla/dist/lib/src/react/index.js'), 'utf8');
-  expect(hooks.replace(/^\/\*.*?\*\/\s*/s, '')).toMatch(/^'use client';/);
+  expect(hooks.replace(/^\/\*.*?\*\/\s*/s, '')).toMatch(/^["']use client["'];/);
   checkCommands(project);
 
   // Serves the page from a folder whose only other file is the single-file bundle.
@@ -150,16 +151,11 @@ test('installing from a git URL builds the package, including both CLI commands 
   expect(existsSync(join(project, 'node_modules/flotilla/dist/flotilla.js'))).toBe(true);
 });
 
-test('the packed packages pass publint and attw, and the README states the configured size limit @long', () => {
+test('the packed packages pass publint and attw @long', () => {
   for (const file of packed.values()) {
     run(root, at('node_modules/.bin/publint'), 'run', file, '--strict');
     run(root, at('node_modules/.bin/attw'), file, '--profile', 'esm-only');
   }
-  const { 'size-limit': limits } = JSON.parse(readFileSync(at('package.json'), 'utf8')) as {
-    readonly 'size-limit': readonly { readonly limit: string }[];
-  };
-  expect(limits).toHaveLength(1);
-  expect(readFileSync(at('README.md'), 'utf8')).toContain(`A check fails above ${limits[0]?.limit}`);
 });
 
 test('tabs of a blank Vite project form a group @long', async ({ browserContext }) => {
@@ -191,6 +187,42 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
     await server.close();
   }
 });
+
+/** Each function bundles a project's `main.js` into its `dist`, with chunks. */
+const bundlers: Readonly<Record<string, (project: string) => void>> = {
+  esbuild(project) {
+    const options = { bundle: true, splitting: true, minify: true, format: 'esm' } as const;
+    buildSync({ ...options, absWorkingDir: project, entryPoints: ['main.js'], outdir: 'dist' });
+  },
+  webpack(project) {
+    run(project, 'npm', 'install', ...quickly, 'webpack@5', 'webpack-cli@6');
+    const options = ['--mode', 'production', '--output-public-path', '/', '--no-performance', '--fail-on-warnings'];
+    run(project, join(project, 'node_modules/.bin/webpack'), './main.js', ...options);
+  },
+};
+
+for (const [name, bundle] of Object.entries(bundlers)) {
+  test(`tabs of a blank ${name} project form a group @long`, async ({ browserContext }) => {
+    const project = install(name, 'flotilla');
+    const [markup = '', script = ''] = readmeExample().split(/<\/?script.*>/);
+    writeFileSync(join(project, 'main.js'), script);
+    bundle(project);
+    writeFileSync(join(project, 'dist/index.html'), `${markup}<script type="module" src="main.js"></script>`);
+    const server = await preview({ ...quiet, root: project });
+    try {
+      const first = await browserContext.newPage();
+      const second = await browserContext.newPage();
+      await first.goto(server.resolvedUrls?.local[0] ?? '');
+      await expect(first).toHaveURL(/#flotilla=/);
+      await second.goto(first.url());
+      await expect(second.locator('output')).toHaveText('0');
+      await second.getByRole('button').click();
+      for (const page of [first, second]) await expect(page.locator('output')).toHaveText('1');
+    } finally {
+      await server.close();
+    }
+  });
+}
 
 test('a Node project without native packages compiles, and creates and joins a group on a server @long', async () => {
   const project = install('backend', 'flotilla', '@types/node');

@@ -1,0 +1,108 @@
+/** The structure of the packed package. `e2e/packages.spec.ts` runs it in browsers and in blank projects. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { build, type BuildOptions } from 'esbuild';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { installPackedPackage } from '../../scripts/shared/packed-package.ts';
+
+const project = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
+const library = join(project, 'node_modules/flotilla/dist/lib');
+
+beforeAll(() => installPackedPackage(project, ['playwright', 'react']));
+afterAll(() => rmSync(project, { recursive: true, force: true }));
+
+/** Returns the code of the entries and chunks by path. `dist` holds scripts that the Playwright kit injects. */
+function modules(): ReadonlyMap<string, string> {
+  const names = readdirSync(library, { recursive: true, encoding: 'utf8' });
+  const files = names.filter((name) => name.endsWith('.js') && !name.startsWith('dist'));
+  return new Map(files.map((name) => [join(library, name), readFileSync(join(library, name), 'utf8')]));
+}
+
+/** Returns the source files in bundled code, which the bundler names in comments. */
+function sourcesIn(code: string): string[] {
+  return [...code.matchAll(/^\/\/ ?(?:#region )?((?:src|toolkit|signaling-server)\/\S+\.ts)$/gm)].map(
+    ([, source = '']) => source,
+  );
+}
+
+/** Bundles a module of an application. Returns the code, and the sources of every file that was read for it. */
+async function bundle(contents: string, options: BuildOptions = {}) {
+  const { outputFiles, metafile } = await build({
+    ...options,
+    stdin: { contents, resolveDir: project },
+    absWorkingDir: project,
+    bundle: true,
+    format: 'esm',
+    logLevel: 'silent',
+    metafile: true,
+    write: false,
+  });
+  const all = modules();
+  const sources = Object.keys(metafile.inputs).flatMap((path) => sourcesIn(all.get(join(project, path)) ?? ''));
+  const imports = Object.values(metafile.inputs).flatMap((input) => input.imports);
+  return { code: outputFiles[0]?.text ?? '', sources, externals: imports.filter(({ external }) => external) };
+}
+
+test('every source file is in one file of the package, so its classes and state exist once', () => {
+  const sources = [...modules().values()].flatMap((code) => [...new Set(sourcesIn(code))]);
+  const shared = ['src/errors.ts', 'src/encoding/immutable-sorted-map.ts', 'src/group/group.ts'];
+  expect(sources).toEqual(expect.arrayContaining(shared));
+  expect(sources.filter((source, index) => sources.indexOf(source) !== index)).toEqual([]);
+});
+
+test('all entries load in Node, and those that export RaftError export the same class', () => {
+  const script = `
+    const { exports } = JSON.parse(fs.readFileSync('node_modules/flotilla/package.json'));
+    // The single file is a copy for pages that load nothing else.
+    const entries = Object.keys(exports).filter((entry) => entry !== './browser');
+    const loaded = await Promise.all(entries.map((entry) => import('flotilla' + entry.slice(1))));
+    const classes = loaded.flatMap(({ RaftError }) => RaftError ?? []);
+    console.log(classes.length > 1, [...new Set(classes)].map(({ name }) => name).join());`;
+  const options = ['--input-type', 'module', '--eval', `import fs from 'node:fs'; ${script}`];
+  expect(execFileSync(process.execPath, options, { cwd: project, encoding: 'utf8' })).toBe('true RaftError\n');
+});
+
+test.each(['machines', 'react', 'core', 'linearizability'])(
+  'flotilla/%s alone does not import the base',
+  async (entry) => {
+    const { sources } = await bundle(`export * from 'flotilla/${entry}';`, { external: ['react'] });
+    expect(sources).not.toEqual([]);
+    for (const source of ['src/group/group.ts', 'src/member/member.ts', 'src/host/host.ts']) {
+      expect(sources).not.toContain(source);
+    }
+    expect(sources.includes('src/core/raft.ts')).toBe(entry === 'core');
+  },
+);
+
+test("flotilla/edge imports neither a file system, nor ws, nor a page's code", async () => {
+  const { sources, externals } = await bundle("export * from 'flotilla/edge';", { external: ['node:*', 'ws'] });
+  expect(externals.map(({ path }) => path).filter((path) => /^(?:node:(?:fs|module|http)|ws$)/.test(path))).toEqual([]);
+  expect(sources.filter((source) => source.startsWith('src/browser/'))).toEqual([]);
+});
+
+test.each([
+  ['developmentMode', 'function developmentMode('],
+  ['definePersistentMachine', 'CheckpointedStore'],
+])('a bundler drops %s from a page that does not import it', async (name, text) => {
+  expect((await bundle(`export { createGroup, ${name} } from 'flotilla';`)).code).toContain(text);
+  expect((await bundle("export { createGroup } from 'flotilla';")).code).not.toContain(text);
+});
+
+test('paths that are relative to import.meta.url lead to files of the package', () => {
+  const paths = [...modules()].flatMap(([file, code]) =>
+    [...code.matchAll(/new URL\("(\.[^"]+)(?<!\.ts)", import\.meta\.url\)/g)].map(([, path = '']) =>
+      resolve(dirname(file), path),
+    ),
+  );
+  expect(paths).not.toEqual([]);
+  expect(paths.filter((path) => !existsSync(path))).toEqual([]);
+});
+
+test('the package has the licences of the packages that it contains', () => {
+  const licences = readFileSync(join(library, 'THIRD-PARTY-LICENSES.txt'), 'utf8');
+  for (const name of ['@msgpack/msgpack', '@noble/ed25519', 'idb', 'send', 'simple-peer']) {
+    expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
+  }
+});
