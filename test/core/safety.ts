@@ -15,10 +15,10 @@ export function demand(holds: boolean, what: string): void {
 export function withBrokenRule(
   run: (seed: number, rules: Rules) => unknown,
   broken: Partial<Rules>,
-  wrong = /./,
+  wrong?: RegExp,
 ): MutantRuns {
   return {
-    detects: async (seed) => wrong.test(await failureOf(() => run(seed, { ...standardRules, ...broken }))),
+    detects: async (seed) => (wrong ?? /./).test(await failureOf(() => run(seed, { ...standardRules, ...broken }))),
     passes: async (seed) => (await failureOf(() => run(seed, standardRules))) === '',
     candidates: firstSeeds(600),
   };
