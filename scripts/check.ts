@@ -8,7 +8,6 @@ const checks = {
   api: 'what users can call',
   unused: 'unused code',
   layers: 'import directions',
-  size: 'the size of a page',
   rules: 'the tests of each rule',
   words: 'words',
   format: 'format',

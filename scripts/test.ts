@@ -15,7 +15,7 @@ Runs these checks and tests, the last three beside each other:
   browser tests   npm run e2e       the library and the demo in real tabs
   unit tests      npm run unit
   simulation      npm run simulate  25 groups in virtual time, with faults
-  check           npm run check     types, lint, format, import directions, unused code, rules, words and size
+  check           npm run check     types, lint, format, import directions, unused code, rules and words
 
 The last lines say how each step went, and how long it took. The whole output of each is in ${results}.
 Before a change is merged, .ci/run also runs more groups, all cases of the random unit tests (CASES=all), and the long
@@ -132,7 +132,7 @@ const others: Step[] = [
     name: 'check',
     isPatient: true,
     command: ['npm', 'run', '--silent', 'check'],
-    summary: () => 'types, lint, format, import directions, unused code, rules, words and size',
+    summary: () => 'types, lint, format, import directions, unused code, rules and words',
   },
 ];
 
