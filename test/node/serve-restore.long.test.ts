@@ -9,6 +9,7 @@ import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import type { GroupId, PersonId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { groupKey } from '../../src/storage/leveldb-records.ts';
+import { copyBackups } from '../backup-copy.ts';
 import { type Said, sayings, type Sayings } from '../host/people.ts';
 import { list } from '../host/tabs.ts';
 import { released } from '../released/released-code.ts';
@@ -203,7 +204,7 @@ describe('after a lost disk', () => {
     const file = await deployment.firstBackup(group);
     await untilHosted(group);
     const offSite = freshDirectory();
-    cpSync(deployment.backups, offSite, { recursive: true });
+    copyBackups(deployment.backups, offSite);
     expect(await deployment.run('--restore', file)).toMatchObject({ status: 0 });
     await untilStopped(group, 'RECOVERED');
     await deployment.loseDisk(lost);

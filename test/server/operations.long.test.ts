@@ -1,6 +1,6 @@
 /** An operator's work on a server with names: listing, deletion, backups, expiry, recovery and restore. */
 import { once } from 'node:events';
-import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
@@ -9,6 +9,7 @@ import { signalingOf } from '../../src/identity/invite.ts';
 import { openRoom } from '../../src/node/index.ts';
 import { backupFolderOf } from '../../src/server/backup-layout.ts';
 import type { ServerOptions } from '../../src/server/index.ts';
+import { copyBackups } from '../backup-copy.ts';
 import { list, type List } from '../host/tabs.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { runToEnd, until, visitor } from '../node/server-process.ts';
@@ -41,7 +42,7 @@ test('a deleted group frees its quota, survives no folder restore, and returns f
   const group = await createInPage(server.flotilla.address('a'));
   await group.propose('kept');
   await expect.poll(() => storesOf(directory, 'a'), polling).not.toEqual([]);
-  cpSync(directory, older, { recursive: true, filter: (path) => !path.endsWith('.part') });
+  copyBackups(directory, older);
   expect(await server.flotilla.groups()).toEqual([{ name: 'a', id: group.id, status: 'in-use', usedAt: null }]);
   const { deleted, report } = await server.flotilla.delete({ name: 'a' });
   expect(deleted).toEqual([group.id]);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { hasPostgres, postgresPassword } from '../../../scripts/shared/postgres.ts';
 import { createServer, type ListedGroup, postgres } from '../../../src/server/index.ts';
+import { copyBackups } from '../../backup-copy.ts';
 import { list } from '../../host/tabs.ts';
 import { freshDirectory, runToEnd, ServerProcess } from '../../node/server-process.ts';
 import { createInPage, mount } from '../mounted.ts';
@@ -54,7 +55,7 @@ describe.skipIf(!hasPostgres)('flotilla serve on PostgreSQL', () => {
     const backup = (): string | undefined => readdirSync(folder).find((file) => file.endsWith('.flotilla'));
     await expect.poll(backup).toBeDefined();
     const copy = freshDirectory();
-    cpSync(backups, copy, { recursive: true, filter: (path) => !path.endsWith('.tmp') });
+    copyBackups(backups, copy);
     const file = join(copy, 'names/g-board', backup() ?? '');
     await expectOutput(0, group.id, ...store, '--delete', 'board');
     await expectOutput(0, group.id, ...store, '--restore', file);
