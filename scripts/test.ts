@@ -1,7 +1,6 @@
 /**
- * `npm test`: runs all checks and tests, and prints a summary. Browser tests run first and alone, because they fail on
- * a busy machine. The simulation and static checks run alongside the unit tests, which often wait for processes and
- * sockets.
+ * `npm test`: runs all tests except the long ones, and prints a summary. The browser tests and the unit tests each need
+ * every core, so they run one after the other. The simulation uses the CPU time that they leave.
  */
 import { rmSync } from 'node:fs';
 import { commandLine } from './shared/command-line.ts';
@@ -10,16 +9,15 @@ import { readReport, results, runStep, type Step } from './steps.ts';
 
 const help = `Usage: npm test
 
-Runs these checks and tests, the last three beside each other:
+Runs these tests:
 
   browser tests   npm run e2e       the library and the demo in real tabs
   unit tests      npm run unit
-  simulation      npm run simulate  25 groups in virtual time, with faults
-  check           npm run check     types, lint, format, import directions, unused code, rules and words
+  simulation      npm run simulate  10 groups in virtual time, with faults
 
 The last lines say how each step went, and how long it took. The whole output of each is in ${results}.
-Before a change is merged, .ci/run also runs more groups, all cases of the random unit tests (CASES=all), and the long
-tests: npm run unit -- --project long, npm run e2e -- --project long bare, and npm run e2e -- --project alone.
+Before a change is merged, .ci/run also runs npm run check, more groups, all cases of the random unit tests (CASES=all),
+and the long tests: npm run unit -- --project long, npm run e2e -- --project long bare, and npm run e2e -- --project alone.
 Longer runs with new random numbers: npm run soak.`;
 
 commandLine(help, {});
@@ -99,44 +97,40 @@ const browserTests: Step = {
   failures: () => (readReport('e2e.json') as PlaywrightReport).suites.flatMap(failedBrowserTests),
 };
 
-const others: Step[] = [
-  {
-    name: 'unit tests',
-    command: [
-      'npx',
-      'vitest',
-      'run',
-      '--project',
-      '!long',
-      '--reporter=dot',
-      '--reporter=json',
-      `--outputFile.json=${results}/unit.json`,
-    ],
-    summary: () => {
-      const { numPassedTests, numFailedTests, numPendingTests } = readReport('unit.json') as VitestReport;
-      return `${numPassedTests} passed, ${numFailedTests} failed, ${numPendingTests} skipped`;
-    },
-    failures: () => failedUnitTests(readReport('unit.json') as VitestReport),
+const unitTests: Step = {
+  name: 'unit tests',
+  command: [
+    'npx',
+    'vitest',
+    'run',
+    '--project',
+    '!long',
+    '--reporter=dot',
+    '--reporter=json',
+    `--outputFile.json=${results}/unit.json`,
+  ],
+  summary: () => {
+    const { numPassedTests, numFailedTests, numPendingTests } = readReport('unit.json') as VitestReport;
+    return `${numPassedTests} passed, ${numFailedTests} failed, ${numPendingTests} skipped`;
   },
-  {
-    name: 'simulation',
-    isPatient: true,
-    command: 'npm run --silent simulate -- --seeds 25 --from 1 --out'.split(' ').concat(`${results}/simulation.json`),
-    summary: () => {
-      const report = readReport('simulation.json') as SimulationReport;
-      const wrong = `${report.violations.length} violations, ${report.vacuous.length} vacuous`;
-      return `${report.seeds} seeds, ${report.steps} events, ${report.operationsChecked} operations checked, ${wrong}`;
-    },
+  failures: () => failedUnitTests(readReport('unit.json') as VitestReport),
+};
+
+const simulation: Step = {
+  name: 'simulation',
+  isPatient: true,
+  command: 'npm run --silent simulate -- --seeds 10 --from 1 --workers 1 --out'
+    .split(' ')
+    .concat(`${results}/simulation.json`),
+  summary: () => {
+    const report = readReport('simulation.json') as SimulationReport;
+    const wrong = `${report.violations.length} violations, ${report.vacuous.length} vacuous`;
+    return `${report.seeds} seeds, ${report.steps} events, ${report.operationsChecked} operations checked, ${wrong}`;
   },
-  {
-    name: 'check',
-    isPatient: true,
-    command: ['npm', 'run', '--silent', 'check'],
-    summary: () => 'types, lint, format, import directions, unused code, rules and words',
-  },
-];
+};
 
 rmSync(results, { recursive: true, force: true });
-const lines = [await runStep(browserTests), ...(await Promise.all(others.map(runStep)))];
+const simulating = runStep(simulation);
+const lines = [await runStep(browserTests), await runStep(unitTests), await simulating];
 if (!hasPostgres) lines.push('skipped: the tests on PostgreSQL, which is not installed (apt-get install postgresql)');
 console.log(`\n${lines.join('\n')}`);
