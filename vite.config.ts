@@ -62,6 +62,8 @@ const config: ViteUserConfig = defineConfig({
     pool: 'forks',
     // More than there are cores, since tests of processes and servers wait half of their time.
     maxWorkers: Math.ceil(1.5 * availableParallelism()),
+    // Tests in virtual time allocate many short-lived objects, which a larger young generation collects less often.
+    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
     setupFiles: ['test/setup.ts'],
     globalSetup: ['test/compiled-command.ts'],
     // Files share a process, which has loaded and compiled the library once. Those of `calls` have one each: they

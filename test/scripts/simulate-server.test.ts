@@ -6,23 +6,15 @@ import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 import { cases } from '../cases.ts';
 
 describe('the server simulation', () => {
-  test(
-    'violates no invariant for the first seeds, and repeats a seed exactly after other runs',
-    { timeout: 180_000 },
-    async () => {
-      const results = await runSeeds([...seedsFrom(1, cases(8)), 1, 2], { workers: 1 });
-      expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
-      expect(coverageGaps(results)).toEqual([]);
-      const hashes = results.map(({ hash }) => hash);
-      expect(hashes.slice(-2)).toEqual(hashes.slice(0, 2));
-      expect(new Set(hashes).size).toBe(cases(8));
-    },
-  );
-
-  test('violates no invariant with a backend, and repeats such a seed exactly', { timeout: 180_000 }, async () => {
-    const results = await runSeeds([...seedsFrom(firstBackendSeed, 2), firstBackendSeed], { workers: 1 });
+  test('violates no invariant, and repeats a seed exactly after other runs', { timeout: 180_000 }, async () => {
+    const repeated = [1, firstBackendSeed];
+    const seeds = [...repeated, ...seedsFrom(2, cases(8) - 1)];
+    const results = await runSeeds([...seeds, ...repeated], { workers: 1 });
     expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
-    expect(results[2]?.hash).toBe(results[0]?.hash);
+    expect(coverageGaps(results)).toEqual([]);
+    const hashes = results.map(({ hash }) => hash);
+    expect(hashes.slice(seeds.length)).toEqual(hashes.slice(0, repeated.length));
+    expect(new Set(hashes).size).toBe(seeds.length);
   });
 
   test('reports a coverage gap for runs and batches that lack required events', () => {
