@@ -46,6 +46,11 @@ export class PinnedSeeds {
     return Object.keys(this.#seeds);
   }
 
+  /** The pinned seeds, each once. */
+  get values(): readonly number[] {
+    return [...new Set(Object.values(this.#seeds))];
+  }
+
   /** @throws Error if the pinned seed does not detect the mutant or, in a refresh, if no candidate does */
   async expectDetected(name: string, runs: MutantRuns): Promise<void> {
     const pinned = this.#seeds[name];

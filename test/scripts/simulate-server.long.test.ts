@@ -1,29 +1,35 @@
-import { expect, test } from 'vitest';
-import { runSeeds } from '../../scripts/simulate-server/pool.ts';
+/** Tests that the server simulation detects each mutant, at a pinned seed that passes without the mutant. */
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { seedsWith } from '../../toolkit/server-simulation/focus.ts';
 import { serverMutants } from '../../toolkit/server-simulation/mutants.ts';
-import type { RunResult } from '../../toolkit/server-simulation/report.ts';
+import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
+import { startSimulationWorker } from './simulation-worker.ts';
 
-/**
- * The search stops at the first seed that catches the mutant, usually after a few. The limit leaves a margin for
- * changes to the simulator.
- */
-const mostSeeds = 100;
+const seeds = new PinnedSeeds(import.meta.url);
 
-test.each(serverMutants)(
-  `the server simulation detects the injected bug $name within ${mostSeeds} targeted seeds`,
-  { timeout: 900_000 },
-  async (mutant) => {
-    const isCaught = ({ violation }: RunResult): boolean => mutant.breaks.some((name) => name === violation?.invariant);
-    const done = (result: RunResult): 'stop' | 'continue' => (isCaught(result) ? 'stop' : 'continue');
-    let seeds = seedsWith(mutant.focus, mostSeeds);
-    for (;;) {
-      // One worker: each thread first has to warm up, which costs as much as several seeds.
-      const results = await runSeeds(seeds, { mutant, workers: 1, done });
-      const caughtBy = results.filter(isCaught).map(({ seed }) => seed);
-      expect(caughtBy, 'the seeds that fail with the mutant, and pass without it').not.toEqual([]);
-      if ((await runSeeds(caughtBy)).every(({ violation }) => violation === null)) return;
-      seeds = seeds.slice(results.length);
-    }
-  },
-);
+const correct = await startSimulationWorker();
+afterAll(() => correct.close());
+
+const passes = async (seed: number): Promise<boolean> => (await correct.run(seed)).violation === null;
+
+test.each(serverMutants)('the server simulation detects the injected bug $name', mutantTest, async (mutant) => {
+  const mutated = await startSimulationWorker(mutant);
+  onTestFinished(() => mutated.close());
+  await seeds.expectDetected(mutant.name, {
+    async detects(seed) {
+      const { violation } = await mutated.run(seed);
+      return violation !== null && mutant.breaks.includes(violation.invariant);
+    },
+    passes,
+    candidates: seedsWith(mutant.focus, 100),
+  });
+});
+
+test('every seed has a mutant', () => {
+  expect(seeds.names.toSorted()).toEqual(serverMutants.map(({ name }) => name).toSorted());
+});
+
+// Several mutants share a seed, which needs to run only once.
+test.each(seeds.values)('seed %i passes without a mutant', mutantTest, async (seed) => {
+  expect(await passes(seed)).toBe(true);
+});
