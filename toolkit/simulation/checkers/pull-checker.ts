@@ -1,5 +1,6 @@
 /**
  * Checks S21: replicas that pull entries from each other form no cycle, which would cut them off from the leader (F5).
+ * Also checks that a replica adopts the term of the source whose entries it accepts (F2).
  *
  * The graph's nodes are member instances, not member ids. F5 relies on what an instance remembers having reported. A
  * restarted member, or a second process on the same store, has the same id but not that memory, so it is a separate
@@ -26,6 +27,15 @@ export class PullChecker {
   /** Records a response that `run` sends to a subscriber. */
   answered(run: MemberRun, { to, contact }: Pick<CommittedEntries, 'to' | 'contact'>): void {
     if (contact !== null) this.#senders.set(answerKey(run.id, to, contact), run);
+  }
+
+  /**
+   * Checks F2 after `run` has committed fetched entries. In a lower term than its source, it would still follow an
+   * outdated leader that may lack those entries.
+   */
+  accepted({ id, raft }: MemberRun, { from, term }: Pick<CommittedEntries, 'from' | 'term'>): void {
+    if (raft.term >= term) return;
+    this.#fail('F2', `${id} accepts entries that ${from} sent in term ${term}, but stays in term ${raft.term}`);
   }
 
   /** Updates the source of `run` in the graph, and checks for a cycle. Called after each of its events. */

@@ -20,6 +20,7 @@ import { LeadershipChecker } from './leadership-checker.ts';
 import { ObservedMachine } from './observed-machine.ts';
 import type { Probe, ProbeCounts } from './probes.ts';
 import { ReadsChecker } from './reads-checker.ts';
+import { RemovalChecker } from './removal-checker.ts';
 import { TimeChecker } from './time-checker.ts';
 import type { Fail } from './violation.ts';
 import { VotersChecker } from './voters-checker.ts';
@@ -69,6 +70,7 @@ export class Watcher<State, Command, Result> {
   readonly voters: VotersChecker;
   readonly feeding: PullChecker;
   readonly authors: AuthorsChecker;
+  readonly #removals: RemovalChecker;
   readonly #init: WatcherInit<State, Command>;
   readonly #texts: CommandTexts = new CommandTexts();
   readonly probes: ProbeCounts = new Map();
@@ -87,6 +89,7 @@ export class Watcher<State, Command, Result> {
     this.voters = new VotersChecker(init.fail);
     this.feeding = new PullChecker(init.fail);
     this.authors = new AuthorsChecker(init.fail);
+    this.#removals = new RemovalChecker(init.fail, init.diskOf);
     this.agreedState = new AgreedState(init.digest(init.initial));
   }
 
@@ -251,6 +254,21 @@ export class Watcher<State, Command, Result> {
   /** Counts a message that a full or closed link has refused. */
   unsent(message: MemberMessage): void {
     if (message.kind === 'AppendEntries') this.refusedAppends++;
+  }
+
+  /**
+   * Checks a member that has just handled a message.
+   * @param message the message as it was sent; trace events have it as the member has read it
+   * @param commitBefore the member's commit index before it handled the message
+   */
+  received(run: MemberRun, message: MemberMessage, commitBefore: Index): void {
+    this.#removals.received(run, message);
+    if (message.kind === 'CommittedEntries' && run.raft.commit > commitBefore) this.feeding.accepted(run, message);
+  }
+
+  /** Checks a removed member that starts to shut down permanently. */
+  shuttingDown(run: MemberRun): void {
+    this.#removals.shuttingDown(run, this.invariants.configuration);
   }
 
   /** Runs the per-event checks. Called after each event of a member. */

@@ -321,6 +321,7 @@ export class SimProcess<State, Command, Result> implements Station {
     const endsUnnoticed = this.#init.mutant?.endsUnnoticed === true && member.role !== 'leader';
     if (!isRefused && !endsUnnoticed && !member.mayShutDown) return;
     this.#isEnding = true;
+    if (this.#watched !== null) this.#init.watcher.shuttingDown(this.#watched);
     member.saveCommit(() => {
       this.isRemoved = true;
       this.isGone = true;
@@ -372,7 +373,11 @@ export class SimProcess<State, Command, Result> implements Station {
       const said = asInThePaper ? paperMessage(message) : message;
       const changed = changesMessage === null ? said : changesMessage(said, this.raft);
       const arrived = changed !== null && isUnguarded ? unguardedMessage(changed, this.raft) : changed;
-      if (arrived !== null) this.#member?.receive(arrived);
+      const run = this.#watched;
+      if (arrived === null || run === null) return;
+      const { commit } = run.raft;
+      this.#member?.receive(arrived);
+      if (this.#member?.stopped === null) this.#init.watcher.received(run, said, commit);
     });
   }
 
