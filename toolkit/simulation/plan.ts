@@ -82,6 +82,8 @@ export interface PlanOptions {
   readonly minimumDurability?: boolean | undefined;
   /** Whether the members have different heartbeat intervals and election timeouts. Default: false. */
   readonly mixedTiming?: boolean | undefined;
+  /** Member options that replace the drawn ones. Those in `raft` are replaced individually. */
+  readonly options?: Partial<MemberOptions> | undefined;
 }
 
 const planStream = 0;
@@ -105,6 +107,7 @@ const pairMs = 60_000;
 const pairGap = 9;
 
 export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
+  if (given.options !== undefined) return withOptions(drawPlan(seed, { ...given, options: undefined }), given.options);
   if (given.minimumDurability === true) {
     return { ...drawPlan(seed, { ...given, minimumDurability: false }), minimumDurability: true };
   }
@@ -117,6 +120,11 @@ export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
   if (isFree && seededRandom(seed, pairStream).below(runsForAPair) === 0) return ofTwoVoters(plan);
   const hasPeople = given.people ?? (isFree && seededRandom(seed, peopleStream).below(runsForPeople) === 0);
   return hasPeople ? withPeople(plan) : plan;
+}
+
+function withOptions(plan: Plan, options: Partial<MemberOptions>): Plan {
+  const raft = { ...plan.options.raft, ...options.raft };
+  return { ...plan, options: { ...plan.options, ...options, raft } };
 }
 
 /**

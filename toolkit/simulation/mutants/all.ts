@@ -24,11 +24,10 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfPeople,
 ];
 
-/** Returns the plan options that a mutant needs: access control, slow links, or a minimum durability. */
-export const playedFor = ({ people, needsSlowLinks, needsMinimum }: Mutant): PlanOptions => ({
+/** Returns the plan options that a mutant needs: those that it declares, and access control if it changes that. */
+export const playedFor = ({ people, showsIn }: Mutant): PlanOptions => ({
   ...(people !== undefined && { people: true }),
-  ...(needsSlowLinks === true && { slowLinks: true }),
-  ...(needsMinimum === true && { minimumDurability: true }),
+  ...showsIn,
 });
 
 /**

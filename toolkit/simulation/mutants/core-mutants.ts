@@ -250,7 +250,6 @@ const cores: readonly (readonly [string, string, string, typeof Raft])[] = [
   ['purged-entry-is-conflict', 'R1 A13', 'an append after a compacted entry deletes the log', PurgedIsConflict],
   ['window-stays-full', 'R15 B9', 'a full window whose acknowledgements were lost is never probed', MuteWindow],
   ['snapshot-awaited-for-ever', 'S1 S2 B7', 'no acknowledgement ends the sending of a snapshot', AwaitsSnapshots],
-  ['joint-for-ever', 'M5 B10', 'a joint configuration is left only by the leader that has entered it', JointForEver],
   ['campaign-without-pre-votes', 'E8', 'an isolated member begins term after term', withOptions({ preVote: false })],
   ['log-never-compacted', 'S8', 'snapshots are taken, but the log is never compacted', NeverCompacts],
   [
@@ -277,7 +276,17 @@ const cores: readonly (readonly [string, string, string, typeof Raft])[] = [
   ['everything-twice', 'R13', 'every message is sent twice', SaysEverythingTwice],
 ];
 
-export const mutantsOfCores: readonly Mutant[] = mutantsOf(
-  'createRaft',
-  cores.map(([name, breaks, bug, Core]) => [name, breaks, bug, (init) => new Core(init)]),
-);
+export const mutantsOfCores: readonly Mutant[] = [
+  ...mutantsOf(
+    'createRaft',
+    cores.map(([name, breaks, bug, Core]) => [name, breaks, bug, (init) => new Core(init)]),
+  ),
+  {
+    name: 'joint-for-ever',
+    breaks: 'M5 B10',
+    bug: 'a joint configuration is left only by the leader that has entered it',
+    // The faults must end soon after a `replace`, whose own call of `leaveJoint` would hide the bug.
+    showsIn: { members: 3, faults: ['replace'], chaosMs: 5_000, clients: 1, options: { autopilot: null } },
+    createRaft: (init) => new JointForEver(init),
+  },
+];

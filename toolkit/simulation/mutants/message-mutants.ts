@@ -68,6 +68,7 @@ export const mutantsOfMessages: readonly Mutant[] = [
     name: 'removed-and-not-told',
     breaks: 'M12 B2',
     bug: 'a removed member is not told, and stands for election again and again (etcd#11038, hashicorp#476)',
+    showsIn: { members: 5, faults: ['remove', 'partition'], chaosMs: 15_000, clients: 1 },
     receives: () => (message) => ('removed' in message ? { ...message, removed: false } : message),
   },
   {
@@ -89,7 +90,7 @@ export const mutantsOfMessages: readonly Mutant[] = [
     name: 'slow-entries-resent',
     breaks: 'R24',
     bug: 'a leader resends the entries that a member has not acknowledged when that member responds to a heartbeat',
-    needsSlowLinks: true,
+    showsIn: { slowLinks: true },
     receives: () => (message, raft) => {
       const progress = message.kind === 'HeartbeatResponse' ? raft?.progressOf(message.from) : null;
       if (raft === null || progress?.state !== 'replicate') return message;
@@ -103,7 +104,7 @@ export const mutantsOfMessages: readonly Mutant[] = [
     name: 'commit-counts-as-copies',
     breaks: 'D15',
     bug: 'a follower acknowledges the commands that are committed, however few disks have them',
-    needsMinimum: true,
+    showsIn: { minimumDurability: true },
     receives: () => (message, raft) => (message.kind === 'Copies' ? { ...message, index: raft?.commit ?? 0 } : message),
   },
   {

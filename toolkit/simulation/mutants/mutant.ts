@@ -6,6 +6,7 @@ import type { PeopleRules } from '../../../src/features/access-control/rules.ts'
 import type { DecideVoters } from '../../../src/member/voter-policy.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { StorageMutant } from '../../world/sim-storage.ts';
+import type { PlanOptions } from '../plan.ts';
 
 /** Transforms a message before a member receives it. Returns null to drop it. */
 export type MessageChange = (message: MemberMessage, raft: Raft | null) => MemberMessage | null;
@@ -26,10 +27,8 @@ export interface Mutant extends StorageMutant {
   readonly people?: Partial<PeopleRules>;
   /** Replaces the policy by which a leader promotes and demotes voters. */
   readonly decideVoters?: DecideVoters;
-  /** Whether the bug shows only on links with limited bandwidth. */
-  readonly needsSlowLinks?: boolean;
-  /** Whether the bug shows only in a group with `minDurableCopies`. */
-  readonly needsMinimum?: boolean;
+  /** The options of the plans in which the bug shows, if default plans reach it rarely or never. */
+  readonly showsIn?: PlanOptions;
   /** Whether a removed member shuts down before the remaining members know of its removal. */
   readonly endsUnnoticed?: boolean;
   /** Whether a member with a lost store rejoins under its old id. */

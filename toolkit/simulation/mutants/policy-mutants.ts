@@ -1,4 +1,5 @@
 /** Mutants of the autopilot's policy for promoting and demoting voters. */
+import { defaultVoterPolicy } from '../../../src/member/member-options.ts';
 import {
   type DecideVoters,
   type KnownMember,
@@ -6,6 +7,26 @@ import {
   type VoterDecision,
 } from '../../../src/member/voter-policy.ts';
 import type { Mutant } from './mutant.ts';
+
+/** Member options with an autopilot that reacts within a short run. The autopilot needs CheckQuorum. */
+const quickAutopilot = {
+  autopilot: { ...defaultVoterPolicy, voters: 5, votersOfTwo: 2, stableMs: 0, vanishedMs: 1_000 },
+  raft: { checkQuorum: true },
+} as const;
+
+/** Member options under which a follower soon needs a snapshot, and its transfer outlasts the autopilot's delay. */
+const longTransfers = {
+  ...quickAutopilot,
+  snapshots: { entries: 10, bytes: 1e9 },
+  raft: {
+    ...quickAutopilot.raft,
+    trailingEntries: 0,
+    maxInflightMessages: 1,
+    snapshotPartBytes: 50,
+    snapshotWindowBytes: 50,
+    snapshotTimeoutTicks: 60,
+  },
+};
 
 /** Returns the correct policy, applied to member facts that `change` has falsified. */
 const seeing =
@@ -36,6 +57,7 @@ export const mutantsOfPolicies: readonly Mutant[] = [
     name: 'equals-take-votes',
     breaks: 'V1',
     bug: 'the best voters are chosen afresh, and a member that is only as good takes the vote of another (scylladb#23888)',
+    showsIn: { members: 4, faults: [], chaosMs: 5_000, clients: 1, options: quickAutopilot },
     decideVoters: before((members, right) => {
       const other = right.reason === 'settled' ? candidate(members) : undefined;
       return other === undefined ? null : { kind: 'promote', id: other.id, reason: 'better' };
@@ -54,18 +76,21 @@ export const mutantsOfPolicies: readonly Mutant[] = [
     name: 'tabs-count-as-browsers',
     breaks: 'V3',
     bug: 'one browser gets several votes while another has none',
+    showsIn: { members: 2, faults: ['add'], chaosMs: 15_000, clients: 1, options: quickAutopilot },
     decideVoters: seeing(({ id }) => ({ browser: id })),
   },
   {
     name: 'restoring-counts-as-gone',
     breaks: 'V4',
     bug: 'a voter that is busy with a snapshot loses its vote',
+    showsIn: { members: 5, faults: ['freeze'], chaosMs: 20_000, options: longTransfers },
     decideVoters: seeing(() => ({ isRestoring: false })),
   },
   {
     name: 'gone-voters-stay',
     breaks: 'V5',
     bug: 'a voter that is gone is left out of the facts, and keeps its vote for ever (scylladb#30801)',
+    showsIn: { members: 5, faults: ['eviction'], chaosMs: 10_000, clients: 1, options: quickAutopilot },
     decideVoters: seeing(({ liveness: presence }) =>
       presence.kind === 'here' ? {} : { liveness: { kind: 'vanished', forMs: 0 } },
     ),

@@ -42,6 +42,7 @@ export const mutantsOfStorage: readonly Mutant[] = [
     name: 'removed-ends-unnoticed',
     breaks: 'M20',
     bug: 'a removed member ends before the others know of its removal, and they wait for its vote for ever',
+    showsIn: { members: 3, faults: ['remove', 'slow-disk'], chaosMs: 10_000, clients: 1 },
     endsUnnoticed: true,
   },
   {

@@ -37,7 +37,7 @@ function expectDetected(name: string, limit?: Limit): Promise<void> {
       return limit === undefined ? fails(plan) : limit.isIn(plan) && fails(plan) && !fails(limit.without(plan));
     },
     passes: (seed) => runPlan(planOf(seed)).violation === null,
-    candidates: firstSeeds(400),
+    candidates: firstSeeds(200),
   });
 }
 
@@ -111,25 +111,11 @@ test.each(ofLimits)(
 
 const listed = new Set([...ofRules, ...ofLimits].map(([, name]) => name));
 
-/** The mutants for which no seed is known. To pin one, remove it here and run `npm run mutants`. */
-const withoutSeed: readonly string[] = [
-  'removed-and-not-told',
-  'fetched-entries-without-term',
-  'removed-ends-unnoticed',
-  'equals-take-votes',
-  'promotes-before-it-demotes',
-  'tabs-count-as-browsers',
-  'restoring-counts-as-gone',
-  'gone-voters-stay',
-];
-
-for (const name of withoutSeed) test.todo(`the simulator detects the injected bug ${name}`);
-
-test('every other mutant has a seed, and every seed has a mutant', () => {
-  expect([...seeds.names, ...withoutSeed].toSorted()).toEqual(mutants.map(({ name }) => name).toSorted());
+test('every mutant has a seed, and every seed has a mutant', () => {
+  expect(seeds.names.toSorted()).toEqual(mutants.map(({ name }) => name).toSorted());
 });
 
-test.each(mutants.filter(({ name }) => !listed.has(name) && !withoutSeed.includes(name)))(
+test.each(mutants.filter(({ name }) => !listed.has(name)))(
   'the simulator detects the injected bug $name',
   mutantTest,
   ({ name }) => expectDetected(name),
