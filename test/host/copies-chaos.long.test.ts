@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { LogEntry } from '../../src/member/member-status.ts';
 import type { MemoryStores } from '../../src/storage/memory.ts';
-import { hostMutants } from '../../toolkit/testing/year/mutants.ts';
+import { hostMutants, peopleMutants } from '../../toolkit/testing/year/mutants.ts';
 import { cloneDisk, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../cases.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
@@ -118,7 +118,7 @@ test('I3 I4 I5 I6 cloned stores converge, and no stored acknowledged command is 
 
 const seeds = new PinnedSeeds(import.meta.url);
 
-test.each(['I1', 'I2', 'I4', 'I5'])(
+test.each(['I1', 'I2', 'I4', 'I5', 'I6'])(
   '%s is broken by a mutant, and the randomized test detects it',
   mutantTest,
   (rule) => {
@@ -134,3 +134,42 @@ test.each(['I1', 'I2', 'I4', 'I5'])(
     });
   },
 );
+
+/**
+ * Lets a voter and its clone each form a majority with one of the other two voters, and returns the distinct terms in
+ * which the two majorities commit. The randomized test does not detect a violation of I7 within 100 seeds.
+ */
+async function termsOfTwoMajorities(): Promise<ReadonlySet<number>> {
+  const world = new Laptops();
+  const [a, b, c] = await world.gather(3);
+  if (!a || !b || !c) return expect.fail();
+  await world.pass(1000);
+  // Only clones are opened, because a member may give up its vote in a graceful shutdown.
+  const majorities = [a, b].map((voter) => [voter.copy(), c.copy()] as const);
+  for (const laptop of [a, b, c]) laptop.close();
+  const terms = new Set<number>();
+  for (const [one, other] of majorities) {
+    const group = await one.open();
+    await other.open();
+    expect(await world.propose(one, one.name)).toBe(true);
+    terms.add(group.status().member.term);
+    for (const laptop of [one, other]) laptop.close();
+  }
+  return terms;
+}
+
+const scriptedMutant = 'terms-are-counted';
+
+test('I7 is broken by a mutant, and a scripted scenario detects two leaders in one term', async () => {
+  const { plant } = hostMutants.find(({ name }) => name === scriptedMutant) ?? expect.fail();
+  expect(await termsOfTwoMajorities().finally(releaseCrypto)).toHaveLength(2);
+  const takeOut = plant();
+  expect(await termsOfTwoMajorities().finally(takeOut)).toHaveLength(1);
+});
+
+test('every host mutant has a pinned seed or a scripted test, and every seed has a mutant', () => {
+  const otherFiles = ['./people-chaos.long.test.ts', '../toolkit/testing/year.long.test.ts'];
+  const pinnedElsewhere = otherFiles.flatMap((file) => new PinnedSeeds(new URL(file, import.meta.url)).names);
+  const tested = [...seeds.names, ...pinnedElsewhere, scriptedMutant];
+  expect(tested.toSorted()).toEqual([...hostMutants, ...peopleMutants].map(({ name }) => name).toSorted());
+});
