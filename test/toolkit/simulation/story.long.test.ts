@@ -5,14 +5,20 @@ import { drawPlan, type Plan } from '../../../toolkit/simulation/plan.ts';
 import { shrinkPlan } from '../../../toolkit/simulation/report/shrink.ts';
 import { Story } from '../../../toolkit/simulation/report/story.ts';
 import { runPlan } from '../../../toolkit/simulation/run.ts';
+import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 
-test('a violation from a shrunk plan is explained in at most 50 lines (X5)', () => {
-  const mutant = { name: 'for the test', breaks: '', bug: '', rules: { mayVoteInTerm: () => true } };
+const seeds = new PinnedSeeds(import.meta.url);
+
+test('a detected violation is shrunk and explained in at most 50 lines (X5)', mutantTest, async () => {
+  const mutant = { name: 'two-votes', breaks: '', bug: '', rules: { mayVoteInTerm: () => true } };
   const run = (plan: Plan): Violation | null => runPlan(plan, { mutant }).violation;
-  const plan = Array.from({ length: 20 }, (_, seed) => drawPlan(seed, { chaosMs: 8_000, clients: 2 })).find(
-    (one) => run(one) !== null,
-  );
-  if (plan === undefined) throw new Error('twenty seeds have not caught a second vote');
+  const planOf = (seed: number): Plan => drawPlan(seed, { chaosMs: 8_000, clients: 2 });
+  await seeds.expectDetected(mutant.name, {
+    detects: (seed) => run(planOf(seed)) !== null,
+    passes: (seed) => runPlan(planOf(seed)).violation === null,
+    candidates: firstSeeds(50),
+  });
+  const plan = planOf(seeds.values[0] ?? expect.fail());
   const shrunk = shrinkPlan(plan, run, { maxRuns: 50 });
   expect(shrunk?.plan.faults.length).toBeLessThanOrEqual(plan.faults.length);
   expect(shrunk?.violation.step).toBeLessThanOrEqual(run(plan)?.step ?? 0);

@@ -3,8 +3,10 @@ import { expect, test, vi } from 'vitest';
 import { VersionGuard } from '../../../src/member/version-guard.ts';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { runWithUpgrades } from '../../../toolkit/simulation/upgrades.ts';
+import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 
-const seeds = Array.from({ length: 30 }, (_, i) => i + 1);
+const seeds = firstSeeds(30);
+const pinnedSeeds = new PinnedSeeds(import.meta.url);
 const violationOf = (seed: number): string | undefined =>
   runWithUpgrades(drawPlan(seed, { people: false })).violation?.message;
 
@@ -12,9 +14,20 @@ test.each(seeds)('seed %i keeps every invariant while two upgrades are deployed'
   expect(violationOf(seed)).toBeUndefined();
 });
 
-test('the simulation catches a leader that appends commands of the old version after an upgrade entry', () => {
-  const guard = vi.spyOn(VersionGuard.prototype, 'accepts').mockReturnValue(true);
-  const isCaught = seeds.some((seed) => violationOf(seed)?.includes('received a command of version') === true);
-  guard.mockRestore();
-  expect(isCaught).toBe(true);
-});
+test(
+  'the simulation detects a leader that appends commands of the old version after an upgrade entry',
+  mutantTest,
+  () =>
+    pinnedSeeds.expectDetected('old-commands-after-upgrade', {
+      detects(seed) {
+        const guard = vi.spyOn(VersionGuard.prototype, 'accepts').mockReturnValue(true);
+        try {
+          return violationOf(seed)?.includes('received a command of version') === true;
+        } finally {
+          guard.mockRestore();
+        }
+      },
+      passes: (seed) => violationOf(seed) === undefined,
+      candidates: seeds,
+    }),
+);
