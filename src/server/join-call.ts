@@ -20,7 +20,7 @@ import { type JoinAnswer, type OpenedJoinRequest, openJoinRequest } from '../fea
 import type { GroupReplica } from '../host/group-replica.ts';
 import { deriveCredentials } from '../identity/derived-keys.ts';
 import type { GroupId, InviteId, PersonId } from '../ids.ts';
-import type { AnyGroup } from '../node/always-on.ts';
+import type { AnyGroup } from '../node/serve/leadership.ts';
 import { backendOwner } from '../node/serve/group-index.ts';
 import type { ServerDeps } from '../node/serve/server-deps.ts';
 import type { Account } from './account.ts';

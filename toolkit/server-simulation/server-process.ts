@@ -1,5 +1,5 @@
 /** One server process: the real `NameRegistry` on a directory or a shared store, with a simulated router for HTTP. */
-import type { AnyGroup } from '../../src/node/always-on.ts';
+import type { AnyGroup } from '../../src/node/serve/leadership.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import type { Readiness, ServerCore } from '../../src/node/serve/server-core.ts';
 import type { ServerSettings } from '../../src/node/serve/server-settings.ts';

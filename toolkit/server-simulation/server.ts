@@ -1,5 +1,5 @@
 /** The server's computers, its storage, which outlives the processes, and the faults that the workload causes there. */
-import type { AnyGroup } from '../../src/node/always-on.ts';
+import type { AnyGroup } from '../../src/node/serve/leadership.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import { pathOfName } from '../../src/server/names.ts';
 import type { PageResponse } from '../../src/server/page-requests.ts';

@@ -4,7 +4,7 @@ import type { Invite } from '../../identity/invite.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import { defaultMemberOptions } from '../../member/member-options.ts';
 import { defaultSnapshotOptions } from '../../member/snapshots.ts';
-import { type AnyGroup, withoutHistory } from '../always-on.ts';
+import { type AnyGroup, withoutHistory } from './leadership.ts';
 import { FeedLog } from './feeds/feed-log.ts';
 import { FeedRetention } from './feeds/feed-retention.ts';
 import { type GroupSlot, noEntry, retryMs } from './group-slot.ts';

@@ -6,7 +6,7 @@ import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import { haveSameHost, hostOf } from '../../ids.ts';
-import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
+import { type AnyGroup, handOver, shouldLead } from './leadership.ts';
 import { type AnyReplica, CatchUp, writersOf } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { FeedRetention } from './feeds/feed-retention.ts';
@@ -86,7 +86,7 @@ export class HostedGroup {
 
   /**
    * Transfers leadership to a connected voter if this member leads. Resolves to false if that fails or no other voter
-   * is connected. Concurrent calls share one attempt. See `handOver` in `always-on.ts`.
+   * is connected. Concurrent calls share one attempt. See `handOver` in `leadership.ts`.
    */
   handOver(): Promise<boolean> {
     return (this.#handingOver ??= handOver(this.group)

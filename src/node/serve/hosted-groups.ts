@@ -5,7 +5,7 @@
 import { RaftError } from '../../errors.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import type { GroupId } from '../../ids.ts';
-import type { AnyGroup } from '../always-on.ts';
+import type { AnyGroup } from './leadership.ts';
 import { type GroupInvite, GroupLoader } from './group-loader.ts';
 import { GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { GroupUpkeep, type Pin } from './group-upkeep.ts';

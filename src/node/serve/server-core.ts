@@ -11,7 +11,7 @@ import { hostOf } from '../../ids.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';
-import type { AnyGroup } from '../always-on.ts';
+import type { AnyGroup } from './leadership.ts';
 import type { HostLinks } from '../node-host.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { Backups } from './backups.ts';

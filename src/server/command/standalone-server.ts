@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { completeOptions, type SignalingServerOptions } from '../../../signaling-server/options.ts';
 import { listen, SignalingServerError } from '../../../signaling-server/server.ts';
-import type { AnyGroup } from '../../node/always-on.ts';
+import type { AnyGroup } from '../../node/serve/leadership.ts';
 import { serveFile, type Site } from '../../node/serve/application-files.ts';
 import type { ServerSettings } from '../../node/serve/server-settings.ts';
 import type { NameStore } from '../name-store.ts';
