@@ -26,7 +26,7 @@ const product = {
   browser: [...belowFeatures, 'features'],
   node: [...belowFeatures, 'features'],
   server: [...belowFeatures, 'features', 'node'],
-  edge: [...belowFeatures, 'features', 'node', 'server'],
+  cli: [...belowFeatures, 'features', 'node', 'server'],
   // Of `browser` only the types of its options.
   react: ['browser', 'group'],
 };
@@ -93,7 +93,7 @@ const inGroup = featureFiles('access-control', 'group-people', 'invite-expiry');
 /** The feature files that only derive, encode and verify keys. */
 const keys = [
   featureFiles('access-control', 'device-keys', 'group-secret', 'invite-key'),
-  featureFiles('server', 'server-public-key'),
+  featureFiles('server-client', 'server-public-key'),
 ];
 
 const folders = (...names) => `^src/(${names.join('|')})/`;
@@ -135,9 +135,7 @@ const layers = [
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
-      ...(['node', 'server', 'edge', 'server-simulation'].includes(layer) ? ['^signaling-server/'] : []),
-      // The `flotilla` command includes `flotilla serve`.
-      ...(layer === 'node' ? ['^src/server/command/command\\.ts$'] : []),
+      ...(['node', 'server', 'cli', 'server-simulation'].includes(layer) ? ['^signaling-server/'] : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
       ...(layer === 'playwright' ? ['^src/index\\.ts$', '^signaling-server/index\\.ts$'] : []),
     ],
@@ -245,7 +243,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|edge/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|server/|cli/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -255,7 +253,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^(src|toolkit)/',
-        pathNot: '^(src/(node/|server/|edge/|storage/level)|toolkit/server-simulation/)',
+        pathNot: '^(src/(node/|server/|cli/|storage/level)|toolkit/server-simulation/)',
       },
       // A custom key-value store has the same record format, whose files import no package.
       to: { path: '^src/storage/level', pathNot: '^src/storage/leveldb-(base|connection|records)\\.ts$' },

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { at } from '../scripts/shared/pages.ts';
-import { serveFile } from '../src/node/serve/application-files.ts';
+import { serveFile } from '../src/server/node/static/application-files.ts';
 import { expect, test } from './fixtures.ts';
 import { searchTerms } from './search-terms.ts';
 

@@ -60,7 +60,7 @@ function upFront(graph: PluginContext): Modules {
 const entriesOfChunks: Readonly<Record<string, readonly string[]>> = {
   common: ['src/machines/index.ts', 'src/react/index.ts'],
   raft: ['src/core/index.ts'],
-  base: ['src/node/index.ts', 'src/edge/index.ts'],
+  base: ['src/node/index.ts', 'src/server/edge/index.ts'],
 };
 
 /** The chunk for the remaining modules, which only pages import. */

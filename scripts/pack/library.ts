@@ -30,12 +30,19 @@ function isExternal(id: string): boolean {
   return id.startsWith('node:') || installedPackages.some((name) => id === name || id.startsWith(`${name}/`));
 }
 
+/** The entries whose source has another path. Service files and scripts name the released paths, so those stay. */
+const sources: Readonly<Record<string, string>> = {
+  'src/node/cli': 'src/cli/cli.ts',
+  'src/edge/index': 'src/server/edge/index.ts',
+};
+
 /** Returns the source file of each entry, by its path in `libraryFolder` without the extension. */
 function entries(): Record<string, string> {
   const prefix = `./${libraryFolder}/`;
   const files = [...Object.values(manifest.exports).map((entry) => entry.default), ...Object.values(manifest.bin)];
   const names = files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length, -'.js'.length));
-  return Object.fromEntries([...names, 'signaling-server/index'].map((name) => [name, at(`${name}.ts`)]));
+  const sourceOf = (name: string): string => at(sources[name] ?? `${name}.ts`);
+  return Object.fromEntries([...names, 'signaling-server/index'].map((name) => [name, sourceOf(name)]));
 }
 
 /**
@@ -43,7 +50,7 @@ function entries(): Record<string, string> {
  * bundler would define `require` in a helper chunk that pages load too.
  */
 async function bundleFileServer(): Promise<OutputChunk> {
-  const input = at('src/node/serve/file-response.ts');
+  const input = at('src/server/node/static/file-response.ts');
   const { output } = await build({ input, cwd: at(''), platform: 'node', external: isBuiltin, write: false });
   return output[0];
 }

@@ -134,7 +134,7 @@ export async function openRoom<State, Command, Result, Value = unknown>(
     return useHost(read, action);
   };
   return enterRoom(read, useReachableHost, () =>
-    import('../features/server/account-room.ts').then(({ openByAccount }) => openByAccount),
+    import('../features/server-client/account-room.ts').then(({ openByAccount }) => openByAccount),
   );
 }
 

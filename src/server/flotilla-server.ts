@@ -4,10 +4,10 @@ import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Group } from '../group/group.ts';
 import type { BackendOpenOptions } from './backend/open-options.ts';
-import type { RestoreResult } from '../node/serve/restore.ts';
-import type { DeleteResult } from './delete-call.ts';
-import type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
-import type { Change, ChangesOptions, FeedOptions } from './feed/feed-options.ts';
+import type { RestoreResult } from './hosting/backup/restore.ts';
+import type { DeleteResult } from './names/delete-call.ts';
+import type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './names/operations.ts';
+import type { Change, ChangesOptions, FeedOptions } from './backend/feed/feed-options.ts';
 
 /** A server that connects pages and hosts their groups, inside your own HTTP server. Returned by `createServer`. */
 export interface FlotillaServer extends AsyncDisposable {

@@ -1,31 +1,31 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
-import { messageOf, type SuggestCommand } from '../node/serve/server-settings.ts';
+import { messageOf, type SuggestCommand } from './hosting/server-settings.ts';
 import { requirePackages } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
-import { canListenForAdmin, listenForAdmin } from './command/admin-socket.ts';
-import { DirectoryStore } from './directory-store.ts';
+import { canListenForAdmin, listenForAdmin } from './node/admin-socket.ts';
+import { DirectoryStore } from './stores/directory-store.ts';
 import type { FlotillaServer } from './flotilla-server.ts';
-import { nodePlatform } from './node-platform.ts';
-import { NodeServer } from './node-server.ts';
-import { openPostgres } from './postgres/open-postgres.ts';
-import { describeEvent, type ServerLog } from './problem-log.ts';
-import { serverLogOf } from './server-logger.ts';
+import { nodePlatform } from './node/node-platform.ts';
+import { NodeServer } from './node/node-server.ts';
+import { openPostgres } from './stores/postgres/open-postgres.ts';
+import { describeEvent, type ServerLog } from './names/problem-log.ts';
+import { serverLogOf } from './names/server-logger.ts';
 import { type ServerOptions, settingsOf, validateServerOptions } from './server-options.ts';
-import { ServerUrl } from './server-url.ts';
+import { ServerUrl } from './node/server-url.ts';
 
-export { postgres } from './postgres/postgres-option.ts';
-export type { PostgresOption, PostgresOptions, PostgresPool } from './postgres/postgres-option.ts';
+export { postgres } from './stores/postgres/postgres-option.ts';
+export type { PostgresOption, PostgresOptions, PostgresPool } from './stores/postgres/postgres-option.ts';
 export type { FlotillaServer };
-export type { RestoreResult } from '../node/serve/restore.ts';
-export type { DeleteResult } from './delete-call.ts';
-export type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './operations.ts';
-export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from './feed/feed-options.ts';
+export type { RestoreResult } from './hosting/backup/restore.ts';
+export type { DeleteResult } from './names/delete-call.ts';
+export type { DeleteOptions, ListedGroup, RecoverOptions, RestoreOptions } from './names/operations.ts';
+export type { Change, ChangesOptions, CursorStep, FeedOptions, Resync } from './backend/feed/feed-options.ts';
 export type { BackendOpenOptions } from './backend/open-options.ts';
 export type { LogFields, Logger } from '../host/logger.ts';
-export type { ServerLog, ServerLogEvent } from './problem-log.ts';
+export type { ServerLog, ServerLogEvent } from './names/problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
-export type { Account } from './account.ts';
-export type { Authorize } from './visitor-access.ts';
+export type { Account } from './names/account.ts';
+export type { Authorize } from './names/visitor-access.ts';
 
 // oxlint-disable-next-line no-console -- without a logger, an operator would not learn of a full disk
 const logToConsole: ServerLog = (event) => console.warn(`flotilla: ${describeEvent(event)}`);

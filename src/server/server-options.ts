@@ -15,11 +15,11 @@ import {
 } from '../arguments.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
 import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
-import type { ServerSettings } from '../node/serve/server-settings.ts';
-import { type PostgresOption, postgres } from './postgres/postgres-option.ts';
-import type { ServerLog } from './problem-log.ts';
-import { validateUrl } from './server-url.ts';
-import type { Authorize } from './visitor-access.ts';
+import type { ServerSettings } from './hosting/server-settings.ts';
+import { type PostgresOption, postgres } from './stores/postgres/postgres-option.ts';
+import type { ServerLog } from './names/problem-log.ts';
+import { validateUrl } from './node/server-url.ts';
+import type { Authorize } from './names/visitor-access.ts';
 
 /** Stores all names in a directory, which one process uses at a time. Requires the package `classic-level`. */
 export interface DirectoryOption {

@@ -1,7 +1,7 @@
 /** What a Worker with `flotilla/edge` refuses, in workerd: clients, limits and mistakes in its configuration. */
 import { expect, test } from 'vitest';
-import { generateKey } from '../../src/edge/index.ts';
-import { sealForServer } from '../../src/features/server/server-public-key.ts';
+import { generateKey } from '../../src/server/edge/index.ts';
+import { sealForServer } from '../../src/features/server-client/server-public-key.ts';
 import { list } from './machines.ts';
 import { browser, dial } from './pages.ts';
 import { bundleOf, Workerd } from './workerd.ts';

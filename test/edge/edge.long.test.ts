@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { decode } from '@msgpack/msgpack';
 import { expect, onTestFinished, test } from 'vitest';
-import { sealForServer } from '../../src/features/server/server-public-key.ts';
+import { sealForServer } from '../../src/features/server-client/server-public-key.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { decodeInvite, encodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { openRoom } from '../../src/node/index.ts';

@@ -1,5 +1,5 @@
 /** A Worker that hibernates after half a second, and logs the life of its objects. */
-import { type EdgeObject, type EdgeServer, edgeServer } from '../../src/edge/index.ts';
+import { type EdgeObject, type EdgeServer, edgeServer } from '../../src/server/edge/index.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 
 const machine = defineMachine({

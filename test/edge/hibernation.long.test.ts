@@ -1,7 +1,7 @@
 /** Hibernation of `flotilla/edge` in workerd. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
-import { fromPage, fromServer } from '../../src/features/server/hibernation-messages.ts';
+import { fromPage, fromServer } from '../../src/features/server-client/hibernation-messages.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import { type List, list } from '../host/tabs.ts';
 import { freshDirectory, until } from '../node/server-process.ts';

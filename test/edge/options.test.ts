@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { type EdgeOptions, edgeServer, generateKey } from '../../src/edge/index.ts';
-import { addKey } from '../../src/node/key-command.ts';
+import { type EdgeOptions, edgeServer, generateKey } from '../../src/server/edge/index.ts';
+import { addKey } from '../../src/cli/key-command.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 
 test.each([

@@ -2,8 +2,8 @@
  * A Worker with accounts, server rendering and a change feed. Names that start with `signed` have access control, and
  * `onOpen` copies the commands of those that start with `fed` to the object `Mirror`.
  */
-import { edgeServer, type EdgeServer, type LogFields } from '../../src/edge/index.ts';
-import type { ObjectNamespace } from '../../src/edge/workers-runtime.ts';
+import { edgeServer, type EdgeServer, type LogFields } from '../../src/server/edge/index.ts';
+import type { ObjectNamespace } from '../../src/server/edge/workers-runtime.ts';
 import type { RaftError } from '../../src/errors.ts';
 import { list, signedList } from './machines.ts';
 

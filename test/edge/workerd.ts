@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFailed, onTestFinished } from 'vitest';
-import { generateKey } from '../../src/edge/index.ts';
+import { generateKey } from '../../src/server/edge/index.ts';
 import { edgeTools } from './runtime.ts';
 
 const tools = edgeTools();
@@ -24,7 +24,7 @@ const bundles = new Map<string, string>();
 /** Bundles a Worker from the sources, as wrangler does: only Node's own modules stay external. */
 export function bundleOf(entry: string): string {
   const options = ['--bundle', '--format=esm', '--target=es2022', '--external:node:*', '--log-level=error'];
-  const alias = '--alias:flotilla/edge=./src/edge/index.ts';
+  const alias = '--alias:flotilla/edge=./src/server/edge/index.ts';
   const code =
     bundles.get(entry) ??
     execFileSync(join(tools, 'esbuild'), [entry, ...options, alias], { encoding: 'utf8', maxBuffer: 1e8 });

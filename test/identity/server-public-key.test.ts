@@ -1,6 +1,6 @@
 /** Only the intended server can decrypt what a page seals for it, and a damaged server key is refused. */
 import { expect, test } from 'vitest';
-import { makeServerKey, openFromPage, sealForServer } from '../../src/features/server/server-public-key.ts';
+import { makeServerKey, openFromPage, sealForServer } from '../../src/features/server-client/server-public-key.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = new TextEncoder().encode('#flotilla=2.an.invite');

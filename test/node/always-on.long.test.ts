@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { afterAll, describe, expect, test } from 'vitest';
-import { AlwaysOn, type AlwaysOnEvent } from '../../src/node/always-on.ts';
-import { watchedServers } from '../../src/node/member-command.ts';
+import { AlwaysOn, type AlwaysOnEvent } from '../../src/cli/always-on.ts';
+import { watchedServers } from '../../src/cli/member-command.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { hostId, type List, list, listCalled, signalingUrl, Tabs } from '../host/tabs.ts';
 
@@ -234,7 +234,7 @@ interface Line {
   readonly port?: number;
 }
 
-const cli = await compileCommand('src/node/cli.ts');
+const cli = await compileCommand('src/cli/cli.ts');
 
 describe('flotilla member', () => {
   const root = mkdtempSync(join(tmpdir(), 'flotilla-member-'));

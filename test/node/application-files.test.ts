@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join, relative } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { serveFile, openSite } from '../../src/node/serve/application-files.ts';
+import { serveFile, openSite } from '../../src/server/node/static/application-files.ts';
 import { freshDirectory } from './server-process.ts';
 
 /** A directory with a site, private files, and a server for it. */

@@ -8,9 +8,9 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
-import { openSite, serveFile } from '../../src/node/serve/application-files.ts';
-import { sendFile } from '../../src/node/serve/file-response.ts';
-import { isFingerprinted } from '../../src/node/serve/fingerprints.ts';
+import { openSite, serveFile } from '../../src/server/node/static/application-files.ts';
+import { sendFile } from '../../src/server/node/static/file-response.ts';
+import { isFingerprinted } from '../../src/server/node/static/fingerprints.ts';
 import { freshDirectory } from './server-process.ts';
 
 const html = { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' };

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { afterEach, expect, test, vi } from 'vitest';
 import { escapeLine } from '../../signaling-server/operations/output.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { logTo } from '../../src/node/command-line.ts';
+import { logTo } from '../../src/cli/command-line.ts';
 import { LevelDatabase, openNodeHost } from '../../src/node/index.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { Client } from '../signaling-server/client.ts';
@@ -44,7 +44,7 @@ test('flotilla inspect escapes the name of a machine, and its error messages', a
   host.close();
   await database.close();
 
-  const cli = await compileCommand('src/node/cli.ts');
+  const cli = await compileCommand('src/cli/cli.ts');
   const inspect = (...args: readonly string[]) => promisify(execFile)(process.execPath, [cli, 'inspect', ...args]);
   expect((await inspect(directory)).stdout).toContain(` ${escaped}\n`);
   expect((await inspect(directory, '--json')).stdout).toContain(`"${escaped}"`);

@@ -1,6 +1,6 @@
 /** Detection of sustained CPU saturation, which the server reports in its log. */
 import { expect, test } from 'vitest';
-import { ProcessorLoad } from '../../src/server/processor-load.ts';
+import { ProcessorLoad } from '../../src/server/node/processor-load.ts';
 
 test('high CPU load is reported after one minute of saturation, and cleared when the load drops', () => {
   let share = 0.5;

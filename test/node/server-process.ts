@@ -12,14 +12,14 @@ import type { GroupStatus } from '../../src/group/status.ts';
 import type { Host } from '../../src/host/host.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { sealForServer } from '../../src/features/server/server-public-key.ts';
+import { sealForServer } from '../../src/features/server-client/server-public-key.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { compileCommand } from '../compiled-command.ts';
 import type { List } from '../host/tabs.ts';
 
-const cli = await compileCommand('src/node/cli.ts');
+const cli = await compileCommand('src/cli/cli.ts');
 
 export function freshDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-serve-'));

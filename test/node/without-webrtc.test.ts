@@ -4,8 +4,8 @@ import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { createGroup, joinGroup, LevelDatabase, openNodeHost, openRoom } from '../../src/node/index.ts';
-import { startServer } from '../../src/server/command/standalone-server.ts';
-import { DirectoryStore } from '../../src/server/directory-store.ts';
+import { startServer } from '../../src/cli/standalone-server.ts';
+import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { defaultSettings, temporaryFolder } from './serve/fixture.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { sealForServer } from '../../src/features/server/server-public-key.ts';
-import { sealJoinRequest } from '../../src/features/server/join-messages.ts';
+import { sealForServer } from '../../src/features/server-client/server-public-key.ts';
+import { sealJoinRequest } from '../../src/features/server-client/join-messages.ts';
 import { hostSigner } from '../../src/identity/host-keys.ts';
 import { list } from '../host/tabs.ts';
 import { board, hasRole, newBrowser, type notes, signIn, stopsWith, withAccounts } from './account-fixture.ts';

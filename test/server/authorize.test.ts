@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Authorize, ServerOptions } from '../../src/server/index.ts';
-import { VisitorAccess } from '../../src/server/visitor-access.ts';
+import { VisitorAccess } from '../../src/server/names/visitor-access.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { mount } from './mounted.ts';
 

@@ -5,7 +5,7 @@ import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
 import { newAccess } from '../../src/identity/derived-keys.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { NodeServer } from '../../src/server/node-server.ts';
+import { NodeServer } from '../../src/server/node/node-server.ts';
 import { newGroupId } from '../../src/storage/new-member.ts';
 import { list } from '../host/tabs.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';

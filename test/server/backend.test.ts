@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { Group } from '../../src/group/group.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { createServer } from '../../src/server/index.ts';
-import { NodeServer } from '../../src/server/node-server.ts';
+import { NodeServer } from '../../src/server/node/node-server.ts';
 import { list, listCalled } from '../host/tabs.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { until, visitor } from '../node/server-process.ts';

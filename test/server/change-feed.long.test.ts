@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { NodeServer } from '../../src/server/node-server.ts';
+import { NodeServer } from '../../src/server/node/node-server.ts';
 import { temporaryFolder } from '../node/serve/fixture.ts';
 import { visitor } from '../node/server-process.ts';
 import { count, counter, name, openPage, type Page, Table, upTo, writeLarge } from './feed-fixture.ts';

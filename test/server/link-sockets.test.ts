@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { LinkSockets } from '../../src/server/http/link-sockets.ts';
+import { LinkSockets } from '../../src/server/node/http/link-sockets.ts';
 
 test('a client that sends on its link but does not read is disconnected', async () => {
   const http = createServer();

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { folderOfName } from '../../src/server/names.ts';
+import { folderOfName } from '../../src/server/names/names.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { list } from '../host/tabs.ts';
 import { visitor } from '../node/server-process.ts';

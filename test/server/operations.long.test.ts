@@ -7,7 +7,7 @@ import { WebSocket } from 'ws';
 import type { RaftError } from '../../src/errors.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import { openRoom } from '../../src/node/index.ts';
-import { backupFolderOf } from '../../src/server/backup-layout.ts';
+import { backupFolderOf } from '../../src/server/names/backup-layout.ts';
 import type { ServerOptions } from '../../src/server/index.ts';
 import { copyBackups } from '../backup-copy.ts';
 import { list, type List } from '../host/tabs.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { settledState } from '../../src/server/hibernation/settled-groups.ts';
-import { NodeServer } from '../../src/server/node-server.ts';
+import { settledState } from '../../src/server/names/hibernation/settled-groups.ts';
+import { NodeServer } from '../../src/server/node/node-server.ts';
 import { createInPage, mount, polling } from './mounted.ts';
 
 test('Z2 Z3 a name is settled only while the server leads, and each command changes its state', async () => {

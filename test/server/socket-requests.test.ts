@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { requestProtocol } from '../../src/features/server/socket-request.ts';
+import { requestProtocol } from '../../src/features/server-client/socket-request.ts';
 import { mount } from './mounted.ts';
 import { requestOverSocket } from './socket-requests.ts';
 

@@ -1,7 +1,7 @@
 /** Sends a page's request as a WebSocket handshake, as a page under a Content Security Policy does. */
 import { once } from 'node:events';
 import { type ClientOptions, WebSocket } from 'ws';
-import { decodeResponse, protocolsFor } from '../../src/features/server/socket-request.ts';
+import { decodeResponse, protocolsFor } from '../../src/features/server-client/socket-request.ts';
 
 export async function requestOverSocket(
   url: string,

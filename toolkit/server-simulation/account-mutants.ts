@@ -27,7 +27,7 @@ export const accountMutants: readonly ServerMutant[] = [
     breaks: ['rights'],
     focus: 'shared browser',
     edits: [
-      { file: 'src/features/server/account-room.ts', right: 'stored.account === user', wrong: 'true' },
+      { file: 'src/features/server-client/account-room.ts', right: 'stored.account === user', wrong: 'true' },
       {
         file: 'src/features/access-control/signed-commands.ts',
         right: 'table.accountOf(device) !== (account ?? null)',
@@ -40,6 +40,6 @@ export const accountMutants: readonly ServerMutant[] = [
     bug: 'a restored group is not recovered while users try to sign in',
     breaks: ['liveness'],
     focus: 'restored accounts',
-    edits: [{ file: 'src/node/serve/group-upkeep.ts', right: "pin === 'request'", wrong: 'false' }],
+    edits: [{ file: 'src/server/hosting/group-upkeep.ts', right: "pin === 'request'", wrong: 'false' }],
   },
 ];

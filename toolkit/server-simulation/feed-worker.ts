@@ -1,7 +1,7 @@
 /** Copies the change feed of one group into its table, until `onOpen` ends. */
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
-import type { ChangeFeeds } from '../../src/server/feed/change-feeds.ts';
-import type { Resync } from '../../src/server/feed/feed-options.ts';
+import type { ChangeFeeds } from '../../src/server/backend/feed/change-feeds.ts';
+import type { Resync } from '../../src/server/backend/feed/feed-options.ts';
 import { idsIn, machineOf, type State } from './application.ts';
 import type { MirrorTable } from './model/mirror-table.ts';
 import type { Site } from './site.ts';

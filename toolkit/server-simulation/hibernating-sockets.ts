@@ -1,8 +1,8 @@
 /** The signaling sockets of one name on a simulated server that hibernates, as a Durable Object keeps them. */
 import { EventEmitter } from 'node:events';
-import { Hibernation, type PageSockets } from '../../src/server/hibernation/hibernation.ts';
-import type { NameRegistry } from '../../src/server/name-registry.ts';
-import type { NamedServer } from '../../src/server/named-server.ts';
+import { Hibernation, type PageSockets } from '../../src/server/names/hibernation/hibernation.ts';
+import type { NameRegistry } from '../../src/server/names/name-registry.ts';
+import type { NamedServer } from '../../src/server/names/named-server.ts';
 import type { Report } from './report.ts';
 import type { SimProcess } from './world/scheduler.ts';
 import type { SimSocket } from './world/web-socket.ts';

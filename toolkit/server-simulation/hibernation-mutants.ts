@@ -9,7 +9,7 @@ export const hibernationMutants: readonly ServerMutant[] = [
     focus: 'hibernation',
     edits: [
       {
-        file: 'src/server/hibernation/hibernation.ts',
+        file: 'src/server/names/hibernation/hibernation.ts',
         right: 'sockets.suspended()) sockets.resume(',
         wrong: 'sockets.suspended().slice(0, 1)) sockets.resume(',
       },
@@ -22,11 +22,11 @@ export const hibernationMutants: readonly ServerMutant[] = [
     focus: 'hibernation',
     edits: [
       {
-        file: 'src/features/server/group-hibernation.ts',
+        file: 'src/features/server-client/group-hibernation.ts',
         right: 'group.calls.onCall = () => this.#used();',
         wrong: '',
       },
-      { file: 'src/features/server/group-hibernation.ts', right: 'group.calls.size + ', wrong: '' },
+      { file: 'src/features/server-client/group-hibernation.ts', right: 'group.calls.size + ', wrong: '' },
     ],
   },
 ];

@@ -49,14 +49,16 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'a backup replaces an older one before it is on disk',
     breaks: ['durability', 'liveness'],
     focus: 'lost disk',
-    edits: [{ file: 'src/node/serve/server-files.ts', right: 'await files.sync(partial);', wrong: '' }],
+    edits: [{ file: 'src/server/hosting/backup/server-files.ts', right: 'await files.sync(partial);', wrong: '' }],
   },
   {
     name: 'forget-ignores-age',
     bug: '`--forget-after` deletes every unloaded group',
     breaks: ['durability', 'liveness', 'one-name'],
     focus: 'expiry',
-    edits: [{ file: 'src/node/serve/group-expiry.ts', right: 'entry.usedAt >= afterMs', wrong: 'entry.usedAt >= 0' }],
+    edits: [
+      { file: 'src/server/hosting/group-expiry.ts', right: 'entry.usedAt >= afterMs', wrong: 'entry.usedAt >= 0' },
+    ],
   },
   {
     name: 'vote-given-away',
@@ -64,7 +66,7 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['liveness'],
     focus: 'shutdown',
     edits: [
-      { file: 'src/node/serve/hosted-groups.ts', right: '!this.#context.deps.settings.keepsVote', wrong: 'true' },
+      { file: 'src/server/hosting/hosted-groups.ts', right: '!this.#context.deps.settings.keepsVote', wrong: 'true' },
     ],
   },
   {
@@ -72,7 +74,7 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'a restore also rolls back roles, removals and invites',
     breaks: ['rights'],
     focus: 'rollback',
-    edits: [{ file: 'src/node/serve/recovery.ts', right: '...(isCarried && {', wrong: '...(false && {' }],
+    edits: [{ file: 'src/server/hosting/backup/recovery.ts', right: '...(isCarried && {', wrong: '...(false && {' }],
   },
   {
     name: 'room-founded-while-loading',
@@ -80,8 +82,8 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['one-name'],
     focus: 'loading',
     edits: [
-      { file: 'src/node/serve/server-topics.ts', right: "if (wish !== 'ask') admit();", wrong: 'admit();' },
-      { file: 'src/node/serve/server-topics.ts', right: "wish === 'ask' ? admit : null", wrong: 'null' },
+      { file: 'src/server/hosting/server-topics.ts', right: "if (wish !== 'ask') admit();", wrong: 'admit();' },
+      { file: 'src/server/hosting/server-topics.ts', right: "wish === 'ask' ? admit : null", wrong: 'null' },
     ],
   },
   {
@@ -91,7 +93,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'loading',
     edits: [
       {
-        file: 'src/node/serve/server-topics.ts',
+        file: 'src/server/hosting/server-topics.ts',
         right: 'this.leave(visit.peer, topic);',
         wrong: 'if (visit.admit !== null) return this.#admit(topic, visit);\nthis.leave(visit.peer, topic);',
       },
@@ -102,7 +104,7 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'the server refuses to load a group above `--max-group-mb`, although it has the only vote',
     breaks: ['liveness'],
     focus: 'size',
-    edits: [{ file: 'src/node/serve/group-loader.ts', right: 'size?.mayLoad === false', wrong: 'size !== null' }],
+    edits: [{ file: 'src/server/hosting/group-loader.ts', right: 'size?.mayLoad === false', wrong: 'size !== null' }],
   },
   {
     name: 'stranded-after-loss',
@@ -110,7 +112,7 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['liveness'],
     focus: 'lost disk',
     edits: [
-      { file: 'src/node/serve/group-upkeep.ts', right: 'this.#context.inBackground(recoverLost(id));', wrong: '' },
+      { file: 'src/server/hosting/group-upkeep.ts', right: 'this.#context.inBackground(recoverLost(id));', wrong: '' },
     ],
   },
   {
@@ -133,7 +135,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'lost disk',
     edits: [
       {
-        file: 'src/node/serve/restore.ts',
+        file: 'src/server/hosting/backup/restore.ts',
         right: 'importGroup(deps, id, content.newest, content)',
         wrong:
           'importGroup(deps, id, content.newest, content).then(() => startGeneration(deps, id, content.newest, true))',
@@ -146,7 +148,7 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['liveness'],
     focus: 'lost disk',
     edits: [
-      { file: 'src/node/serve/server-core.ts', right: 'await adoptHostKey(database, files, folder);', wrong: '' },
+      { file: 'src/server/hosting/server-core.ts', right: 'await adoptHostKey(database, files, folder);', wrong: '' },
     ],
   },
   {
@@ -154,7 +156,9 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'a restored server does not know the names of its rooms',
     breaks: ['one-name'],
     focus: 'lost disk',
-    edits: [{ file: 'src/node/serve/backups.ts', right: 'record.rooms ?? before?.rooms ?? []', wrong: '[]' }],
+    edits: [
+      { file: 'src/server/hosting/backup/backups.ts', right: 'record.rooms ?? before?.rooms ?? []', wrong: '[]' },
+    ],
   },
   {
     name: 'reopens-with-old-state',
@@ -230,7 +234,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'idle names',
     edits: [
       {
-        file: 'src/server/named-server.ts',
+        file: 'src/server/names/named-server.ts',
         right: "isEmpty && !this.#claim.lost.aborted ? 'discard' : 'keep'",
         wrong: "'discard'",
       },
@@ -241,7 +245,7 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'the groups of a name that nobody opens are neither backed up nor expired',
     breaks: ['durability', 'liveness'],
     focus: 'idle names',
-    edits: [{ file: 'src/server/name-sweep.ts', right: "await owners.call(name, 'maintain', null);", wrong: '' }],
+    edits: [{ file: 'src/server/names/name-sweep.ts', right: "await owners.call(name, 'maintain', null);", wrong: '' }],
   },
   {
     name: 'deleted-group-registered',
@@ -250,7 +254,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'deletion',
     edits: [
       {
-        file: 'src/node/serve/group-deletion.ts',
+        file: 'src/server/hosting/group-deletion.ts',
         right: 'await index.tombstones.add(group, entry.topics);',
         wrong: '',
       },
@@ -261,7 +265,7 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'the server compacts the log that a change feed has not read yet',
     breaks: ['durability'],
     focus: 'feed',
-    edits: [{ file: 'src/node/serve/group-loader.ts', right: 'feeds.needsLogBefore(index)', wrong: 'false' }],
+    edits: [{ file: 'src/server/hosting/group-loader.ts', right: 'feeds.needsLogBefore(index)', wrong: 'false' }],
   },
   {
     name: 'feed-repeats-command',
@@ -270,7 +274,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'feed',
     edits: [
       {
-        file: 'src/server/feed/feed-consumer.ts',
+        file: 'src/server/backend/feed/feed-consumer.ts',
         right: 'entry.index > this.#through.index',
         wrong: 'entry.index >= this.#through.index',
       },

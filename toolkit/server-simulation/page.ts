@@ -6,7 +6,7 @@ import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
-import { openByAccount } from '../../src/features/server/account-room.ts';
+import { openByAccount } from '../../src/features/server-client/account-room.ts';
 import { type Build, type Command, commandOf, idsIn, machineOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';

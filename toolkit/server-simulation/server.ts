@@ -1,8 +1,8 @@
 /** The server's computers, its storage, which outlives the processes, and the faults that the workload causes there. */
-import type { AnyGroup } from '../../src/node/serve/leadership.ts';
-import type { RestoreResult } from '../../src/node/serve/restore.ts';
-import { pathOfName } from '../../src/server/names.ts';
-import type { PageResponse } from '../../src/server/page-requests.ts';
+import type { AnyGroup } from '../../src/server/hosting/leadership.ts';
+import type { RestoreResult } from '../../src/server/hosting/backup/restore.ts';
+import { pathOfName } from '../../src/server/names/names.ts';
+import type { PageResponse } from '../../src/server/names/page-requests.ts';
 import { Balancer, type ServerMachine } from './cluster/balancer.ts';
 import { SimDatabase } from './cluster/database.ts';
 import { type FindPeer, PeerNetwork } from './cluster/peer-network.ts';

@@ -5,7 +5,7 @@
 import { after, type Clock } from '../../clock.ts';
 import { featuresWith } from '../../features/feature-set.ts';
 import { optionalCode } from '../../features/index.ts';
-import { trackServerWatermark } from '../../features/server/server-watermark.ts';
+import { trackServerWatermark } from '../../features/server-client/server-watermark.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';

@@ -13,12 +13,12 @@ import { type HostIdentity, identityOf } from '../../identity/host-keys.ts';
 import { signalingOf } from '../../identity/invite.ts';
 import { type GroupId, type HostId, hostOf, type PersonId } from '../../ids.ts';
 import type { MemberOptions } from '../../member/member-options.ts';
-import type { InviteKeys } from '../../node/serve/group-index.ts';
+import type { InviteKeys } from '../hosting/group-index.ts';
 import type { GroupChange } from '../../storage/database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
 import { storeNewMember } from '../../storage/new-member.ts';
-import type { OwnerCaller } from '../owner-calls.ts';
-import type { FoundGroup } from './backend-calls.ts';
+import type { OwnerCaller } from '../names/owner-calls.ts';
+import type { FoundGroup } from '../names/backend-calls.ts';
 import { openBackendHost } from './backend-host.ts';
 
 export interface BackendReplicaInit {

@@ -8,7 +8,7 @@ import type { AnyMachine } from '../../host/feature.ts';
 import { identityOf, type KeyBytes } from '../../identity/host-keys.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
-import type { NewGroup } from './backend-calls.ts';
+import type { NewGroup } from '../names/backend-calls.ts';
 import { openBackendHost } from './backend-host.ts';
 
 function refuseToConnect(): never {

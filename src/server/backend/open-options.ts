@@ -4,7 +4,7 @@ import { type CallOptions, callValidators } from '../../group/calls.ts';
 import { validateMinimum } from '../../group/proposing.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { type MachineDefinition, validateMachine } from '../../machine/machine.ts';
-import { validateName } from '../names.ts';
+import { validateName } from '../names/names.ts';
 
 /** Options of `FlotillaServer.open`. `timeoutMs` (default: 10,000) and `signal` apply to the call, not to the group. */
 export interface BackendOpenOptions<State, Command, Result> extends CallOptions {

@@ -6,11 +6,17 @@
 import { after, type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
-import { type Advise, messageOf } from '../../node/serve/server-settings.ts';
-import type { NameRegistry, UseOptions } from '../name-registry.ts';
-import type { Cluster, RemoteOwner } from '../name-store.ts';
-import type { NamedServer } from '../named-server.ts';
-import { type CallArgument, type CallKind, type CallResult, type OwnerCaller, useOptionsOf } from '../owner-calls.ts';
+import { type Advise, messageOf } from '../hosting/server-settings.ts';
+import type { NameRegistry, UseOptions } from '../names/name-registry.ts';
+import type { Cluster, RemoteOwner } from '../names/name-store.ts';
+import type { NamedServer } from '../names/named-server.ts';
+import {
+  type CallArgument,
+  type CallKind,
+  type CallResult,
+  type OwnerCaller,
+  useOptionsOf,
+} from '../names/owner-calls.ts';
 import {
   type Attempt,
   attemptCall,
@@ -18,7 +24,7 @@ import {
   isOutage,
   OwnerUnavailable,
   repeatableCalls,
-} from './attempt.ts';
+} from '../names/attempt.ts';
 import { PeerClient, type PeerTransport, type Target } from './peer-client.ts';
 
 export interface OwnerRouterInit {

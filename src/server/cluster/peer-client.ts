@@ -1,11 +1,11 @@
 /** Sends calls to the other processes of a server, and authenticates the sockets that are forwarded to them. */
 import type { Clock } from '../../clock.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
-import type { ServerKey } from '../../features/server/server-public-key.ts';
+import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { randomBytes } from '../../identity/crypto.ts';
-import { messageOf } from '../../node/serve/server-settings.ts';
-import type { CallArgument, CallKind, CallResult } from '../owner-calls.ts';
-import { type Attempt, type FailedAttempt, repeatableCalls } from './attempt.ts';
+import { messageOf } from '../hosting/server-settings.ts';
+import type { CallArgument, CallKind, CallResult } from '../names/owner-calls.ts';
+import { type Attempt, type FailedAttempt, repeatableCalls } from '../names/attempt.ts';
 import {
   type Answer,
   decodeError,

@@ -5,12 +5,12 @@
  */
 import { decode, encode } from '../../encoding/msgpack.ts';
 import { type Outcome, RaftError, type RaftErrorCode } from '../../errors.ts';
-import type { ServerKey } from '../../features/server/server-public-key.ts';
+import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { bufferSource, derive, type Key, randomBytes } from '../../identity/crypto.ts';
-import { messageOf } from '../../node/serve/server-settings.ts';
-import type { ClaimOptions } from '../name-store.ts';
-import type { CallKind } from '../owner-calls.ts';
-import type { Attempt } from './attempt.ts';
+import { messageOf } from '../hosting/server-settings.ts';
+import type { ClaimOptions } from '../names/name-store.ts';
+import type { CallKind } from '../names/owner-calls.ts';
+import type { Attempt } from '../names/attempt.ts';
 
 /** A WebSocket that is forwarded to the owner of a name. */
 export type SocketRequest =

@@ -4,7 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { PolicyFailure, unlessBlocked } from '../../../src/features/server/policy-fallback.ts';
+import { PolicyFailure, unlessBlocked } from '../../../src/features/server-client/policy-fallback.ts';
 import { mount } from '../../server/mounted.ts';
 
 const failure = new TypeError('Failed to fetch');

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { noInviteKey } from '../../../src/features/access-control/invite-key.ts';
-import { makeServerKey, openFromPage } from '../../../src/features/server/server-public-key.ts';
+import { makeServerKey, openFromPage } from '../../../src/features/server-client/server-public-key.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { Browsers, isRunning, sayings } from '../../host/people.ts';

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/group/status.ts';
-import { registerWithServer } from '../../../src/features/server/server-registration.ts';
+import { registerWithServer } from '../../../src/features/server-client/server-registration.ts';
 import { serverKeyOf, signalingOf } from '../../../src/identity/invite.ts';
-import { makeServerKey, openFromPage, type ServerKey } from '../../../src/features/server/server-public-key.ts';
+import { makeServerKey, openFromPage, type ServerKey } from '../../../src/features/server-client/server-public-key.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 let http: Server | null = null;

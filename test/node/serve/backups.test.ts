@@ -6,10 +6,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
 import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
-import { makeServerKey } from '../../../src/features/server/server-public-key.ts';
+import { makeServerKey } from '../../../src/features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { BackupFolder, nameOfStore } from '../../../src/node/serve/backup-folder.ts';
-import { Backups } from '../../../src/node/serve/backups.ts';
+import { BackupFolder, nameOfStore } from '../../../src/server/hosting/backup/backup-folder.ts';
+import { Backups } from '../../../src/server/hosting/backup/backups.ts';
 import { decodeFileRecord, encodeFileRecord } from '../../../src/storage/write-backup.ts';
 import { list } from '../../host/tabs.ts';
 import {

@@ -6,8 +6,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { Host } from '../../../src/host/host.ts';
 import { deriveTopic, fullAccess } from '../../../src/identity/derived-keys.ts';
-import { openStoreFile } from '../../../src/node/serve/backup-folder.ts';
-import { diskFiles } from '../../../src/node/serve/disk-files.ts';
+import { openStoreFile } from '../../../src/server/hosting/backup/backup-folder.ts';
+import { diskFiles } from '../../../src/server/node/disk-files.ts';
 import type { Level } from '../../../src/storage/leveldb-connection.ts';
 import { LevelDatabase } from '../../../src/storage/leveldb.ts';
 import {

@@ -1,11 +1,11 @@
 /** Deletion of unused groups by `--forget-after`. */
 import { expect, test } from 'vitest';
 import type { GroupId } from '../../../src/ids.ts';
-import { BackupFolder } from '../../../src/node/serve/backup-folder.ts';
-import { CarriedRights } from '../../../src/node/serve/carried-rights.ts';
-import { diskFiles } from '../../../src/node/serve/disk-files.ts';
-import type { EntryChange } from '../../../src/node/serve/group-index.ts';
-import type { ServerSettings } from '../../../src/node/serve/server-settings.ts';
+import { BackupFolder } from '../../../src/server/hosting/backup/backup-folder.ts';
+import { CarriedRights } from '../../../src/server/hosting/backup/carried-rights.ts';
+import { diskFiles } from '../../../src/server/node/disk-files.ts';
+import type { EntryChange } from '../../../src/server/hosting/group-index.ts';
+import type { ServerSettings } from '../../../src/server/hosting/server-settings.ts';
 import type { LevelDatabase } from '../../../src/storage/leveldb.ts';
 import { sayings } from '../../host/people.ts';
 import {

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { Invite } from '../../../src/identity/invite.ts';
-import type { EntryChange } from '../../../src/node/serve/group-index.ts';
+import type { EntryChange } from '../../../src/server/hosting/group-index.ts';
 import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex } from './fixture.ts';
 
 const access = fullAccess();

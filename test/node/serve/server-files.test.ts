@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { diskFiles } from '../../../src/node/serve/disk-files.ts';
-import { readBytes, writeDurably } from '../../../src/node/serve/server-files.ts';
+import { diskFiles } from '../../../src/server/node/disk-files.ts';
+import { readBytes, writeDurably } from '../../../src/server/hosting/backup/server-files.ts';
 import { observedFiles, temporaryFolder } from './fixture.ts';
 
 const content = [Buffer.from('new')];

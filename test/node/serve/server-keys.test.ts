@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hostIdOf, makeKeyBytes } from '../../../src/identity/host-keys.ts';
-import { makeServerKey } from '../../../src/features/server/server-public-key.ts';
-import { diskFiles } from '../../../src/node/serve/disk-files.ts';
-import { adoptHostKey, backedUpServerKey, backUpKeys } from '../../../src/node/serve/server-keys.ts';
+import { makeServerKey } from '../../../src/features/server-client/server-public-key.ts';
+import { diskFiles } from '../../../src/server/node/disk-files.ts';
+import { adoptHostKey, backedUpServerKey, backUpKeys } from '../../../src/server/hosting/server-keys.ts';
 import { addEmptyGroup, groupId, openCore, openDatabase, temporaryFolder } from './fixture.ts';
 
 const [serverKey, otherServerKey] = [await makeServerKey(), await makeServerKey()];

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { FoundingWish, ServerMessage } from '../../../signaling-server/protocol.ts';
 import type { Peer } from '../../../signaling-server/topics.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { ServerTopics, type TopicResolver } from '../../../src/node/serve/server-topics.ts';
+import { ServerTopics, type TopicResolver } from '../../../src/server/hosting/server-topics.ts';
 import { groupId } from './fixture.ts';
 
 const topic = 'room';

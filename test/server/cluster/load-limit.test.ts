@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { LoadLimit } from '../../../src/node/serve/load-limit.ts';
+import { LoadLimit } from '../../../src/server/hosting/load-limit.ts';
 import { mount } from '../mounted.ts';
 import { counter } from './application.ts';
 

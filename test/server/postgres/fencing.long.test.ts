@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { hasPostgres } from '../../../scripts/shared/postgres.ts';
 import { NodeClock } from '../../../src/node/node-host.ts';
-import type { LeasedStore } from '../../../src/server/leases/leased-store.ts';
-import { postgres } from '../../../src/server/postgres/postgres-option.ts';
-import { PostgresTables } from '../../../src/server/postgres/postgres-tables.ts';
+import type { LeasedStore } from '../../../src/server/stores/leases/leased-store.ts';
+import { postgres } from '../../../src/server/stores/postgres/postgres-option.ts';
+import { PostgresTables } from '../../../src/server/stores/postgres/postgres-tables.ts';
 import { group, record } from '../../storage/fixtures.ts';
 import {
   checkFence,

@@ -6,12 +6,12 @@ import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
 import type { Clock } from '../../../src/clock.ts';
 import { NodeClock } from '../../../src/node/node-host.ts';
-import { beatMs } from '../../../src/server/leases/fenced-tables.ts';
-import type { LeasedStore } from '../../../src/server/leases/leased-store.ts';
-import type { Claim, NameStore } from '../../../src/server/name-store.ts';
-import { openPostgres } from '../../../src/server/postgres/open-postgres.ts';
-import { postgres } from '../../../src/server/postgres/postgres-option.ts';
-import { describeEvent } from '../../../src/server/problem-log.ts';
+import { beatMs } from '../../../src/server/stores/leases/fenced-tables.ts';
+import type { LeasedStore } from '../../../src/server/stores/leases/leased-store.ts';
+import type { Claim, NameStore } from '../../../src/server/names/name-store.ts';
+import { openPostgres } from '../../../src/server/stores/postgres/open-postgres.ts';
+import { postgres } from '../../../src/server/stores/postgres/postgres-option.ts';
+import { describeEvent } from '../../../src/server/names/problem-log.ts';
 
 /** Runs a cluster for the tests of a file, and returns a function that returns it. */
 export function usePostgres(): () => TemporaryPostgres {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../scripts/shared/free-port.ts';
 import { hasPostgres, postgresPassword, postgresUser, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
-import { cutOffMs } from '../../../src/server/leases/fenced-tables.ts';
+import { cutOffMs } from '../../../src/server/stores/leases/fenced-tables.ts';
 import { temporaryFolder } from '../../node/serve/fixture.ts';
 import { group, record } from '../../storage/fixtures.ts';
 import {

@@ -1,5 +1,5 @@
 /** The database that several server processes share, behind an unreliable network. It never forgets a write. */
-import { type FencedTables, leaseMs, Unanswered } from '../../../src/server/leases/fenced-tables.ts';
+import { type FencedTables, leaseMs, Unanswered } from '../../../src/server/stores/leases/fenced-tables.ts';
 import type { Report } from '../report.ts';
 import type { Network } from '../world/network.ts';
 import { type Computer, SimProcess } from '../world/scheduler.ts';

@@ -1,7 +1,7 @@
 /** The tables of a shared store in memory. Each method does what its statement in `src/server/postgres` does. */
-import type { ServerKey } from '../../../src/features/server/server-public-key.ts';
+import type { ServerKey } from '../../../src/features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { entryPrefix, type IndexEntry } from '../../../src/node/serve/group-index.ts';
+import { entryPrefix, type IndexEntry } from '../../../src/server/hosting/group-index.ts';
 import {
   type Beat,
   type Change,
@@ -12,8 +12,8 @@ import {
   type Reading,
   type RecordQuery,
   unreachableLeaseMs,
-} from '../../../src/server/leases/fenced-tables.ts';
-import type { CatalogEntry, RemoteOwner } from '../../../src/server/name-store.ts';
+} from '../../../src/server/stores/leases/fenced-tables.ts';
+import type { CatalogEntry, RemoteOwner } from '../../../src/server/names/name-store.ts';
 import { noteKey } from '../../../src/storage/leveldb-records.ts';
 import { keysIn } from '../world/level-disk.ts';
 

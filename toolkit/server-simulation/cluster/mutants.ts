@@ -1,7 +1,7 @@
 /** Bugs in the leases, the fence and the routing between processes. */
 import type { ServerMutant } from '../server-mutant.ts';
 
-const level = 'src/server/leases/fenced-level.ts';
+const level = 'src/server/stores/leases/fenced-level.ts';
 
 export const clusterMutants: readonly ServerMutant[] = [
   {
@@ -28,7 +28,7 @@ export const clusterMutants: readonly ServerMutant[] = [
     focus: 'failover',
     edits: [
       {
-        file: 'src/server/leases/leased-store.ts',
+        file: 'src/server/stores/leases/leased-store.ts',
         right: 'isOwnerUnreachable ? unreachableLeaseMs : leaseMs',
         wrong: 'Infinity',
       },

@@ -2,7 +2,7 @@
  * The application's SQL table, into which a change feed copies the writes of one group. It survives all faults of the
  * server. It checks that it receives each write once and in order, and that each resync has a cause.
  */
-import type { CursorStep, Resync } from '../../../src/server/feed/feed-options.ts';
+import type { CursorStep, Resync } from '../../../src/server/backend/feed/feed-options.ts';
 import type { Report } from '../report.ts';
 
 export class MirrorTable {

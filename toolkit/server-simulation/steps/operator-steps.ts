@@ -1,5 +1,5 @@
 /** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
-import type { RestoreResult } from '../../../src/node/serve/restore.ts';
+import type { RestoreResult } from '../../../src/server/hosting/backup/restore.ts';
 import { idsIn } from '../application.ts';
 import type { Page } from '../page.ts';
 import type { Site } from '../site.ts';

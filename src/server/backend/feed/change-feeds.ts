@@ -1,0 +1,160 @@
+/** Implements `changes` and `removeFeed` of a server: connects each consumer to the owner of its name, and ends it. */
+import { type Clock, pause } from '../../../clock.ts';
+import { RaftError } from '../../../errors.ts';
+import { throwIfAborted, unlessAborted } from '../../../group/calls.ts';
+import type { AnyMachine } from '../../../host/feature.ts';
+import type { GroupId } from '../../../ids.ts';
+import type { Backend, OpenScope } from '../backend.ts';
+import { OwnerUnavailable } from '../../names/attempt.ts';
+import type { NameRegistry } from '../../names/name-registry.ts';
+import type { NamedServer } from '../../names/named-server.ts';
+import { type CallArgument, type CallKind, type CallResult, runCall } from '../../names/owner-calls.ts';
+import { FeedConsumer, type FeedSource } from './feed-consumer.ts';
+import {
+  type Change,
+  type ChangesOptions,
+  type FeedOptions,
+  validateChangesOptions,
+  validateFeedOptions,
+} from './feed-options.ts';
+
+export interface ChangeFeedsInit {
+  readonly names: Pick<NameRegistry, 'call' | 'find'>;
+  readonly clock: Clock;
+  readonly backend: Pick<Backend, 'scope' | 'findOrCreate'>;
+}
+
+/** The delay before a call is repeated because its name was being released, or has no owner at the moment. */
+const retryMs = 100;
+
+export class ChangeFeeds {
+  readonly #init: ChangeFeedsInit;
+  /** Ends the running iterations. */
+  readonly #running = new Set<AbortController>();
+  #isClosed = false;
+
+  constructor(init: ChangeFeedsInit) {
+    this.#init = init;
+  }
+
+  /** See `FlotillaServer.changes`. */
+  changes<State, Command, Result>(
+    given: ChangesOptions<State, Command, Result>,
+  ): AsyncIterableIterator<Change<Command, Result>> {
+    const ended = new AbortController();
+    const changes = this.#iterate(validateChangesOptions(given), this.#init.backend.scope, ended);
+    return {
+      next: () => changes.next(),
+      /** Ends the iteration, including a pending `next` that is waiting for a command. */
+      return() {
+        ended.abort();
+        return changes.return();
+      },
+      [Symbol.asyncIterator]() {
+        return this;
+      },
+    };
+  }
+
+  /** @param scope the run of `onOpen` that has started the feed, whose signal ends it */
+  async *#iterate<State, Command, Result>(
+    options: ChangesOptions<State, Command, Result>,
+    scope: OpenScope | undefined,
+    ended: AbortController,
+  ): AsyncGenerator<Change<Command, Result>, void> {
+    const { name, signal } = options;
+    throwIfAborted(signal);
+    if (this.#isClosed) throw new RaftError('CLOSED', 'this server is closed');
+    if (scope?.signal.aborted === true) return;
+    const end = (): void => ended.abort();
+    for (const each of [signal, scope?.signal]) each?.addEventListener('abort', end);
+    this.#running.add(ended);
+    try {
+      const isPassive = scope?.name === name;
+      const source = new OwnerSource(this.#init, name, isPassive, ended.signal);
+      source.setBusy(true);
+      const group = await unlessAborted(ended.signal, this.#groupOf(options, isPassive, ended.signal));
+      yield* new FeedConsumer(source, group, options).changes();
+    } catch (error) {
+      if (!ended.signal.aborted || !(error instanceof RaftError && error.code === 'ABORTED')) throw error;
+      throwIfAborted(signal);
+    } finally {
+      end();
+      for (const each of [signal, scope?.signal]) each?.removeEventListener('abort', end);
+      this.#running.delete(ended);
+    }
+  }
+
+  /** Finds the group like `open`. A feed that has a cursor never creates one, because it could not continue there. */
+  async #groupOf<State, Command, Result>(
+    { name, id, machine, after, create = true }: ChangesOptions<State, Command, Result>,
+    isPassive: boolean,
+    signal: AbortSignal,
+  ): Promise<GroupId> {
+    const mayCreate = create && after === null && id === undefined && !isPassive;
+    const call = { name, id, machine: machine as unknown as AnyMachine, create: mayCreate };
+    const { record } = await this.#init.backend.findOrCreate(call, signal);
+    if (record.machine === machine.name) return record.group;
+    const message = `the group of the name "${name}" has the machine ${record.machine}, not ${machine.name}`;
+    throw new RaftError('WRONG_MACHINE', message);
+  }
+
+  /** See `FlotillaServer.removeFeed`. */
+  async remove(given: FeedOptions): Promise<boolean> {
+    const { name, id = null, feed } = validateFeedOptions(given);
+    return this.#init.names.call(name, 'removeFeed', { group: id, feed });
+  }
+
+  /** Ends all iterations. */
+  close(): void {
+    this.#isClosed = true;
+    for (const ended of this.#running) ended.abort();
+  }
+}
+
+/**
+ * Sends the calls of one consumer. A passive consumer, which the name's own `onOpen` has started, keeps the name open
+ * only until it has finished its backlog. The calls of any other consumer count as a use of the name.
+ */
+class OwnerSource implements FeedSource {
+  readonly #init: ChangeFeedsInit;
+  readonly #name: string;
+  readonly #isPassive: boolean;
+  readonly #ended: AbortSignal;
+  #hold: { readonly server: NamedServer; readonly release: () => void } | null = null;
+
+  constructor(init: ChangeFeedsInit, name: string, isPassive: boolean, ended: AbortSignal) {
+    this.#init = init;
+    this.#name = name;
+    this.#isPassive = isPassive;
+    this.#ended = ended;
+    ended.addEventListener('abort', () => this.setBusy(false));
+  }
+
+  async call<Kind extends CallKind>(kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
+    const { names, clock } = this.#init;
+    for (;;) {
+      this.check();
+      const local = this.#isPassive ? names.find(this.#name) : null;
+      const result = local === null ? names.call(this.#name, kind, argument) : runCall(local, kind, argument);
+      try {
+        return await unlessAborted(this.#ended, result);
+      } catch (error) {
+        if (!(error instanceof OwnerUnavailable || (error instanceof RaftError && error.code === 'CLOSED')))
+          throw error;
+        await pause(clock, retryMs);
+      }
+    }
+  }
+
+  setBusy(isBusy: boolean): void {
+    const server = isBusy && this.#isPassive && !this.#ended.aborted ? this.#init.names.find(this.#name) : null;
+    if (server === (this.#hold?.server ?? null)) return;
+    this.#hold?.release();
+    this.#hold = server && { server, release: server.hold() };
+  }
+
+  check(): void {
+    throwIfAborted(this.#ended);
+  }
+}

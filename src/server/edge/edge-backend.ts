@@ -1,0 +1,108 @@
+/** Implements `EdgeBackend` with the backend and the change feeds of `flotilla/server`. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { callOptions, invalid } from '../../arguments.ts';
+import { RaftError } from '../../errors.ts';
+import type { Group } from '../../group/group.ts';
+import { type GroupId, validateGroupId } from '../../ids.ts';
+import { Backend, type OpenScope } from '../backend/backend.ts';
+import { connectLocally } from '../backend/local-socket.ts';
+import type { BackendOpenOptions } from '../backend/open-options.ts';
+import type { DeleteResult } from '../names/delete-call.ts';
+import { ChangeFeeds } from '../backend/feed/change-feeds.ts';
+import type { Change, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
+import type { NameRegistry } from '../names/name-registry.ts';
+import { pathOfName, validateName } from '../names/names.ts';
+import type { DeleteOptions } from '../names/operations.ts';
+import type { OwnerCaller } from '../names/owner-calls.ts';
+import { keyOf } from './bindings.ts';
+import type { EdgeBackend } from './edge-server.ts';
+import { ObjectClient, type ObjectClientInit, validateEdgeName } from './object-client.ts';
+
+export interface WorkerBackendInit extends ObjectClientInit {
+  /** In an object: its name, which is reached without a request, and the registry that serves it. */
+  readonly own?: { readonly name: string; readonly names: NameRegistry };
+}
+
+const scopes = new AsyncLocalStorage<OpenScope | undefined>();
+/** The backend of each run of `onOpen`. Several objects share this module. */
+const backends = new WeakMap<OpenScope, WorkerBackend>();
+
+const targetValidators = { name: validateName, id: validateGroupId };
+const validateDelete = callOptions<DeleteOptions>(targetValidators, 'name');
+const validateRecover = callOptions<DeleteOptions>(targetValidators, 'name', 'id');
+
+export class WorkerBackend implements EdgeBackend {
+  readonly #init: WorkerBackendInit;
+  readonly #owner: OwnerCaller;
+  readonly #backend: Backend;
+  readonly #feeds: ChangeFeeds;
+
+  constructor(init: WorkerBackendInit) {
+    const { clock, own } = init;
+    const client = new ObjectClient(init);
+    const call: OwnerCaller['call'] = (name, ...rest) => (name === own?.name ? own.names : client).call(name, ...rest);
+    this.#init = init;
+    this.#owner = { call };
+    this.#backend = new Backend({
+      ...{ clock, scopes, owner: this.#owner, lingerMs: 0 },
+      connect: (name, isPassive) =>
+        name === own?.name ? connectLocally(own.names, clock, name, isPassive) : client.connect(name),
+      address: (name) => this.address(name),
+    });
+    const names = { call, find: (name: string) => own?.names.find(name) ?? null };
+    this.#feeds = new ChangeFeeds({ names, clock, backend: this.#backend });
+  }
+
+  /** The backend of the object whose `onOpen` the calling code belongs to, if any. */
+  static get current(): WorkerBackend | undefined {
+    const scope = scopes.getStore();
+    return scope && backends.get(scope);
+  }
+
+  /** Runs `onOpen`, for which this is the `current` backend. */
+  runInScope(scope: OpenScope, action: () => unknown): unknown {
+    backends.set(scope, this);
+    return this.#backend.runInScope(scope, action);
+  }
+
+  address(name: string): string {
+    const path = pathOfName(validateEdgeName(name));
+    const url = this.#init.url();
+    if (url === null) throw invalid('the address is not known: pass the request to `backend`, or a full `url`');
+    return `${url}${path}#${keyOf(this.#init.env).publicKey}`;
+  }
+
+  open<State, Command, Result>(
+    options: BackendOpenOptions<State, Command, Result>,
+  ): Promise<Group<State, Command, Result>> {
+    // The sockets and timers of a replica belong to one request, so each call gets a dedicated replica.
+    return this.#backend.open(options, {});
+  }
+
+  changes<State, Command, Result>(
+    options: ChangesOptions<State, Command, Result>,
+  ): AsyncIterableIterator<Change<Command, Result>> {
+    return this.#feeds.changes(options);
+  }
+
+  removeFeed(options: FeedOptions): Promise<boolean> {
+    return this.#feeds.remove(options);
+  }
+
+  async delete(options: DeleteOptions): Promise<DeleteResult> {
+    const { name, id } = validateDelete(options);
+    const result = await this.#owner.call(name, 'delete', (id ?? null) as GroupId | null);
+    if (result.deleted.length > 0) return result;
+    throw new RaftError('NO_SUCH_GROUP', `the name "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
+  }
+
+  async recover(options: Required<DeleteOptions>): Promise<string> {
+    const { name, id } = validateRecover(options);
+    return this.#owner.call(name, 'recover', id);
+  }
+
+  close(): void {
+    this.#feeds.close();
+    this.#backend.close();
+  }
+}

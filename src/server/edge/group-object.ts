@@ -1,0 +1,137 @@
+/** The Durable Object of one name. It passes the runtime's events to its server and its sockets. */
+import { invalid } from '../../arguments.ts';
+import { NodeClock } from '../../node/node-host.ts';
+import { encodeError } from '../cluster/peer-messages.ts';
+import { Hibernation } from '../names/hibernation/hibernation.ts';
+import type { NamedServer } from '../names/named-server.ts';
+import type { CallArgument, CallKind } from '../names/owner-calls.ts';
+import { keyOf, signatureOf } from './bindings.ts';
+import { type EdgeConfig, urlOf } from './edge-config.ts';
+import type { EdgeObject } from './edge-server.ts';
+import { answerWith, headOf, type ObjectHead, readBody } from './object-requests.ts';
+import { ObjectServer } from './object-server.ts';
+import { ObjectSockets } from './object-sockets.ts';
+import { activeNameIn } from './object-store.ts';
+import { suspendedPage } from './suspended-page.ts';
+import { type ObjectContext, upgraded } from './workers-runtime.ts';
+
+/** The range of the alarm's interval, which otherwise follows `closeAfterMs`. */
+const [minAlarmMs, maxAlarmMs] = [1000, 10_000];
+
+export class NameObject implements EdgeObject {
+  readonly #config: EdgeConfig;
+  readonly #context: ObjectContext;
+  readonly #env: unknown;
+  readonly #clock = new NodeClock();
+  readonly #sockets: ObjectSockets;
+  readonly #hibernation: Hibernation<WebSocket>;
+  readonly #alarmMs: number;
+  /** Null until a request or the alarm has provided the name. */
+  #server: ObjectServer | null = null;
+  /** The server's URL without a name. A link must use the host of its page, so the latest page determines it. */
+  #url: string | null;
+
+  constructor(config: EdgeConfig, context: ObjectContext, env: unknown) {
+    this.#config = config;
+    this.#context = context;
+    this.#env = env;
+    this.#url = urlOf(config);
+    this.#sockets = new ObjectSockets(context, this.#clock, config.signaling);
+    this.#hibernation = new Hibernation({
+      ...{ clock: this.#clock, afterMs: config.hibernateAfterMs, sockets: this.#sockets },
+      open: (socket) => this.#wake(socket),
+      close: (server) => this.#server?.hibernate(server),
+    });
+    this.#alarmMs = Math.max(minAlarmMs, Math.min(maxAlarmMs, config.settings.closeAfterMs));
+  }
+
+  async fetch(request: Request): Promise<Response> {
+    const head = headOf(keyOf(this.#env), request);
+    if (head === null) return new Response('pass requests to the `fetch` of `edgeServer`\n', { status: 403 });
+    this.#url = head.kind === 'signaling' ? head.url : (this.#url ?? head.url);
+    return this.#handle(head, request).catch((error: unknown) => answerWith(encodeError(error)));
+  }
+
+  async #handle(head: ObjectHead, request: Request): Promise<Response> {
+    const server = this.#serverOf(head.name);
+    switch (head.kind) {
+      case 'call': {
+        const value = await server.call(head.call, (await readBody(request)) as CallArgument<CallKind>);
+        return answerWith({ kind: 'done', value });
+      }
+      case 'signaling':
+        return server.use((named) =>
+          upgraded(this.#sockets.acceptPage(named, { name: head.name, url: head.url, network: head.address })),
+        );
+      case 'backend':
+        return server.use((named) => upgraded(this.#sockets.acceptBackend(named)));
+      case 'link': {
+        const socket = this.#sockets.acceptLink(server.current, head.ticket);
+        return socket === null ? answerWith({ kind: 'done', value: null }) : upgraded(socket);
+      }
+    }
+  }
+
+  #serverOf(name: string): ObjectServer {
+    if (this.#server !== null) return this.#server;
+    const [config, env, clock, alarmMs] = [this.#config, this.#env, this.#clock, this.#alarmMs];
+    const { storage } = this.#context;
+    if (!hasSqlite(this.#context)) throw invalid('GroupObject needs SQLite storage: list it in new_sqlite_classes');
+    const url = (): string | null => this.#url;
+    return (this.#server = new ObjectServer({
+      opened: (server) => this.#opened(server),
+      config,
+      env,
+      clock,
+      alarmMs,
+      storage,
+      name,
+      url,
+      key: keyOf(env),
+    }));
+  }
+
+  #opened(server: NamedServer): void {
+    server.core.acceptor.ticketSuffix = signatureOf(keyOf(this.#env), 'ticket', server.name);
+    this.#hibernation.opened(server);
+  }
+
+  async #wake(socket: WebSocket): Promise<void> {
+    const page = suspendedPage(socket);
+    if (page === null) return;
+    this.#url ??= page.url;
+    await this.#serverOf(page.name).use(() => undefined);
+  }
+
+  /** Repeats while `onOpen` may have unfinished work, so that it resumes after a crash without a visitor. */
+  async alarm(): Promise<void> {
+    const { storage } = this.#context;
+    const active = this.#config.onOpen === undefined ? null : activeNameIn(storage);
+    if (active === null) return;
+    this.#url ??= active.url;
+    await storage.setAlarm(this.#clock.wallTime() + this.#alarmMs);
+    await this.#serverOf(active.name).resume();
+  }
+
+  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> | void {
+    const handled = this.#hibernation.received(socket, message);
+    if (handled !== null) return handled;
+    this.#sockets.receive(socket, message);
+  }
+
+  webSocketClose(socket: WebSocket): void {
+    this.#sockets.closed(socket);
+  }
+
+  webSocketError(socket: WebSocket): void {
+    this.#sockets.closed(socket);
+  }
+}
+
+function hasSqlite({ storage }: ObjectContext): boolean {
+  try {
+    return storage.sql.databaseSize >= 0;
+  } catch {
+    return false;
+  }
+}

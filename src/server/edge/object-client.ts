@@ -1,0 +1,107 @@
+/** Reaches the objects of names from a Worker, or from another object. It holds no connection between two calls. */
+import { invalid } from '../../arguments.ts';
+import { type Clock, pause } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import { bufferSource } from '../../identity/crypto.ts';
+import { messageOf } from '../hosting/server-settings.ts';
+import { SocketPair } from '../backend/local-socket.ts';
+import { OwnerUnavailable, repeatableCalls } from '../names/attempt.ts';
+import { decodeError, type SocketRequest } from '../cluster/peer-messages.ts';
+import { validateName } from '../names/names.ts';
+import type { CallArgument, CallKind, CallResult, OwnerCaller } from '../names/owner-calls.ts';
+import { checkedKeyOf, namespaceOf } from './bindings.ts';
+import { type ObjectAction, type ObjectAnswer, objectRequest, readBody } from './object-requests.ts';
+import { closeSocket, socketOf, type WorkerSocket } from './workers-runtime.ts';
+
+export interface ObjectClientInit {
+  readonly env: unknown;
+  readonly binding: string;
+  readonly clock: Clock;
+  /** Returns the server's URL without a name, if it is known. */
+  readonly url: () => string | null;
+}
+
+/** The delays before a repeatable request is sent again, for example to an object that a deployment has restarted. */
+const retryMs = [100, 400];
+
+/** @throws RaftError INVALID_ARGUMENT */
+export function validateEdgeName(name: string): string {
+  if (validateName(name, 'name') === '') throw invalid('name must not be empty: at the edge, each group has a name');
+  return name;
+}
+
+export class ObjectClient implements OwnerCaller {
+  readonly #init: ObjectClientInit;
+
+  constructor(init: ObjectClientInit) {
+    this.#init = init;
+  }
+
+  call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
+    return this.#send(name, { kind: 'call', call: kind }, argument);
+  }
+
+  /** Opens a WebSocket to the object of a name. Resolves to null for an unknown link ticket. */
+  async openSocket(name: string, request: SocketRequest): Promise<WorkerSocket | null> {
+    return (await this.#send(name, request)) as WorkerSocket | null;
+  }
+
+  /** See `BackendInit.connect`. */
+  connect(name: string): WebSocket {
+    const pair = new SocketPair(this.#init.clock);
+    const end = (): void => pair.terminate();
+    this.openSocket(name, { kind: 'backend' })
+      .then((socket) => (socket === null ? end() : bridge(pair, socket)))
+      .catch(end);
+    return pair.client as unknown as WebSocket;
+  }
+
+  /**
+   * @throws OwnerUnavailable if the object does not respond; RaftError CLOSED with the outcome `unknown` if the request
+   *   is not repeatable; INVALID_ARGUMENT if a binding is missing; the error that the object has thrown
+   */
+  async #send(name: string, action: ObjectAction, argument?: unknown): Promise<unknown> {
+    const { env, binding, clock, url } = this.#init;
+    const [namespace, key] = [namespaceOf(env, binding), await checkedKeyOf(env)];
+    const id = namespace.idFromName(validateEdgeName(name));
+    const isRepeatable = action.kind !== 'call' || repeatableCalls.has(action.call);
+    for (let attempt = 0; ; attempt++) {
+      const request = objectRequest(key, { ...action, name, url: url() }, argument);
+      // A stub that has failed stays broken, so each attempt gets a new one.
+      const answer = await namespace
+        .get(id)
+        .fetch(request)
+        .then(answerOf)
+        .catch((cause: unknown) => ({ kind: 'failed', cause }) as const);
+      if (answer.kind === 'done') return answer.value;
+      if (answer.kind === 'error') throw decodeError(answer);
+      const { cause } = answer;
+      const message = `the object of the name "${name}" failed during a request: ${messageOf(cause)}`;
+      if (!isRepeatable) throw new RaftError('CLOSED', message, { outcome: 'unknown', cause });
+      const delayMs = retryMs[attempt];
+      if (delayMs === undefined) throw new OwnerUnavailable('TIMEOUT', message, { outcome: 'unknown', cause });
+      await pause(clock, delayMs);
+    }
+  }
+}
+
+async function answerOf(response: Response): Promise<ObjectAnswer> {
+  if (response.status === 101) return { kind: 'done', value: socketOf(response) };
+  if (response.status !== 200) throw new Error(`status ${response.status}, ${await response.text()}`);
+  return (await readBody(response)) as ObjectAnswer;
+}
+
+/** Connects the server's end of a pair to a WebSocket. The client sends nothing before the object's welcome. */
+function bridge(pair: SocketPair, socket: WorkerSocket): void {
+  socket.binaryType = 'arraybuffer';
+  socket.accept();
+  socket.addEventListener('message', ({ data }: MessageEvent<string | ArrayBuffer>) =>
+    pair.send(typeof data === 'string' ? data : new Uint8Array(data)),
+  );
+  for (const type of ['close', 'error']) socket.addEventListener(type, () => pair.terminate());
+  pair.on('message', (data: Uint8Array, isBinary: boolean) => {
+    if (socket.readyState === pair.OPEN) socket.send(isBinary ? bufferSource(data) : new TextDecoder().decode(data));
+  });
+  pair.once('close', () => closeSocket(socket));
+  if (pair.readyState !== pair.OPEN) closeSocket(socket);
+}

@@ -1,0 +1,130 @@
+/**
+ * The server in an object: the registry of `flotilla/server` on the object's storage. It exists only while the name is
+ * open, because its timers keep the object in memory, which is billed.
+ */
+import type { Clock } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import { openFromPage, type ServerKey } from '../../features/server-client/server-public-key.ts';
+import type { ServerFiles } from '../hosting/backup/server-files.ts';
+import { join } from '../names/join-call.ts';
+import { keep } from '../names/keep-call.ts';
+import { NameRegistry } from '../names/name-registry.ts';
+import type { NamedServer } from '../names/named-server.ts';
+import { type CallArgument, type CallKind, isCallKind } from '../names/owner-calls.ts';
+import type { PageRequest, PageResponse } from '../names/page-requests.ts';
+import { WorkerBackend } from './edge-backend.ts';
+import type { EdgeConfig } from './edge-config.ts';
+import { ObjectStore, type ObjectStoreInit } from './object-store.ts';
+
+export interface ObjectServerInit extends ObjectStoreInit {
+  readonly config: EdgeConfig;
+  readonly env: unknown;
+  /** Called each time that the name has been opened. */
+  readonly opened: (server: NamedServer) => void;
+}
+
+/** The interval at which the server checks whether its name has been released. */
+const checkMs = 500;
+
+const refuse = (): Promise<never> => Promise.reject(new RaftError('NOT_SUPPORTED', 'a Durable Object has no files'));
+const noFiles: ServerFiles = {
+  makeFolder: refuse,
+  list: refuse,
+  open: refuse,
+  write: refuse,
+  sync: refuse,
+  rename: refuse,
+  remove: refuse,
+};
+
+interface Assembly {
+  readonly names: NameRegistry;
+  readonly store: ObjectStore;
+  readonly backend: WorkerBackend;
+}
+
+export class ObjectServer {
+  readonly #init: ObjectServerInit;
+  readonly #clock: Clock;
+  #opening: Promise<Assembly> | null = null;
+  #assembly: Assembly | null = null;
+  /** The number of unfinished calls of `#with`. */
+  #users = 0;
+
+  constructor(init: ObjectServerInit) {
+    this.#init = init;
+    this.#clock = init.clock;
+  }
+
+  /** The server of the name, if it is open. */
+  get current(): NamedServer | null {
+    return this.#assembly?.names.find(this.#init.name) ?? null;
+  }
+
+  /** See `NameRegistry.hibernate`. */
+  hibernate(server: NamedServer): void {
+    this.#assembly?.names.hibernate(server);
+  }
+
+  /** Runs an action with the server of the name, which is opened if necessary. */
+  use<Result>(action: (server: NamedServer) => Result | Promise<Result>): Promise<Result> {
+    return this.#with(({ names }) => names.use(this.#init.name, action));
+  }
+
+  async call(kind: CallKind, argument: CallArgument<CallKind>): Promise<unknown> {
+    const { name } = this.#init;
+    if (!isCallKind(kind)) throw new RaftError('NOT_SUPPORTED', `the object of "${name}" runs an older version`);
+    if (kind === 'keep' || kind === 'join')
+      return this.use((server) => this.#answer(server, kind, argument as PageRequest));
+    return this.#with(({ names }) => names.call<CallKind>(name, kind, argument));
+  }
+
+  /** Answers a request that is encrypted to the Worker's key, or to the one that the object was created with. */
+  async #answer({ core, name }: NamedServer, kind: 'keep' | 'join', request: PageRequest): Promise<PageResponse> {
+    const shared = this.#init.key;
+    const key = core.key.publicKey !== shared.publicKey && (await opens(core.key, request)) ? core.key : shared;
+    return kind === 'keep' ? keep(core, request, key) : join({ ...core.deps, key }, name, request);
+  }
+
+  /** Starts `onOpen` if it was running when an earlier instance of the object ended. */
+  resume(): Promise<void> {
+    // Opening an active name again would count as a visit, so it would never become idle.
+    return this.#with(({ names, store }) => (store.isActive ? Promise.resolve() : names.resume()));
+  }
+
+  async #with<Result>(action: (assembly: Assembly) => Promise<Result>): Promise<Result> {
+    this.#users++;
+    try {
+      return await action(await (this.#opening ??= this.#open()));
+    } finally {
+      if (--this.#users === 0 && this.#assembly === null) this.#opening = null;
+    }
+  }
+
+  async #open(): Promise<Assembly> {
+    const { config, env, name, url } = this.#init;
+    const { settings, log, logger, onOpen, binding } = config;
+    const [clock, store] = [this.#clock, new ObjectStore(this.#init)];
+    const names = await NameRegistry.open({
+      ...{ clock, store, settings, log, logger, files: noFiles, opened: this.#init.opened },
+      // A backend can load a group before any page has connected.
+      url: () => url() ?? `ws://localhost${config.prefix}`,
+      onOpen: onOpen && ((_, signal): unknown => backend.runInScope({ name, signal }, () => onOpen(name, signal, env))),
+    });
+    const backend: WorkerBackend = new WorkerBackend({ env, binding, clock, url, own: { name, names } });
+    const stopChecking = clock.every(checkMs, () => {
+      if (this.#users > 0 || store.isClaimed) return;
+      stopChecking();
+      this.#opening = this.#assembly = null;
+      backend.close();
+      void names.close();
+    });
+    return (this.#assembly = { names, store, backend });
+  }
+}
+
+const opens = (key: ServerKey, { body }: PageRequest): Promise<boolean> =>
+  openFromPage(key, body).then(
+    () => true,
+    () => false,
+  );

@@ -1,0 +1,102 @@
+/**
+ * Carries the newest known permissions into a generation that starts from older data (P18). The old log must replay
+ * with its original permissions, or the application's state would differ. The newer table is therefore appended as an
+ * entry after that log.
+ */
+import type { Index, NodeId } from '../../../core/types.ts';
+import { RaftError } from '../../../errors.ts';
+import type { HostId, PersonId } from '../../../ids.ts';
+import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
+import { PeopleTable } from '../../../features/access-control/people-table.ts';
+import { maxFrameBytes } from '../../../transport/link.ts';
+
+/** The maximum size of the encoded table. It leaves space in a frame for the enclosing message. */
+const maxTableBytes = maxFrameBytes - 512 * 1024;
+
+/** A copy of a `PeopleTable` that can be edited outside the apply loop. */
+export class CarriedRights extends PeopleTable {
+  constructor(encoded: Uint8Array) {
+    super();
+    this.restore(encoded);
+  }
+
+  /** Returns whether both tables have the same devices, roles, removals and invite terms. */
+  hasSamePermissions(other: CarriedRights): boolean {
+    return this.#rights() === other.#rights();
+  }
+
+  #rights(): string {
+    return JSON.stringify([
+      [...this.devices.keys()].sort().map((device) => [device, this.authorOf(device)]),
+      [...this.removedDevices.keys()].sort(),
+      this.invites.map(({ id, role, uses, until, endedBy }) => [id, role, uses, until, endedBy === null]),
+      this.backend,
+      [...this.accounts].map(([id, { role, authorizedRole, removedAt }]) => [
+        id,
+        role,
+        authorizedRole,
+        removedAt === null,
+      ]),
+    ]);
+  }
+
+  /** Removes the names of people and the labels of invites. */
+  anonymize(): this {
+    for (const person of this.people) this.persons.set(person.id, { ...person, name: '' });
+    for (const [id, gone] of this.removedDevices) this.removedDevices.set(id, { ...gone, name: '' });
+    for (const [id, account] of this.accounts) this.accounts.set(id, { ...account, authorizedName: '' });
+    for (const invite of this.invites) this.invitesById.set(invite.id, { ...invite, label: '' });
+    return this;
+  }
+
+  /** Adds a server device, to replace a server whose host key was lost. */
+  addServer(device: HostId, index: Index): void {
+    const id = device as string as PersonId;
+    const unknown = { invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, demotedAt: null };
+    this.persons.set(id, { id, role: 'server', name: '', ...unknown });
+    this.setDevice(device, { person: id, since: index });
+  }
+
+  /** Clamps all log indexes in the table to `last`, because later entries do not exist in the new generation. */
+  #rebase(last: Index): void {
+    for (const [id, device] of [...this.devices])
+      this.setDevice(id, { ...device, since: Math.min(device.since, last) });
+    for (const [id, gone] of this.removedDevices)
+      this.removedDevices.set(id, { ...gone, index: Math.min(gone.index, last) });
+    for (const { demotedAt, ...person } of this.people) {
+      this.persons.set(person.id, { ...person, demotedAt: demotedAt === null ? null : Math.min(demotedAt, last) });
+    }
+    for (const [id, { removedAt, ...account }] of this.accounts) {
+      this.accounts.set(id, { ...account, removedAt: removedAt === null ? null : Math.min(removedAt, last) });
+    }
+    this.recoveryNotedAt = Math.min(this.recoveryNotedAt, last);
+  }
+
+  /**
+   * Encodes the two entries that start the generation: a version upgrade (null if none is needed), and this table.
+   * Clamps the table's log indexes to `last` first, and removes its names and labels if it is too large with them.
+   * @throws RaftError TOO_LARGE if the table still does not fit into an entry
+   */
+  toEntries({ last, member, wallTime, version, isUpgrade }: GenerationStart): readonly [Uint8Array | null, Uint8Array] {
+    this.#rebase(last);
+    const full = this.encode();
+    const body = full.byteLength <= maxTableBytes ? full : this.anonymize().encode();
+    if (body.byteLength > maxTableBytes) throw new RaftError('TOO_LARGE', 'the group has too many devices to restore');
+    const head = { elapsedMs: 0, wallTime, versionLimit: version, proposer: member, sequence: 1, known: 0 };
+    const session = sessionId('restore', last);
+    const entry = (payload: DecodedPayload): Uint8Array =>
+      encodeLogCommand({ ...head, session, payload: encodePayload(payload) });
+    return [isUpgrade ? entry({ kind: 'upgrade', version }) : null, entry({ kind: 'people', version: 1, body })];
+  }
+}
+
+interface GenerationStart {
+  /** The last index of the old log. */
+  readonly last: Index;
+  readonly member: NodeId;
+  readonly wallTime: number;
+  /** The machine version that the group runs after these entries. */
+  readonly version: number;
+  /** Whether an upgrade entry is needed, because the old log ends at a machine version without `may`. */
+  readonly isUpgrade: boolean;
+}

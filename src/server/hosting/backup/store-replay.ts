@@ -1,0 +1,107 @@
+/**
+ * Replays a store or a backup without the application's code, to learn its rights, its machine version and its
+ * sessions. No member runs, and nothing is written.
+ */
+import type { Entry } from '../../../core/types.ts';
+import { WebCryptoKeys } from '../../../features/access-control/device-keys.ts';
+import { type Generation, recoveryBefore, signedGroup } from '../../../identity/group-generation.ts';
+import { type HostIdentity, hostSigner } from '../../../identity/host-keys.ts';
+import type { GroupId } from '../../../ids.ts';
+import { isUnapplied, ReplicatedMachine } from '../../../machine/replicated-machine.ts';
+import { SectionReader } from '../../../machine/snapshot-stream.ts';
+import { statelessMachine } from '../../../machine/stateless-machine.ts';
+import { type ProofContext, authenticateEntry } from '../../../features/access-control/entry-proofs.ts';
+import type { Proof } from '../../../machine/command-policy.ts';
+import { PeopleTable } from '../../../features/access-control/people-table.ts';
+import { storedIn } from '../../../storage/cross-tab-database.ts';
+import { type GroupRecord, storeOf } from '../../../storage/database.ts';
+import type { LevelDatabase } from '../../../storage/leveldb.ts';
+import type { Backup } from '../../../features/recovery/new-generation.ts';
+import type { BackupFile } from '../../../storage/read-backup.ts';
+import { recordBytes } from '../../../storage/record-format.ts';
+import { verifiedStateIn } from '../../../storage/restore-backup.ts';
+import type { Checkpoint } from './checkpoint.ts';
+
+export interface Replayed {
+  readonly checkpoint: Checkpoint;
+  /** Returns whether an entry of another log holds a command that did not take effect in the replayed log. */
+  lacks(entry: Entry): boolean;
+}
+
+/** The number of leading snapshot sections that are independent of the machine: the header and the sessions. */
+const sharedSections = 2;
+/** The number of signatures that are verified concurrently. */
+const batchSize = 256;
+
+export const lastIndexOf = ({ state }: Backup): number => (state.entries.at(-1) ?? state.start).index;
+
+/**
+ * Reads all entries of a member's store, including those that it does not know to be committed.
+ * @returns null if the store has none
+ * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED
+ */
+export async function readStore(database: LevelDatabase, record: GroupRecord): Promise<Backup | null> {
+  await database.flush(storeOf(record));
+  const stored = await storedIn(database.records(storeOf(record)));
+  const backup = stored && { ...stored, generation: record.generation ?? [] };
+  return backup !== null && lastIndexOf(backup) > 0 ? backup : null;
+}
+
+/** Reads all entries of a file, including its uncommitted tail. See `verifiedStateIn` for the errors. */
+export async function readFile(file: BackupFile): Promise<Backup> {
+  return { ...(await verifiedStateIn(file)), generation: file.record.generation ?? [] };
+}
+
+/**
+ * Verifies the signatures of entries concurrently.
+ * @throws RaftError NOT_SUPPORTED if Web Crypto fails
+ */
+export async function proofsOf(
+  identity: HostIdentity,
+  group: GroupId,
+  generation: Generation,
+  entries: readonly Entry[],
+): Promise<Proof[]> {
+  const signer = await hostSigner(identity);
+  return new Promise((resolve, failed) => {
+    const context: ProofContext = {
+      table: new PeopleTable(),
+      keys: new WebCryptoKeys(signer, { pause: () => Promise.resolve(), failed }),
+      group: signedGroup(group, generation),
+      generationAt: (index) => recoveryBefore(generation, index),
+    };
+    const proofs = entries.map((entry) => new Promise<Proof>((done) => authenticateEntry(context, entry, done)));
+    Promise.all(proofs).then(resolve, failed);
+  });
+}
+
+export async function replay(identity: HostIdentity, group: GroupId, backup: Backup): Promise<Replayed> {
+  const { state, read, generation } = backup;
+  const { snapshot = null } = state;
+  const table = new PeopleTable();
+  const machine = new ReplicatedMachine(statelessMachine, undefined, table);
+  if (snapshot !== null) {
+    const reader = new SectionReader();
+    for (let at = 0; at < snapshot.bytes && reader.sections.length < sharedSections; at += recordBytes) {
+      reader.add(await read(at, recordBytes));
+    }
+    machine.restore(reader.sections.slice(0, sharedSections));
+  }
+  const entries = state.entries.filter(({ index }) => index > (snapshot?.index ?? 0));
+  for (let first = 0; first < entries.length; first += batchSize) {
+    const batch = entries.slice(first, first + batchSize);
+    const proofs = await proofsOf(identity, group, generation, batch);
+    for (const [i, entry] of batch.entries()) machine.apply(entry, proofs[i]);
+  }
+  const people = table.isEnabled ? table.encode() : null;
+  return {
+    checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, people },
+    lacks: (entry) => isUnapplied(entry, (session) => machine.lastOf(session)),
+  };
+}
+
+/** Replays a member's store and returns its checkpoint, or null if the store is empty. */
+export async function checkpointOfStore(database: LevelDatabase, record: GroupRecord): Promise<Checkpoint | null> {
+  const stored = await readStore(database, record);
+  return stored && (await replay(database, record.group, stored)).checkpoint;
+}

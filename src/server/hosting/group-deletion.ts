@@ -1,0 +1,65 @@
+/** Deletes a group from a server: for an operator, which leaves a tombstone, or because it has expired. */
+import type { GroupId } from '../../ids.ts';
+import { CarriedRights } from './backup/carried-rights.ts';
+import type { ServerDeps } from './server-deps.ts';
+import { messageOf, suggestCommand } from './server-settings.ts';
+import { checkpointOfStore } from './backup/store-replay.ts';
+
+/**
+ * Implements `--delete`. The tombstone is the commit point: `finishDeletions` completes the rest after a crash. A
+ * damaged store or a failing backup folder does not prevent the deletion, and is reported.
+ * @returns a report for the operator; null if the server does not have the group
+ */
+export async function deleteGroup(deps: ServerDeps, group: GroupId): Promise<string | null> {
+  const { groups, index, backups, settings } = deps;
+  return groups.whileUnloaded(group, async () => {
+    const entry = await index.entry(group);
+    if (entry === null) return null;
+    const notes = [`the group ${group} was deleted`];
+    const report =
+      (what: string) =>
+      (error: unknown): null => {
+        notes.push(`${what}: ${messageOf(error)}`);
+        return null;
+      };
+    const saved = (await backups?.exportLast(group).catch(report('Its last backup has failed'))) ?? null;
+    await retainRights(deps, group).catch(report('Its permissions could not be read'));
+    await index.tombstones.add(group, entry.topics);
+    await backups?.saveTombstones().catch(report('The backup folder does not record the deletion yet'));
+    await erase(deps, group);
+    settings.advise(`group ${group}`, null);
+    notes.push(
+      saved === null ? 'No backup was made' : `To undo this, run: ${suggestCommand(settings, 'restore', saved)}`,
+    );
+    return notes.join('. ');
+  });
+}
+
+/** Erases the groups that have a tombstone but are still stored, because the process ended during their deletion. */
+export async function finishDeletions(deps: ServerDeps): Promise<void> {
+  for (const group of deps.index.tombstones.all.keys()) {
+    if ((await deps.index.entry(group)) !== null) await erase(deps, group);
+  }
+}
+
+/** Deletes an expired group, which must be unloaded. A browser that has the group can bring it back. */
+export async function deleteExpiredGroup(deps: ServerDeps, group: GroupId): Promise<void> {
+  if ((await deps.database.group(group)) !== null) await deps.backups?.retire(group);
+  await retainRights(deps, group);
+  await erase(deps, group);
+}
+
+/** Retains a checkpoint without names: if the group returns from an outdated copy, removed people stay removed. */
+async function retainRights({ database, index }: ServerDeps, group: GroupId): Promise<void> {
+  const record = await database.group(group);
+  const checkpoint = record && (await checkpointOfStore(database, record));
+  if (checkpoint === null) return;
+  const people = checkpoint.people && new CarriedRights(checkpoint.people).anonymize().encode();
+  await index.retainCheckpoint(group, { ...checkpoint, people });
+}
+
+/** Deletes the log, the snapshots, the secrets and the index entry of a group, even if its record is damaged. */
+async function erase({ host, database, index }: ServerDeps, group: GroupId): Promise<void> {
+  if ((await database.group(group).catch(() => undefined)) !== null) await host.forget(group);
+  await index.remove(group);
+}

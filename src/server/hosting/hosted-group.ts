@@ -1,0 +1,196 @@
+/**
+ * Maintains one loaded group: requests leadership for the server's member, hands the group over when it grows too
+ * large, reports why it cannot commit, and detects that the server has lost its own copy.
+ */
+import type { Clock } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
+import type { GroupStatus } from '../../group/status.ts';
+import { haveSameHost, hostOf } from '../../ids.ts';
+import { type AnyGroup, handOver, shouldLead } from './leadership.ts';
+import { type AnyReplica, CatchUp, writersOf } from './backup/catch-up.ts';
+import type { Checkpoint } from './backup/checkpoint.ts';
+import type { FeedRetention } from './feeds/feed-retention.ts';
+import type { IndexEntry } from './group-index.ts';
+import { type ServerSettings, suggestCommand } from './server-settings.ts';
+import { tableOf } from '../../features/access-control/access-policy.ts';
+
+/** Why a group cannot commit on this server. `/readyz` counts the groups by cause. */
+export type ProblemCause =
+  | 'no-majority'
+  | 'needs-restore'
+  | 'group-failed'
+  /** The browser that registered the group left before it had replicated anything. */
+  | 'no-data'
+  | 'too-large';
+
+export interface GroupProblem {
+  readonly cause: ProblemCause;
+  /** A description and remedy for the operator's log. */
+  readonly advice: string;
+}
+
+const leadershipRetryMs = 10_000;
+/** How long a group must lack a quorum before that is reported. Short gaps are normal as pages open and close. */
+export const stuckMs = 30_000;
+
+export class HostedGroup {
+  readonly group: AnyGroup;
+  readonly feeds: FeedRetention;
+  readonly #replica: () => AnyReplica | null;
+  readonly #clock: Clock;
+  #requestedAt = Number.NEGATIVE_INFINITY;
+  #noQuorumSince: number | null;
+  #catchUp: CatchUp | null = null;
+  /** Identifies the last checkpoint that `newCheckpoint` has returned. */
+  #checkpointed = '';
+  #handingOver: Promise<boolean> | null = null;
+  /** Whether the group is too large or the server is shutting down. The member then does not request leadership. */
+  isLeaving = false;
+
+  constructor(group: AnyGroup, replica: () => AnyReplica | null, clock: Clock, feeds: FeedRetention) {
+    this.group = group;
+    this.feeds = feeds;
+    this.#replica = replica;
+    this.#clock = clock;
+    this.#noQuorumSince = clock.now();
+  }
+
+  /**
+   * Checks on every status change whether to request leadership, until this member is the leader. This is faster than
+   * waiting for `tick`, and until then the group depends on the page that leads.
+   */
+  leadSoon(): void {
+    const stop = this.group.on('status', (status) => {
+      if (status.member.role === 'leader') stop();
+      else this.#leadIfDue(status);
+    });
+  }
+
+  /**
+   * Requests leadership from a page, at most once per `leadershipRetryMs`. The server should lead because all pages
+   * reach it.
+   */
+  #leadIfDue(status: GroupStatus): void {
+    const now = this.#clock.now();
+    if (this.isLeaving || now - this.#requestedAt < leadershipRetryMs || !shouldLead(status, true)) return;
+    this.#requestedAt = now;
+    this.group.members.transferLeadership(this.group.memberId, { timeoutMs: leadershipRetryMs }).catch(() => undefined);
+  }
+
+  /** Tracks the quorum and requests leadership if that is due. Call it about once per second. */
+  tick(status: GroupStatus): void {
+    this.#noQuorumSince = status.quorum.reached ? null : (this.#noQuorumSince ?? this.#clock.now());
+    if (status.quorum.reached) this.#catchUp = null;
+    this.#leadIfDue(status);
+  }
+
+  /**
+   * Transfers leadership to a connected voter if this member leads. Resolves to false if that fails or no other voter
+   * is connected. Concurrent calls share one attempt. See `handOver` in `leadership.ts`.
+   */
+  handOver(): Promise<boolean> {
+    return (this.#handingOver ??= handOver(this.group)
+      .catch(() => false)
+      .finally(() => (this.#handingOver = null)));
+  }
+
+  /** Whether any page is connected, whether or not it is a member. */
+  get hasPeers(): boolean {
+    return this.#replica()?.connections.links[Symbol.iterator]().next().done === false;
+  }
+
+  /** The connected replicas with write access. */
+  get writers(): readonly NodeId[] {
+    const replica = this.#replica();
+    return replica === null ? [] : writersOf(replica);
+  }
+
+  /** Whether the server's member has no log entries yet. */
+  get isEmpty(): boolean {
+    return this.#replica()?.member.isEmpty ?? true;
+  }
+
+  /** The group's machine version if the group has access control, else null. */
+  get controlledVersion(): number | null {
+    const member = this.#replica()?.member;
+    return tableOf(member)?.isEnabled === true ? (member?.machineVersion ?? null) : null;
+  }
+
+  /** Whether the store is a clone or was rolled back, for example to a volume snapshot, and must not vote (I3). */
+  get isClone(): boolean {
+    const replica = this.#replica();
+    // After a clone is detected, `group` still shows the retired member while an in-memory replica owns the links.
+    return replica !== null && (replica.isCopy || replica.member.id !== this.group.status().member.id);
+  }
+
+  /**
+   * Whether the members would accept a recovery by this server. With access control, they must know its host key (P14).
+   */
+  get mayRecover(): boolean {
+    const people = tableOf(this.#replica()?.member);
+    return people?.isEnabled !== true || people.mayRecover(hostOf(this.group.memberId));
+  }
+
+  /**
+   * Returns whether the group is waiting for the vote of this server's previous member, whose store is lost, and this
+   * server can recover it. With access control, browsers accept a recovery only from a server that they know (P14).
+   */
+  awaitsLostMember({ quorum, member: { id, members } }: GroupStatus, { restore }: IndexEntry): boolean {
+    const replica = this.#replica();
+    if (quorum.reached || replica === null || replica.member.isEmpty || this.isClone) return false;
+    if (!this.mayRecover) return false;
+    if (restore === 'awaited' || members.some(({ isSelf, kind }) => isSelf && kind === 'voter')) return false;
+    return restore === 'imported' || members.some((peer) => peer.kind === 'voter' && haveSameHost(peer.id, id));
+  }
+
+  /**
+   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `CatchUp.poll`.
+   * @param expected replicas that were connected before the group was loaded again
+   */
+  catchUp(visitors: number, expected: Iterable<NodeId> = []): boolean {
+    const replica = this.#replica();
+    (this.#catchUp ??= new CatchUp()).expect(expected);
+    return replica !== null && this.#catchUp.poll(replica, visitors, this.#clock.now());
+  }
+
+  /**
+   * Returns a checkpoint of the applied state if its permissions or version have changed since the last call, or null.
+   */
+  newCheckpoint(): Omit<Checkpoint, 'generation'> | null {
+    const replica = this.#replica();
+    if (replica === null) return null;
+    const { machineVersion: version, appliedIndex: index } = replica.member;
+    const people = tableOf(replica.member);
+    const key = `${version} ${people?.changes}`;
+    if (version === null || key === this.#checkpointed || this.isClone) return null;
+    this.#checkpointed = key;
+    return { index, version, people: people?.isEnabled === true ? people.encode() : null };
+  }
+
+  /**
+   * Returns why the group has no quorum. Returns null if it has one, or has lacked one for less than `stuckMs` and does
+   * not await a restore.
+   */
+  problem(status: GroupStatus, { restore }: IndexEntry, settings: ServerSettings): GroupProblem | null {
+    if (this.#noQuorumSince === null) return null;
+    if (restore === 'awaited') {
+      return { cause: 'needs-restore', advice: 'clients are waiting for it, and it has not been restored yet' };
+    }
+    if (this.#clock.now() - this.#noQuorumSince < stuckMs) return null;
+    const recover = `run: ${suggestCommand(settings, 'recover', this.group.id)}`;
+    if (this.isClone) {
+      const advice = `its store was cloned or rolled back. If no other server hosts the group, ${recover}`;
+      return { cause: 'no-majority', advice };
+    }
+    if (this.isEmpty) {
+      const remedy = `If none will come back, run: ${suggestCommand(settings, 'restore', 'BACKUP_FILE')}`;
+      const advice = `this server has only its invite, and waits for a browser that has its data. ${remedy}`;
+      return { cause: 'no-data', advice };
+    }
+    const missing = status.quorum.missing.join(', ') || 'none';
+    return {
+      cause: 'no-majority',
+      advice: `it has no quorum (offline voters: ${missing}). If they will not come back, ${recover}`,
+    };
+  }
+}

@@ -1,0 +1,255 @@
+/**
+ * Everything that `flotilla serve` does apart from HTTP: it hosts groups, backs them up, restores and recovers them.
+ * The clock, the disk and the sockets are injected, so the same code runs in Node, at the edge and in the simulation.
+ */
+import type { Clock } from '../../clock.ts';
+import type { Host } from '../../host/host.ts';
+import type { Invite } from '../../identity/invite.ts';
+import type { GroupId } from '../../ids.ts';
+import type { ServerKey } from '../../features/server-client/server-public-key.ts';
+import { hostOf } from '../../ids.ts';
+import type { LevelDatabase } from '../../storage/leveldb.ts';
+import { socketConnect } from '../../transport/socket/socket-connection.ts';
+import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';
+import type { AnyGroup } from './leadership.ts';
+import type { HostLinks } from '../../node/node-host.ts';
+import { BackupFolder } from './backup/backup-folder.ts';
+import { Backups } from './backup/backups.ts';
+import { deleteGroup, finishDeletions } from './group-deletion.ts';
+import { GroupExpiry } from './group-expiry.ts';
+import { FeedReads } from './feeds/feed-reads.ts';
+import { GroupIndex } from './group-index.ts';
+import { type GroupQuota, GroupRegistration, type KeepRefusal } from './group-registration.ts';
+import type { ProblemCause } from './hosted-group.ts';
+import { HostedGroups } from './hosted-groups.ts';
+import { LoadLimit } from './load-limit.ts';
+import { nativeCipher } from './native-cipher.ts';
+import { recoverGroup, recoverLostGroup } from './backup/recovery.ts';
+import { awaitRestore, type FolderOutcome, restore, restoreFolder, type RestoreResult } from './backup/restore.ts';
+import type { ServerFiles } from './backup/server-files.ts';
+import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from './server-keys.ts';
+import type { ServerDeps } from './server-deps.ts';
+import { messageOf, type ServerSettings, suggestCommand } from './server-settings.ts';
+import { ServerTopics } from './server-topics.ts';
+import { SizeLimit } from './size-limit.ts';
+
+export interface ServerPlatform {
+  readonly clock: Clock;
+  /** The server's database. The caller closes it after closing the server. */
+  readonly database: LevelDatabase;
+  readonly files: ServerFiles;
+  /** Opens a host on `database`. */
+  openHost(links: HostLinks): Promise<Host>;
+  /** The address that pages connect to, without the key. Not called before a page has connected. */
+  url(): string;
+  /** The server key that a new database gets, if several databases share one. */
+  readonly key?: ServerKey;
+  /** The limit on groups, if it applies to several databases together. */
+  readonly quota?: GroupQuota;
+  /** The limit on concurrent loads, if it applies to several databases together. */
+  readonly loadLimit?: LoadLimit;
+  /** Rejects if another process has taken over the database. Omitted if none can. */
+  readonly checkClaim?: (() => Promise<void>) | undefined;
+}
+
+/** The body of `/readyz`. */
+export interface Readiness {
+  readonly status: 'ok' | 'not-storing' | 'needs-restore' | 'group-failed' | 'no-majority';
+  /** The number of hosted groups. `open` is the number that are currently loaded. */
+  readonly groups: number;
+  readonly open: number;
+  readonly withoutMajority: number;
+  /** The number of groups with each problem; omitted if there are none. */
+  readonly problems?: Partial<Record<ProblemCause, number>>;
+}
+
+/** The problems that make `/readyz` fail. Others are excluded because any client can cause them in its own group. */
+const alarms = ['needs-restore', 'group-failed', 'no-majority'] as const;
+
+/** The statuses that make `/readyz` fail, the most serious first. */
+export const readinessOrder: readonly Readiness['status'][] = ['not-storing', ...alarms];
+
+export class ServerCore {
+  readonly key: ServerKey;
+  /** The topic registry to pass to the signaling server. */
+  readonly topics: ServerTopics;
+  /** Accepts the WebSockets that carry the links of pages. */
+  readonly acceptor: SocketAcceptor;
+  /** The server's components, for the calls of a backend and of an operator. */
+  readonly deps: ServerDeps;
+  readonly feeds: FeedReads;
+  readonly #registration: GroupRegistration;
+  readonly #expiry: GroupExpiry | null;
+
+  private constructor(deps: ServerDeps, topics: ServerTopics, acceptor: SocketAcceptor, quota?: GroupQuota) {
+    const { forgetAfterMs } = deps.settings;
+    this.key = deps.key;
+    this.topics = topics;
+    this.acceptor = acceptor;
+    this.deps = deps;
+    this.feeds = new FeedReads(deps);
+    this.#registration = new GroupRegistration(deps, quota);
+    this.#expiry = forgetAfterMs === null ? null : new GroupExpiry(deps, forgetAfterMs);
+    this.#adviseRestore();
+  }
+
+  /**
+   * Opens the server on a database, initializing it if it is new.
+   * @param keyFolder the backup folder from which a new database takes its keys and its list of groups
+   * @throws RaftError INVALID_ARGUMENT if a new database would need a key file that is damaged; STORAGE_FAILED
+   */
+  static async open(
+    platform: ServerPlatform,
+    settings: ServerSettings,
+    keyFolder: string | null = settings.backups?.directory ?? null,
+  ): Promise<ServerCore> {
+    const { clock, database, files } = platform;
+    const { advise } = settings;
+    const index = await GroupIndex.open(database, Math.floor(clock.wallTime()), (group, { message }) =>
+      advise(`group ${group}`, message),
+    );
+    const key = (await storedServerKey(database)) ?? (await initialize(platform, index, keyFolder));
+    const topics = new ServerTopics({
+      checkClaim: platform.checkClaim,
+      groupIn: (topic) => index.groupIn(topic),
+      load: async (group) => (await groups.load(group)) !== null,
+      isClosedToNewGroups: () => index.hasBackendGroup,
+      deletedRoomsOf: (topic) => index.tombstones.roomsOf(topic),
+    });
+    index.onTopicReleased = (topic) => topics.release(topic);
+    const acceptor = new SocketAcceptor(() => `${platform.url()}/link`, nativeCipher);
+    const host = await platform.openHost({
+      openWebSocket: () => topics.connect(),
+      connect: socketConnect({ open: refuseToDial, acceptor, webRtc: null }),
+      configuration: {},
+      // A backend has the server's host key, and connects to nobody else.
+      isHidden: (link, group) => {
+        const member = link.admissionTo(group)?.member;
+        return member !== undefined && hostOf(member) === database.host;
+      },
+      isOwner: () => index.hasBackendGroup,
+      identified: (self) => topics.announce(self, (send) => acceptor.share(send)),
+    });
+    const folder = settings.backups && {
+      ...settings.backups,
+      folder: new BackupFolder(files, settings.backups.directory),
+    };
+    const isLazy = (settings.name ?? '') !== '';
+    const backups = folder && new Backups({ ...folder, key, clock, database, index, advise, isLazy });
+    const common = { settings, clock, host, database, index, backups };
+    const sizeLimit = new SizeLimit(database, settings.maxGroupBytes);
+    const groups: HostedGroups = new HostedGroups({
+      ...common,
+      topics,
+      sizeLimit,
+      loadLimit: platform.loadLimit ?? new LoadLimit(),
+      url: () => platform.url(),
+      recoverLost: (group) => recoverLostGroup(deps, group),
+    });
+    const deps: ServerDeps = { ...common, key, files, groups, sizeLimit };
+    database.onGroupUpdated = (group, change) => {
+      const isRelevant = 'rooms' in change || 'keys' in change || 'generation' in change;
+      if (isRelevant) groups.recordChanged(group, change.generation);
+    };
+    await finishDeletions(deps).catch((error: unknown) => advise('deleted groups', messageOf(error)));
+    return new ServerCore(deps, topics, acceptor, platform.quota);
+  }
+
+  /** The groups that are loaded. */
+  get groups(): readonly AnyGroup[] {
+    return this.deps.groups.groups;
+  }
+
+  /** Registers a group for hosting. Resolves to null on success, or to the refusal. See `GroupRegistration.keep`. */
+  keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
+    return this.#registration.keep(invite, owner);
+  }
+
+  readiness(): Readiness {
+    const { groups, index } = this.deps;
+    const { awaitedCount } = index;
+    const problems = { ...groups.problems, ...(awaitedCount > 0 && { 'needs-restore': awaitedCount }) };
+    return {
+      status: groups.storageProblem !== null ? 'not-storing' : (alarms.find((cause) => cause in problems) ?? 'ok'),
+      groups: index.size,
+      open: groups.groups.length,
+      withoutMajority: problems['no-majority'] ?? 0,
+      ...(Object.keys(problems).length > 0 && { problems }),
+    };
+  }
+
+  #adviseRestore(): void {
+    const { index, settings } = this.deps;
+    const command = suggestCommand(settings, 'restore', settings.backups?.directory ?? 'BACKUP_FOLDER');
+    const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
+    settings.advise('restore', index.awaitedCount === 0 ? null : advice);
+  }
+
+  /**
+   * `--restore`: restores all groups from a backup folder, or one group from a file.
+   * @throws RaftError with the reason why nothing was restored
+   */
+  restore(path: string): Promise<RestoreResult> {
+    return restore(this.deps, path).finally(() => this.#adviseRestore());
+  }
+
+  /** Like `restore` for a folder, with a result that can be combined with those of other names. */
+  restoreFolder(path: string): Promise<FolderOutcome> {
+    return restoreFolder(this.deps, new BackupFolder(this.deps.files, path)).finally(() => this.#adviseRestore());
+  }
+
+  /**
+   * `--delete`: deletes a group, and refuses it from then on.
+   * @returns a report for the operator; null if the server does not have the group
+   */
+  delete(group: GroupId): Promise<string | null> {
+    return deleteGroup(this.deps, group).finally(() => this.#adviseRestore());
+  }
+
+  /** Makes the backups that are due and deletes the expired groups, without waiting for their timers. */
+  async maintain(): Promise<void> {
+    await this.deps.backups?.runPass();
+    await this.#expiry?.sweep();
+  }
+
+  /**
+   * `--recover`: forces a group that has lost its quorum to continue with the server as its only voter.
+   * @returns a report for the operator
+   * @throws RaftError with the reason why it was not recovered
+   */
+  recover(group: string): Promise<string> {
+    return recoverGroup(this.deps, group).finally(() => this.#adviseRestore());
+  }
+
+  /**
+   * Unloads all groups, closes the host and stops the backups. The server remains a member of its groups. See
+   * `HostedGroups.close`.
+   */
+  async close(): Promise<void> {
+    this.#expiry?.stop();
+    this.feeds.close();
+    // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
+    await this.deps.groups.close();
+    await this.deps.backups?.close();
+  }
+}
+
+/** Initializes a new database and returns its server key. If `folder` has a backup, adopts that server's keys. */
+async function initialize(
+  { database, files, key: shared }: ServerPlatform,
+  index: GroupIndex,
+  folder: string | null,
+): Promise<ServerKey> {
+  const key = folder === null ? null : await backedUpServerKey(files, folder);
+  if (folder !== null && key !== null && key.publicKey === (shared ?? key).publicKey) {
+    await adoptHostKey(database, files, folder);
+    await awaitRestore(new BackupFolder(files, folder), database, index);
+  }
+  // Store the server key last: if the process is killed before this, the next start repeats the steps above.
+  return storeServerKey(database, shared ?? key);
+}
+
+/** Rejects outgoing WebSocket links. A server only accepts links, so it cannot connect to another server. */
+function refuseToDial(): never {
+  throw new Error('cannot connect to another server: a server only accepts incoming connections');
+}

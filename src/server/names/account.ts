@@ -1,0 +1,27 @@
+/** The application's user, as `authorize` returns it, and its validation. */
+import { isRole } from '../../features/access-control/operations.ts';
+import type { Role } from '../../machine/author.ts';
+
+/** A user of the application. */
+export interface Account {
+  /** The application's user id, 1 to 256 characters. */
+  readonly user: string;
+  /** The user's role, 1 to 40 printable ASCII characters. `server` is reserved. */
+  readonly role: Role;
+  /** The display name, up to 256 characters. */
+  readonly name?: string | undefined;
+}
+
+const isText = (value: unknown, max: number): value is string =>
+  typeof value === 'string' && value !== '' && value.length <= max;
+
+/** Returns a copy of an account, or what is wrong with it. That text contains no value, because it is logged. */
+export function readAccount(answer: unknown): Account | string {
+  if (typeof answer !== 'object' || answer === null) return `it is of type ${typeof answer}`;
+  const { user, role, name } = answer as Readonly<Record<keyof Account, unknown>>;
+  if (!isText(user, 256)) return '`user` must be a string of 1 to 256 characters';
+  if (typeof role !== 'string' || !isRole(role)) return '`role` must be 1 to 40 printable ASCII characters';
+  if (role === 'server') return 'the role `server` is reserved';
+  if ((name ?? '') === '') return { user, role };
+  return isText(name, 256) ? { user, role, name } : '`name` must be a string of up to 256 characters';
+}

@@ -1,0 +1,112 @@
+/** The calls of a backend at the owner of a name: find the name's group, create it, store invite keys. */
+import type { NodeId, PersistentState } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import type { KeyBytes } from '../../identity/host-keys.ts';
+import { type GroupId, hostOf } from '../../ids.ts';
+import { statelessName } from '../../machine/stateless-machine.ts';
+import { backendOwner, type InviteKeys } from '../hosting/group-index.ts';
+import type { ServerDeps } from '../hosting/server-deps.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import { storeNewMember } from '../../storage/new-member.ts';
+
+/** What a backend needs in order to replicate a group. It contains the name's private key and the group's secrets. */
+export interface FoundGroup {
+  readonly kind: 'found';
+  readonly hostKey: KeyBytes;
+  readonly record: GroupRecord;
+  /** The voters of the generation's first configuration, which is not in the log. Empty once it has changed. */
+  readonly firstVoters: readonly NodeId[];
+  /** Whether a backend has created the group, rather than a page. */
+  readonly isOwned: boolean;
+}
+
+export type GroupLookup =
+  | FoundGroup
+  /** The name has no group. A new one must be created with this key. */
+  | { readonly kind: 'empty'; readonly hostKey: KeyBytes }
+  /** The name has groups, but not the requested one. */
+  | { readonly kind: 'missing' }
+  | { readonly kind: 'several'; readonly count: number }
+  | { readonly kind: 'awaits-restore' }
+  /** The group is being created, cannot be loaded now, or has not received the data of its page yet. */
+  | { readonly kind: 'pending' };
+
+/** The first and only member of a group that a backend has created. Its log has no snapshot. */
+export interface NewGroup {
+  readonly record: GroupRecord;
+  readonly state: PersistentState;
+}
+
+/**
+ * Looks up a group of a name.
+ * @param id null for the group that a backend has created, or else the only one
+ */
+export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<GroupLookup> {
+  const { index, database, groups, host } = deps;
+  const hostKey = await database.hostKey();
+  if (index.size === 0) return { kind: 'empty', hostKey };
+  if (id === null && index.size > 1 && !index.hasBackendGroup) return { kind: 'several', count: index.size };
+  const all = id === null ? await index.all() : [[id, await index.entry(id)] as const];
+  const [group, entry] = all.find(([, each]) => each?.owner === backendOwner) ?? all[0] ?? [];
+  if (group === undefined || !entry) return { kind: id === null ? 'pending' : 'missing' };
+  if (entry.restore === 'awaited') return { kind: 'awaits-restore' };
+  const stored = await database.group(group);
+  const isOwned = entry.owner === backendOwner;
+  // A creation has failed, and so has the removal of its entry.
+  if (stored === null && isOwned && !groups.isInUse(group)) await removeUnstored(deps, group);
+  if (stored === null || stored.machine === statelessName) return { kind: 'pending' };
+  await groups.load(group);
+  const configuration = host.replicaOf(group)?.member.configuration;
+  if (configuration === undefined) return { kind: 'pending' };
+  const firstVoters = configuration.version === 0 ? configuration.voters : [];
+  const { member, access, machine, generation = [], rooms = [], keys } = stored;
+  const record: GroupRecord = {
+    ...{ group, member, access, machine, generation, rooms, signaling: null },
+    ...(keys && { keys: { cameBy: null, made: await index.inviteKeys(group), secrets: keys.secrets } }),
+  };
+  return { kind: 'found', hostKey, record, firstVoters, isOwned };
+}
+
+/**
+ * Stores a backend's new group as the only one of a name. The group exists once its record is written, which is the
+ * last step. The next start removes an index entry without a record.
+ * @returns false if the name has a group, or another host key than the creator has used
+ */
+export async function createGroup(deps: ServerDeps, { record, state }: NewGroup): Promise<boolean> {
+  const { index, database, groups, host, clock } = deps;
+  const { group, keys } = record;
+  if (hostOf(record.member) !== database.host) return false;
+  const isCreated = await groups.whileUnloaded(group, async () => {
+    const entry = { owner: backendOwner, usedAt: Math.max(0, Math.floor(clock.wallTime())) };
+    if (!(await index.addIf(() => index.size === 0, record, entry))) return false;
+    try {
+      await index.addInviteKeys(group, keys?.made ?? []);
+      await host.restore(async (stores) => {
+        await storeNewMember(stores, { ...record, ...(keys && { keys: { ...keys, made: [] } }) }, state);
+        return record;
+      });
+      return true;
+    } catch (error) {
+      if ((await database.group(group)) === null) await index.remove(group);
+      throw error;
+    }
+  });
+  // Write the manifest now, so that a server that loses its disk does not create the group again.
+  if (isCreated) await deps.backups?.updateManifest(group);
+  return isCreated;
+}
+
+function removeUnstored(deps: ServerDeps, group: GroupId): Promise<void> {
+  const { index, database, groups } = deps;
+  return groups.whileUnloaded(group, async () => {
+    const isUnstored = (await database.group(group)) === null && (await index.entry(group))?.restore === undefined;
+    if (isUnstored) await index.remove(group);
+  });
+}
+
+/** Persists the keys of invites that a backend has generated, so that every replica can build their links. */
+export async function storeInviteKeys({ index, backups }: ServerDeps, group: GroupId, keys: InviteKeys): Promise<void> {
+  if ((await index.entry(group)) === null) throw new RaftError('NO_SUCH_GROUP', 'the group was deleted');
+  await index.addInviteKeys(group, keys);
+  backups?.groupChanged(group);
+}

@@ -1,0 +1,21 @@
+/** Deletes one group of a name, or all, at the name's owner. */
+import type { GroupId } from '../../ids.ts';
+import type { ServerCore } from '../hosting/server-core.ts';
+
+/** The result of `delete`. */
+export interface DeleteResult {
+  readonly deleted: readonly GroupId[];
+  /** A line for each group, which says how to undo its deletion. */
+  readonly report: string;
+}
+
+export async function deleteGroups(core: ServerCore, only: GroupId | null): Promise<DeleteResult> {
+  const [deleted, lines]: [GroupId[], string[]] = [[], []];
+  for (const group of only === null ? (await core.deps.index.all()).map(([id]) => id) : [only]) {
+    const report = await core.delete(group);
+    if (report === null) continue;
+    deleted.push(group);
+    lines.push(report);
+  }
+  return { deleted, report: lines.join('\n') };
+}

@@ -1,0 +1,30 @@
+/** Decides whether the groups of a name can be closed without a handover, and without leaving work undone (Z2). */
+import { isOnlyVoter } from '../../../core/configuration.ts';
+import { isPair } from '../../../core/two-voters.ts';
+import type { GroupReplica } from '../../../host/group-replica.ts';
+import type { ServerCore } from '../../hosting/server-core.ts';
+
+/**
+ * Returns a text that changes with the log of any loaded group. Returns null unless the server has no problem, and each
+ * group has been replicated to its connected members and would be led by the server again after a restart.
+ */
+export function settledState(core: ServerCore): string | null {
+  const { status, problems } = core.readiness();
+  if (status !== 'ok' || problems !== undefined) return null;
+  const states = core.groups.map(({ id }) => {
+    const replica = core.deps.host.replicaOf(id);
+    return replica !== null && isSettled(replica) ? `${id} ${replica.member.log.raft.lastIndex}` : null;
+  });
+  return states.includes(null) ? null : states.join();
+}
+
+function isSettled({ member }: GroupReplica): boolean {
+  const { raft } = member.log;
+  const { configuration, lastIndex } = raft;
+  // W6: in a pair, `hasVoteToLeave` means that the store records that the server may lead alone.
+  const leadsAgain = isOnlyVoter(configuration, member.id) || (isPair(configuration) && raft.hasVoteToLeave);
+  if (raft.role !== 'leader' || !leadsAgain) return false;
+  if (raft.commit < lastIndex || raft.durableIndex < lastIndex || raft.pendingReads > 0) return false;
+  const others = member.status().members.filter(({ connected, isSelf }) => connected && !isSelf);
+  return others.every(({ id }) => (raft.progressOf(id)?.match ?? lastIndex) === lastIndex);
+}

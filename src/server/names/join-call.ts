@@ -1,0 +1,155 @@
+/**
+ * `POST /g/NAME/join` at the owner of a name: admits a page's device to the backend's group, as the user that
+ * `authorize` has returned. The server's log-only member proposes the operation, so this needs no application code.
+ */
+import { pause } from '../../clock.ts';
+import { exclusionOf } from '../../core/configuration.ts';
+import { toBase64Url } from '../../encoding/base64url.ts';
+import { RaftError } from '../../errors.ts';
+import { proposeAccounts, tableOf } from '../../features/access-control/access-policy.ts';
+import { noInviteKey, readOnlyLinkKeys } from '../../features/access-control/invite-key.ts';
+import {
+  encodeOperation,
+  isPerson,
+  isRole,
+  type Operation,
+  peopleLimits,
+} from '../../features/access-control/operations.ts';
+import type { PeopleTable } from '../../features/access-control/people-table.ts';
+import {
+  type JoinAnswer,
+  type OpenedJoinRequest,
+  openJoinRequest,
+} from '../../features/server-client/join-messages.ts';
+import type { GroupReplica } from '../../host/group-replica.ts';
+import { deriveCredentials } from '../../identity/derived-keys.ts';
+import type { GroupId, InviteId, PersonId } from '../../ids.ts';
+import type { AnyGroup } from '../hosting/leadership.ts';
+import { backendOwner } from '../hosting/group-index.ts';
+import type { ServerDeps } from '../hosting/server-deps.ts';
+import type { Account } from './account.ts';
+import { invalidRequest, type PageRequest, type PageResponse, refusal } from './page-requests.ts';
+
+/** How long each step may take. The page repeats a request that has timed out. */
+const limit = { timeoutMs: 4000 } as const;
+const pollMs = 10;
+const switchRetryMs = 1000;
+
+const ordinaryRoom: PageResponse = { status: 204 };
+
+/** A backend's group, with everything applied that was committed before it was loaded. */
+interface CurrentGroup {
+  readonly group: AnyGroup;
+  readonly replica: GroupReplica;
+  /** Null without access control. */
+  readonly table: PeopleTable | null;
+}
+
+export async function join(deps: ServerDeps, name: string, { visitor, body }: PageRequest): Promise<PageResponse> {
+  const { account = null } = visitor;
+  const { index, groups, key } = deps;
+  if (account === null) return ordinaryRoom;
+  const request = await openJoinRequest(key, name, body).catch(() => null);
+  if (request === null)
+    return invalidRequest("the request was not sealed for this server: check the key in the server's address");
+  const { user, role } = account;
+  if (!isPerson(user) || !isRole(role)) {
+    const rule = 'the user id must be well-formed Unicode, and the role at most 40 printable ASCII characters';
+    return refusal(403, 'not-allowed', `\`authorize\` has returned an invalid account: ${rule}`);
+  }
+  if (request.openAs !== null && request.openAs !== user)
+    return refusal(409, 'other-user', 'another user has signed in');
+  if (index.size === 0) {
+    return refusal(409, 'no-group', `the name "${name}" has no group yet: the backend must call \`open\` first`);
+  }
+  const [id] = index.hasBackendGroup ? ((await index.all()).find(([, { owner }]) => owner === backendOwner) ?? []) : [];
+  if (id === undefined) return ordinaryRoom;
+  let response = ordinaryRoom;
+  await groups.whileLoaded(id, 'request', async () => {
+    response = await admit(deps, id, { ...account, user }, request).catch((error: unknown) => {
+      if (!(error instanceof RaftError)) throw error;
+      if (error.code === 'NOT_ALLOWED') return refusal(403, 'not-allowed', error.message);
+      return refusal(503, 'unavailable', 'the group cannot admit users at the moment');
+    });
+  });
+  return response;
+}
+
+async function admit(
+  deps: ServerDeps,
+  id: GroupId,
+  { user, role, name = '' }: Account & { readonly user: PersonId },
+  { device, member, openAs, seal }: OpenedJoinRequest,
+): Promise<PageResponse> {
+  const current = await load(deps, id);
+  const { group, replica, table } = current;
+  const { access } = replica.record;
+  let grant: Pick<JoinAnswer, 'access' | 'key'>;
+  if (table === null) {
+    grant = { access: role === 'reader' ? (await deriveCredentials(id, access)).readOnlyAccess : access };
+  } else {
+    await switchToAccounts(deps, current);
+    const isRemoved = (): boolean => (table.account(user)?.removedAt ?? null) !== null;
+    if (isRemoved()) return refusal(403, 'removed', 'this user was removed from the group');
+    const shortName = name.slice(0, peopleLimits.text).replaceAll(/\p{Cs}/gu, '');
+    const signIn = {
+      kind: 'sign-in',
+      person: user,
+      role,
+      name: shortName,
+      device: openAs === null ? device : null,
+    } as const;
+    if (table.checkSignIn(signIn)) await act(group, signIn);
+    // The secret only locates the members. The table admits the device, so the page needs no valid invite.
+    grant = { access, key: noInviteKey };
+  }
+  const isMemberRemoved = member !== null && exclusionOf(replica.member.configuration, member) === 'removed';
+  return { status: 200, json: { sealed: await seal({ ...grant, group: id, user, isMemberRemoved }) } };
+}
+
+/**
+ * Enables accounts in a backend's group. Does nothing if it has them, or has no access control.
+ * @throws RaftError NOT_ALLOWED, TIMEOUT
+ */
+export function enableAccounts(deps: ServerDeps, id: GroupId): Promise<void> {
+  return deps.groups.whileLoaded(id, 'request', async () => switchToAccounts(deps, await load(deps, id)));
+}
+
+async function load({ groups, host }: ServerDeps, id: GroupId): Promise<CurrentGroup> {
+  const hosted = await groups.load(id);
+  await hosted?.group.barrier(limit);
+  const replica = host.replicaOf(id);
+  if (hosted === null || replica === null || replica.member.isEmpty) {
+    throw new RaftError('TIMEOUT', 'the server cannot load the group; its log has the reason');
+  }
+  const table = tableOf(replica.member);
+  return { group: hosted.group, replica, table: table?.isEnabled === true ? table : null };
+}
+
+const act = (group: AnyGroup, operation: Operation): Promise<unknown> =>
+  group.proposeSystem(encodeOperation(operation), limit);
+
+async function switchToAccounts({ clock, host }: ServerDeps, { group, replica, table }: CurrentGroup): Promise<void> {
+  if (table === null) return;
+  const self = table.authorOf(host.id);
+  if (self?.role !== 'owner' || (table.backend ?? self.id) !== self.id || table.person(self.id)?.cameBy !== null) {
+    throw new RaftError('NOT_ALLOWED', 'the backend is not an owner of this group, so it cannot admit accounts');
+  }
+  const isEnabled = (): boolean => table.backend !== null;
+  if (isEnabled()) return;
+  // A group that got access control by an upgrade has invites that follow from its secret, which every account learns.
+  const credentials = await deriveCredentials(group.id, replica.record.access);
+  for (const key of [credentials.writerPublicKey, (await readOnlyLinkKeys(credentials)).publicKey]) {
+    const invite = table.invite(toBase64Url(key) as InviteId);
+    if (invite?.endedBy === null) await act(group, { kind: 'revoke', invite: invite.id });
+  }
+  const deadline = clock.now() + limit.timeoutMs;
+  for (let retryAt = clock.now(); !isEnabled();) {
+    if (clock.now() > deadline) throw new RaftError('TIMEOUT', 'the server must lead the group to enable accounts');
+    if (clock.now() >= retryAt && replica.member.role === 'leader') {
+      retryAt = clock.now() + switchRetryMs;
+      proposeAccounts(replica.member, clock.wallTime());
+    }
+    await pause(clock, pollMs);
+  }
+}

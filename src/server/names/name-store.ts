@@ -1,0 +1,88 @@
+/** The interface of the storage behind a server: a database for each name, which one process owns at a time. */
+import type { ServerKey } from '../../features/server-client/server-public-key.ts';
+import type { GroupId } from '../../ids.ts';
+import type { IndexEntry } from '../hosting/group-index.ts';
+import type { LevelDatabase } from '../../storage/leveldb.ts';
+
+/** This process's ownership of a name. */
+export interface Claim {
+  readonly database: LevelDatabase;
+  /**
+   * Aborted, with an error that gives the reason, when another process owns the name or the store has lost writes.
+   * From then on `database` rejects reads and writes. Not aborted by `release`, which must be called in either case.
+   */
+  readonly lost: AbortSignal;
+  /**
+   * Records whether `onOpen` may have unfinished work for the name. The record is durable before any later write to
+   * `database`, and outlives the claim.
+   */
+  markActive(isActive: boolean): Promise<void>;
+  /**
+   * Closes the database and gives up the name.
+   * @param how `discard` also deletes the database, which has nothing worth keeping
+   */
+  release(how: 'keep' | 'discard'): Promise<void>;
+}
+
+/** Another process that owns a name, and whose lease has not expired. */
+export interface RemoteOwner {
+  readonly process: string;
+  /** What it has passed to `setAddress`, such as `http://10.0.0.7:8080/sync`; null if it has not. */
+  readonly address: string | null;
+}
+
+export interface ClaimOptions {
+  /** Whether the owner's port refuses connections. Its lease then expires after 1 s of silence instead of 3 s. */
+  readonly isOwnerUnreachable: boolean;
+}
+
+/** The processes that share a store. */
+export interface Cluster {
+  /** The id of this process. It is random, and different after each start. */
+  readonly process: string;
+  /** The address that the application has configured for this process, if any. Only `setAddress` publishes it. */
+  readonly configuredAddress: string | null;
+  /** Why this process cannot serve, because it has not renewed its lease for 10 s; otherwise null. */
+  readonly problem: string | null;
+  /** Publishes the address at which other processes reach this one, or withdraws it. Later claims wait for that. */
+  setAddress(address: string | null): void;
+  /** Returns the IP address from which this process connects to the database; null for a Unix socket. */
+  localHost(): string | null;
+  /** Returns the other process that owns a name, or null if none does. Claims nothing. */
+  ownerOf(name: string): Promise<RemoteOwner | null>;
+  /** Returns whether a process had a lease at the last heartbeat, or has been returned as an owner since. */
+  isAlive(process: string): boolean;
+  /** Lists the other processes that had a lease at the last heartbeat. */
+  peers(): readonly RemoteOwner[];
+  /** Calls `listener` after each heartbeat, including a failed one. Returns a function that removes it. */
+  onHeartbeat(listener: () => void): () => void;
+}
+
+/** A group in the catalog of a store. */
+export interface CatalogEntry extends IndexEntry {
+  readonly name: string;
+  readonly group: GroupId;
+}
+
+export interface NameStore {
+  /** Whether the empty name is open for as long as the server runs. `countGroups` then leaves out its groups. */
+  readonly hasPermanentRoot: boolean;
+  /** The number of synced writes since the store was opened. */
+  readonly syncs: number;
+  /** Present if several processes can share the store. */
+  readonly cluster?: Cluster;
+  /** Returns the key that all names share. A new store adopts the result of `create`. */
+  serverKey(create: () => Promise<ServerKey>): Promise<ServerKey>;
+  /**
+   * Takes ownership of a name, and creates its database if necessary, unless another process owns it. A process claims
+   * a name once at a time. A name that is still recorded as this process's, after a failed release, can be claimed.
+   */
+  claim(name: string, options: ClaimOptions): Promise<Claim | RemoteOwner>;
+  /** Lists the names that are marked with `markActive`, and that no running process owns. */
+  activeNames(): Promise<readonly string[]>;
+  /** Lists the groups of all names, without claiming any. */
+  listGroups(): Promise<readonly CatalogEntry[]>;
+  /** Counts the groups that an owner has registered in all names, or without `owner` all groups. */
+  countGroups(owner?: string | null): Promise<number>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,229 @@
+/** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
+import { setMaxListeners } from 'node:events';
+import { after, type Clock } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import type { ServerKey } from '../../features/server-client/server-public-key.ts';
+import type { Logger } from '../../host/logger.ts';
+import { openHostWith } from '../../node/node-host.ts';
+import type { GroupQuota } from '../hosting/group-registration.ts';
+import type { LoadLimit } from '../hosting/load-limit.ts';
+import { ServerCore } from '../hosting/server-core.ts';
+import type { ServerFiles } from '../hosting/backup/server-files.ts';
+import type { ServerSettings } from '../hosting/server-settings.ts';
+import { backupFolderOf } from './backup-layout.ts';
+import { OpenHook } from './open-hook.ts';
+import { fencedFiles } from './fenced-files.ts';
+import type { Claim } from './name-store.ts';
+import { pathOfName } from './names.ts';
+import { problemLog, type ServerLog } from './problem-log.ts';
+import { loggerOfName } from './server-logger.ts';
+
+/** What all names of a server share. */
+export interface NamedServerInit {
+  readonly clock: Clock;
+  readonly files: ServerFiles;
+  readonly key: ServerKey;
+  readonly quota: GroupQuota;
+  readonly loadLimit: LoadLimit;
+  /** Whether other processes can claim the names too. */
+  readonly isShared: boolean;
+  /** Returns the server's URL, without a name or key. */
+  readonly url: () => string;
+  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly log: ServerLog;
+  /** Receives the events of the hosted groups. */
+  readonly logger?: Logger | undefined;
+  /** Runs while a name is in use and has a group. See `ServerOptions.onOpen`. */
+  readonly onOpen?: ((name: string, signal: AbortSignal) => unknown) | undefined;
+  /** The server's backup folder from which new databases take their keys. Default: that of `settings`. */
+  readonly restoreFrom?: string;
+}
+
+/** How long a name without groups stays open after its last use. It is short, because any visitor can open one. */
+const closeEmptyAfterMs = 2000;
+/** How long `abandon` waits for the last writes and backups before it releases the name. */
+const abandonMs = 500;
+
+const checkClaim = ({ database }: Claim): Promise<void> => database.connection.read(async (level) => level.check?.());
+
+export class NamedServer {
+  readonly name: string;
+  readonly core: ServerCore;
+  readonly #claim: Claim;
+  readonly #ending = new AbortController();
+  readonly #clock: Clock;
+  /** The connections and calls that use this name, each with the function that ends it. */
+  readonly #holds = new Set<{ readonly end: () => void }>();
+  /** The functions that end the connections which do not keep this name open. */
+  readonly #passive = new Set<{ readonly end: () => void }>();
+  readonly #hook: OpenHook | null;
+  #usedAt = Number.NEGATIVE_INFINITY;
+  #closingCore: Promise<void> | null = null;
+
+  private constructor(name: string, core: ServerCore, claim: Claim, { clock, onOpen }: NamedServerInit) {
+    // Every running call listens to this signal.
+    setMaxListeners(0, this.#ending.signal);
+    this.name = name;
+    this.core = core;
+    this.#claim = claim;
+    this.#clock = clock;
+    const { index, settings } = core.deps;
+    this.#hook =
+      onOpen === undefined
+        ? null
+        : new OpenHook({
+            clock,
+            run: (signal) => onOpen(name, signal),
+            hasGroup: () => index.size > 0,
+            markActive: (isActive) => claim.markActive(isActive),
+            advise: settings.advise,
+          });
+  }
+
+  /** Opens the server of a claimed name. Releases the claim if that fails. */
+  static async open(name: string, claim: Claim, init: NamedServerInit): Promise<NamedServer> {
+    const { clock, key, quota, loadLimit, settings } = init;
+    const { database, lost } = claim;
+    const released = new AbortController();
+    const files = fencedFiles(fencedFiles(init.files, lost), released.signal);
+    const release: Claim['release'] = (how) => {
+      released.abort(new RaftError('CLOSED', 'this process has released the name'));
+      return claim.release(how);
+    };
+    const backups = settings.backups && {
+      ...settings.backups,
+      directory: backupFolderOf(settings.backups.directory, name),
+    };
+    const log = problemLog(init.log, name);
+    const logger = init.logger && loggerOfName(init.logger, name);
+    // `NameSweep` logs the names that await a restore in one line.
+    const advise: typeof log = (subject, problem) => {
+      if (lost.aborted || released.signal.aborted) return;
+      log(subject, subject === 'restore' && name !== '' ? null : problem);
+    };
+    try {
+      const core = await ServerCore.open(
+        {
+          ...{ clock, files, key, quota, loadLimit, database },
+          checkClaim: init.isShared ? () => checkClaim(claim) : undefined,
+          openHost: (links) => openHostWith(database, { ...links, logger }),
+          url: () => init.url() + pathOfName(name),
+        },
+        { ...settings, name, backups, advise },
+        init.restoreFrom === undefined ? undefined : backupFolderOf(init.restoreFrom, name),
+      );
+      return new NamedServer(name, core, { database, lost, release, markActive: (is) => claim.markActive(is) }, init);
+    } catch (error) {
+      await release('keep').catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Aborted, with the reason, by `abandon`. */
+  get ended(): AbortSignal {
+    return this.#ending.signal;
+  }
+
+  /** Rejects if another process has claimed the name. */
+  checkClaim(): Promise<void> {
+    return checkClaim(this.#claim);
+  }
+
+  /**
+   * Keeps the name open until the returned function is called.
+   * @param end disconnects the holder if the name closes first
+   * @param isVisit whether the name stays open for `closeAfterMs` afterwards
+   */
+  hold(end: () => void = () => undefined, isVisit = true): () => void {
+    const hold = { end };
+    this.#holds.add(hold);
+    return () => {
+      if (this.#holds.delete(hold) && isVisit) this.#usedAt = this.#clock.now();
+      this.#hook?.reconcile();
+    };
+  }
+
+  /** Calls `end` when the name closes, without keeping it open. Returns a function that cancels the call. */
+  whenClosed(end: () => void): () => void {
+    const passive = { end };
+    this.#passive.add(passive);
+    return () => void this.#passive.delete(passive);
+  }
+
+  /** Starts `onOpen`, which then runs until the name is unused. Call it when a page or a backend connects. */
+  activate(): void {
+    this.#hook?.setActive(true);
+  }
+
+  /** Ends `onOpen` if the name is unused. Its groups are then unloaded, and the name becomes idle. */
+  tick(): void {
+    if (this.#hook?.isActive === true && this.#isUnused) this.#hook.setActive(false);
+    else this.#hook?.reconcile();
+  }
+
+  /** Whether nothing has used the name for `closeAfterMs`, and all its groups are unloaded. */
+  get isIdle(): boolean {
+    return this.#hook?.isActive !== true && this.core.groups.length === 0 && this.#isUnused;
+  }
+
+  get #isUnused(): boolean {
+    const { index, settings } = this.core.deps;
+    const afterMs = Math.min(settings.closeAfterMs, index.size === 0 ? closeEmptyAfterMs : Number.POSITIVE_INFINITY);
+    return this.#clock.now() - this.#usedAt >= afterMs && this.isHeldOnlyBy(0);
+  }
+
+  /** When the last visit ended, on the monotonic clock. */
+  get usedAt(): number {
+    return this.#usedAt;
+  }
+
+  /** Returns whether nothing but the caller's `holds` connections needs the name: no call, backend or lagging feed. */
+  isHeldOnlyBy(holds: number): boolean {
+    return this.#holds.size <= holds && this.#hook?.isFailing !== true;
+  }
+
+  /** Ends `onOpen` and unloads the groups. Connections stay open, because a transfer of leadership needs them. */
+  closeGroups(): Promise<void> {
+    return (this.#closingCore ??= this.#hook?.close().then(() => this.core.close()) ?? this.core.close());
+  }
+
+  /** Unloads the groups, ends the remaining connections, and releases the name. Deletes a database without data. */
+  async close(): Promise<void> {
+    await this.closeGroups();
+    for (const { end } of [...this.#holds, ...this.#passive]) end();
+    const isEmpty = await this.core.deps.index.isEmpty().catch(() => false);
+    await this.#claim.release(isEmpty && !this.#claim.lost.aborted ? 'discard' : 'keep');
+  }
+
+  /**
+   * Closes an idle name whose pages have been disconnected. Its members stop at once and stay the leaders (Z3), so that
+   * nothing is committed after the caller's last check. `onOpen` ends, and is not resumed before the next visit.
+   */
+  async hibernate(): Promise<void> {
+    for (const { end } of [...this.#passive]) end();
+    this.#passive.clear();
+    this.#hook?.setActive(false);
+    const closed = Promise.all([this.#hook?.close(), this.core.close()]);
+    this.core.deps.host.close();
+    this.#closingCore = closed.then(() => undefined);
+    await this.close();
+  }
+
+  /**
+   * Ends the name as a crash would, and releases it promptly, so that another process continues. The connections are
+   * cut first, so that no page takes over the leadership. Does not wait for `onOpen` to return; `closeGroups` does.
+   */
+  async abandon(reason: unknown): Promise<void> {
+    this.#ending.abort(reason);
+    for (const { end } of [...this.#holds, ...this.#passive]) end();
+    const returned = this.#hook?.close();
+    const unloaded = this.core.close();
+    this.#closingCore = Promise.resolve(returned);
+    await new Promise<void>((resolve) => {
+      const stopTimer = after(this.#clock, this.#claim.lost.aborted ? 0 : abandonMs, resolve);
+      void Promise.allSettled([unloaded]).then(stopTimer).then(resolve);
+    });
+    this.core.deps.host.close();
+    await this.#claim.release('keep');
+  }
+}

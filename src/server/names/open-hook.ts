@@ -1,0 +1,123 @@
+/**
+ * Runs the application's `onOpen` for one name, while the name is in use and has a group. A run that throws is repeated
+ * with backoff. The store records the names that are in use, so that their work resumes after a restart.
+ */
+import { after, type Clock } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import { type Advise, messageOf } from '../hosting/server-settings.ts';
+import { Backoff } from '../../transport/timers.ts';
+
+export interface OpenHookInit {
+  readonly clock: Clock;
+  readonly run: (signal: AbortSignal) => unknown;
+  readonly hasGroup: () => boolean;
+  /** See `Claim.markActive`. */
+  readonly markActive: (isActive: boolean) => Promise<void>;
+  readonly advise: Advise;
+}
+
+type HookState =
+  | { readonly kind: 'stopped' }
+  | { readonly kind: 'running'; readonly run: AbortController; readonly stopTimer: () => void }
+  | { readonly kind: 'backing-off'; readonly stopTimer: () => void };
+
+const [firstRetryMs, longestRetryMs] = [250, 30_000];
+/** A run that has lasted this long has overcome the last failure. */
+const healthyMs = 10_000;
+/** How long a run gets to return after its signal, before the next run or the shutdown continues. */
+const graceMs = 2000;
+
+export class OpenHook {
+  readonly #init: OpenHookInit;
+  readonly #backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
+  #state: HookState = { kind: 'stopped' };
+  #use: 'idle' | 'active' | 'closed' = 'idle';
+  /** Settles when the last run has returned. */
+  #returned: Promise<void> = Promise.resolve();
+  /** Whether the last run has thrown, and no later one has succeeded. The name stays open meanwhile. */
+  isFailing = false;
+
+  constructor(init: OpenHookInit) {
+    this.#init = init;
+  }
+
+  get isActive(): boolean {
+    return this.#use === 'active';
+  }
+
+  /** Records whether the name is in use, and starts or ends the run accordingly. */
+  setActive(isActive: boolean): void {
+    const { markActive, advise } = this.#init;
+    if (this.#use === 'closed' || isActive === this.isActive) return;
+    this.#use = isActive ? 'active' : 'idle';
+    markActive(isActive).catch((error: unknown) => advise('data', messageOf(error)));
+    this.reconcile();
+  }
+
+  /** Starts or ends the run. Call it when the name may have gained or lost a group. */
+  reconcile(): void {
+    if (this.isActive && this.#init.hasGroup()) {
+      if (this.#state.kind === 'stopped') this.#start();
+      return;
+    }
+    this.#enter({ kind: 'stopped' });
+    if (this.#use !== 'closed') this.#recovered();
+  }
+
+  #enter(next: HookState): void {
+    const state = this.#state;
+    this.#state = next;
+    if (state.kind !== 'stopped') state.stopTimer();
+    if (state.kind === 'running') state.run.abort(new RaftError('CLOSED', 'this call of `onOpen` has ended'));
+  }
+
+  #start(): void {
+    const run = new AbortController();
+    const { signal } = run;
+    const isCurrent = (): boolean => !signal.aborted;
+    const execute = async (previous: Promise<void>): Promise<void> => {
+      await previous;
+      try {
+        if (isCurrent()) await this.#init.run(signal);
+        if (isCurrent()) this.#recovered();
+      } catch (error) {
+        if (isCurrent()) this.#failed(error);
+      }
+    };
+    this.#enter({ kind: 'running', run, stopTimer: after(this.#init.clock, healthyMs, () => this.#recovered()) });
+    this.#returned = execute(this.#untilReturned());
+  }
+
+  #failed(error: unknown): void {
+    const { clock, advise, hasGroup } = this.#init;
+    const retry = (): void => {
+      this.#enter({ kind: 'stopped' });
+      this.reconcile();
+    };
+    this.#enter({ kind: 'backing-off', stopTimer: after(clock, this.#backoff.next(), retry) });
+    // A run is expected to fail when its group is deleted.
+    if (!hasGroup()) return;
+    this.isFailing = true;
+    advise('onOpen', `it has thrown, and is called again: ${messageOf(error)}`);
+  }
+
+  #recovered(): void {
+    this.isFailing = false;
+    this.#backoff.reset();
+    this.#init.advise('onOpen', null);
+  }
+
+  #untilReturned(): Promise<void> {
+    return new Promise((resolve) => {
+      const stopTimer = after(this.#init.clock, graceMs, resolve);
+      void this.#returned.then(stopTimer).then(resolve);
+    });
+  }
+
+  /** Ends the run, and waits briefly until it has returned. A name that is in use stays recorded as such. */
+  close(): Promise<void> {
+    this.#use = 'closed';
+    this.reconcile();
+    return this.#untilReturned();
+  }
+}

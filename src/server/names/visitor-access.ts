@@ -1,0 +1,153 @@
+/** Decides who may use a name: by the request's origin, and by the application's `authorize` function. */
+import { createHash, createHmac } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { originCheck } from '../../../signaling-server/admission.ts';
+import { bearerToken } from '../../../signaling-server/operations/tokens.ts';
+import { after, type Clock } from '../../clock.ts';
+import { type Account, readAccount } from './account.ts';
+import { isSameOrigin, removeAmbientCredentials } from './ambient-credentials.ts';
+
+type AuthorizeResult = Account | boolean | null | undefined;
+
+/**
+ * Decides whether a page may connect to a name. Return the user's account, or `true` to accept the page anonymously.
+ * The page is refused if this returns anything else, throws, or takes longer than 8 s. It runs for every connection
+ * and request, before anything is loaded or stored.
+ * @param request the page's request, without its body. The page's token is in the `Authorization: Bearer` header. It
+ *   has cookies only if the page's origin is the server's own, or is listed in `allowedOrigins`.
+ * @param incoming the same request as Node received it, for session middleware
+ */
+export type Authorize = (
+  request: Request,
+  name: string,
+  incoming: IncomingMessage | undefined,
+) => AuthorizeResult | Promise<AuthorizeResult>;
+
+/** A client that `authorize` has accepted. */
+export interface Visitor {
+  /** The hash under which the visitor's groups count toward `maxGroups`; null if all visitors count together. */
+  readonly owner: string | null;
+  /** The application's user; absent for an anonymous visitor. */
+  readonly account?: Account;
+}
+
+export interface VisitorAccessInit {
+  readonly clock: Pick<Clock, 'every' | 'now'>;
+  readonly authorize: Authorize | undefined;
+  /** The origins whose pages may connect; null allows all. */
+  readonly allowedOrigins: readonly string[] | null;
+  /** Logs why visitors are refused, if that is probably the application's mistake. */
+  readonly warn?: (subject: string, problem: string) => void;
+  /** Copies a request of Node with other headers. Without it, `authorize` gets no `incoming` if cookies are removed. */
+  readonly withHeaders?: (incoming: IncomingMessage, headers: Headers) => IncomingMessage;
+}
+
+/** Shorter than the handshake timeout, so that the page receives the refusal. */
+const authorizeMs = 8000;
+/** The minimum interval between two warnings about one subject, because any client can cause them. */
+const warningMs = 30_000;
+const maxLoggedLength = 300;
+const timeout = Symbol('timeout');
+
+export class VisitorAccess {
+  readonly #init: VisitorAccessInit;
+  readonly #warnedAt = new Map<string, number>();
+  readonly allowsOrigin: (origin: string | undefined) => boolean;
+
+  /** @throws TypeError if an allowed origin is invalid */
+  constructor(init: VisitorAccessInit) {
+    this.#init = init;
+    this.allowsOrigin = originCheck(init.allowedOrigins);
+  }
+
+  /** Returns whether a request may carry cookies. Without `authorize` every request may, since nothing reads them. */
+  allowsCookies(request: Request): boolean {
+    const { authorize, allowedOrigins } = this.#init;
+    if (authorize === undefined || isSameOrigin(request)) return true;
+    const origin = request.headers.get('origin') ?? undefined;
+    // Any site can have the origin `null`, in a sandboxed frame.
+    return allowedOrigins !== null && origin !== 'null' && this.allowsOrigin(origin);
+  }
+
+  /**
+   * Runs `authorize`, and resolves to the visitor, or to null if it is refused.
+   * @param readRequest returns the request; not called if there is no `authorize`
+   */
+  async identify(readRequest: () => Request, name: string, incoming?: IncomingMessage): Promise<Visitor | null> {
+    const { authorize, clock, withHeaders } = this.#init;
+    if (authorize === undefined) return { owner: null };
+    let stopTimer = (): void => undefined;
+    const timedOut = new Promise((resolve) => (stopTimer = after(clock, authorizeMs, () => resolve(timeout))));
+    let visitor: Visitor | null = null;
+    let secrets: readonly string[] = [];
+    let foreignOrigin: string | null = null;
+    try {
+      const request = readRequest();
+      const { url, method } = request;
+      const headers = new Headers(request.headers);
+      const token = bearerToken({ url, headers: Object.fromEntries(headers) });
+      secrets = secretsOf(request, token);
+      if (!this.allowsCookies(request) && removeAmbientCredentials(headers)) foreignOrigin = headers.get('origin');
+      const shown = foreignOrigin === null ? incoming : incoming && withHeaders?.(incoming, headers);
+      if (token !== null && /^[!-~]+$/.test(token)) headers.set('authorization', `Bearer ${token}`);
+      const answer = authorize(new Request(url, { method, headers }), name, shown);
+      visitor = this.#visitorOf(await Promise.race([answer, timedOut]), token);
+    } catch (error) {
+      this.#warn('authorize', `a page was refused because \`authorize\` threw ${describeThrown(error, secrets)}`);
+    } finally {
+      stopTimer();
+    }
+    if (visitor === null && foreignOrigin !== null) {
+      const origin = JSON.stringify(foreignOrigin.slice(0, maxLoggedLength));
+      this.#warn(
+        'cookies',
+        `a page of ${origin} was refused, and \`authorize\` did not get its cookies because that is another origin: ` +
+          'if the page is yours, add its origin to `allowedOrigins`',
+      );
+    }
+    return visitor;
+  }
+
+  #visitorOf(answer: unknown, token: string | null): Visitor | null {
+    if (answer === false || answer === null || answer === undefined) return null;
+    if (answer === true) {
+      return { owner: token && createHash('sha256').update(token).digest('base64url') };
+    }
+    if (answer === timeout) {
+      this.#warn('authorize timeout', `a page was refused because \`authorize\` took longer than ${authorizeMs} ms`);
+      return null;
+    }
+    const account = readAccount(answer);
+    if (typeof account === 'string') {
+      const expected = 'Return { user, role }, true or false';
+      this.#warn('authorize result', `a page was refused because the result is invalid: ${account}. ${expected}`);
+      return null;
+    }
+    // A keyed hash, so that no anonymous visitor's token counts toward the quota of a user.
+    return { owner: createHmac('sha256', 'user').update(account.user).digest('base64url'), account };
+  }
+
+  #warn(subject: string, problem: string): void {
+    const now = this.#init.clock.now();
+    if (now - (this.#warnedAt.get(subject) ?? -Infinity) < warningMs) return;
+    this.#warnedAt.set(subject, now);
+    this.#init.warn?.(subject, problem);
+  }
+}
+
+/** Returns the token and the cookie values of a request, also as they are encoded in its URL. */
+function secretsOf({ url, headers }: Request, token: string | null): readonly string[] {
+  const cookies = (headers.get('cookie') ?? '').split(';').map((pair) => pair.slice(pair.indexOf('=') + 1).trim());
+  const [, encoded = ''] = /[?&]access_token=([^&]*)/.exec(url) ?? [];
+  // Short cookies, such as `1`, are no secrets, and masking them would garble the message.
+  return [token ?? '', encoded, ...cookies.filter(({ length }) => length > 3)].filter((secret) => secret !== '');
+}
+
+/** Describes an error without the request's secrets, or the parts of them that a parser's message may quote. */
+function describeThrown(error: unknown, secrets: readonly string[]): string {
+  if (!(error instanceof Error)) return `a value of type ${typeof error}`;
+  const text = secrets
+    .reduce((rest, secret) => rest.replaceAll(secret, '...'), `${error.name}: ${error.message}`)
+    .replace(/[\w-]{8,}/g, (word) => (secrets.some((secret) => secret.includes(word)) ? '...' : word));
+  return JSON.stringify(text.slice(0, maxLoggedLength));
+}

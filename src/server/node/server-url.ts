@@ -1,0 +1,61 @@
+/** The URL at which pages reach a server: as configured, or else derived from the attached HTTP server. */
+import type { Server } from 'node:net';
+import { listeningUrl } from '../../../signaling-server/server.ts';
+import { invalid, validator, type Validator } from '../../arguments.ts';
+
+const placeholder = 'ws://localhost';
+
+export const validateUrl: Validator = validator(
+  'a URL such as wss://example.org/sync, or a path such as /sync, without a query',
+  (given) =>
+    typeof given === 'string' && /^((ws|http)s?:\/\/|\/(?!\/))[^?#]*$/.test(given) && URL.canParse(given, placeholder),
+);
+
+export class ServerUrl {
+  /** The path of the URL without a trailing slash; empty at the root. */
+  readonly prefix: string;
+  #origin: string | null;
+  #http: Server | null = null;
+
+  /** @param given a value that `validateUrl` accepts */
+  constructor(given: string) {
+    const { origin, pathname } = new URL(given.replace(/^http/, 'ws'), placeholder);
+    this.prefix = pathname.replace(/\/$/, '');
+    this.#origin = given.startsWith('/') ? null : origin;
+  }
+
+  /** Takes the origin from an HTTP server once that listens, unless the URL has its own. */
+  follow(http: Server): void {
+    this.#http ??= http;
+  }
+
+  /** The HTTP server that `follow` was first called with. */
+  get http(): Server | null {
+    return this.#http;
+  }
+
+  /** @throws RaftError INVALID_ARGUMENT if the origin is not known yet */
+  get href(): string {
+    const address = this.#http?.address() ?? null;
+    if (this.#origin === null && this.#http !== null && typeof address === 'object' && address !== null) {
+      // A page cannot connect to the address that stands for all interfaces.
+      this.#origin = listeningUrl(this.#http).replace(/\/\/(\[::\]|0\.0\.0\.0):/, '//localhost:');
+    }
+    if (this.#origin !== null) return this.#origin + this.prefix;
+    throw invalid('the address is not known yet: attach an HTTP server that listens on a port, or pass a full `url`');
+  }
+
+  /** `href`, or a stand-in while that is not known. A backend can load a group before any page can connect. */
+  get provisionalHref(): string {
+    try {
+      return this.href;
+    } catch {
+      return placeholder + this.prefix;
+    }
+  }
+
+  /** Returns a path relative to the URL, or null if it is outside. */
+  relative(path: string): string | null {
+    return path === this.prefix || path.startsWith(`${this.prefix}/`) ? path.slice(this.prefix.length) : null;
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * The default store of a server: one LevelDB directory, owned by one process. The empty name uses the database itself,
+ * in the format of the releases. Every other name has the keys that start with `names!NAME!`, so names share their
+ * syncs and need no files of their own.
+ */
+import type { ServerKey } from '../../features/server-client/server-public-key.ts';
+import type { GroupId } from '../../ids.ts';
+import { entryPrefix, type IndexEntry } from '../hosting/group-index.ts';
+import { storedServerKey } from '../hosting/server-keys.ts';
+import { LevelDatabase } from '../../storage/leveldb.ts';
+import type { Operation } from '../../storage/leveldb-connection.ts';
+import { noteKey } from '../../storage/leveldb-records.ts';
+import { LevelSection } from './level-section.ts';
+import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
+
+const prefixOf = (name: string): string => `names!${name}!`;
+/** The prefix of the notes `catalog NAME GROUP`, which copy the index entries of all names but the empty one. */
+const catalogPrefix = 'catalog ';
+/** The prefix of the notes `active NAME`. See `Claim.markActive`. */
+const activePrefix = 'active ';
+
+/** Returns the name that a key of the directory marks as active, or null. */
+export const activeNameOf = (key: string): string | null =>
+  key.startsWith(noteKey(activePrefix)) ? key.slice(noteKey(activePrefix).length) : null;
+
+/** Returns the name that a key of the directory belongs to, and the key within it. Null for the store's own notes. */
+export function locateKey(key: string): { readonly name: string; readonly key: string } | null {
+  if (key.startsWith(noteKey(catalogPrefix)) || activeNameOf(key) !== null) return null;
+  const [prefix = '', name = ''] = /^names!([^!]+)!/.exec(key) ?? [];
+  return { name, key: key.slice(prefix.length) };
+}
+
+const ownerIn = (entry: Uint8Array): string | null => (JSON.parse(new TextDecoder().decode(entry)) as IndexEntry).owner;
+
+export class DirectoryStore implements NameStore {
+  readonly hasPermanentRoot = true;
+  readonly #root: LevelDatabase;
+  /** The number of groups in the catalog, by owner. */
+  readonly #counts = new Map<string | null, number>();
+
+  private constructor(root: LevelDatabase) {
+    this.#root = root;
+  }
+
+  /** @param root the open database, which is closed with the store, or if this call fails */
+  static async open(root: LevelDatabase): Promise<DirectoryStore> {
+    const store = new DirectoryStore(root);
+    try {
+      for (const { owner } of await store.#catalog()) store.#count(owner, 1);
+    } catch (error) {
+      await root.close();
+      throw error;
+    }
+    return store;
+  }
+
+  get syncs(): number {
+    return this.#root.syncs;
+  }
+
+  /** The server of the empty name stores a new key, as the last step of initializing its database. */
+  async serverKey(create: () => Promise<ServerKey>): Promise<ServerKey> {
+    return (await storedServerKey(this.#root)) ?? create();
+  }
+
+  async claim(name: string): Promise<Claim> {
+    const markActive = (isActive: boolean): Promise<void> =>
+      this.#root.writeNotes([[activePrefix + name, isActive ? '1' : null]]);
+    const lost = new AbortController().signal;
+    if (name === '') return { database: this.#root, lost, markActive, release: () => Promise.resolve() };
+    const open = (): LevelSection =>
+      new LevelSection(this.#root.connection, prefixOf(name), (...batch) => this.#write(name, ...batch));
+    const database = await LevelDatabase.openWith(() => Promise.resolve(open()), `of the name ${name}`);
+    const release = async (how: 'keep' | 'discard'): Promise<void> => {
+      await database.close();
+      if (how === 'keep') return;
+      const section = open();
+      const deletions = (await section.keys().all()).map((key): Operation => ({ type: 'del', key }));
+      await section.batch(deletions, { sync: false });
+    };
+    return { database, lost, markActive, release };
+  }
+
+  async activeNames(): Promise<readonly string[]> {
+    return (await this.#root.notes(activePrefix)).map(([key]) => key.slice(activePrefix.length));
+  }
+
+  /** Writes a name's batch, and in the same batch updates the catalog. */
+  async #write(name: string, operations: readonly Operation[], isSynced: boolean): Promise<void> {
+    const { connection } = this.#root;
+    const entryKey = prefixOf(name) + noteKey(entryPrefix);
+    const copies = new Map<string, Operation>();
+    for (const operation of operations) {
+      if (!operation.key.startsWith(entryKey)) continue;
+      const key = noteKey(`${catalogPrefix}${name} ${operation.key.slice(entryKey.length)}`);
+      copies.set(key, { ...operation, key });
+    }
+    if (copies.size === 0) return connection.write(operations, isSynced);
+    const replaced = await connection.read((level) => level.getMany([...copies.keys()]));
+    await connection.write([...operations, ...copies.values()], isSynced);
+    for (const entry of replaced) if (entry !== undefined) this.#count(ownerIn(entry), -1);
+    for (const copy of copies.values()) if (copy.type === 'put') this.#count(ownerIn(copy.value), 1);
+  }
+
+  #count(owner: string | null, change: 1 | -1): void {
+    const count = (this.#counts.get(owner) ?? 0) + change;
+    if (count === 0) this.#counts.delete(owner);
+    else this.#counts.set(owner, count);
+  }
+
+  async #catalog(): Promise<readonly CatalogEntry[]> {
+    return (await this.#root.notes(catalogPrefix)).map(([key, text]) => {
+      const [, name = '', group] = key.split(' ');
+      return { name, group: group as GroupId, ...(JSON.parse(text) as IndexEntry) };
+    });
+  }
+
+  async listGroups(): Promise<readonly CatalogEntry[]> {
+    const ofRoot = (await this.#root.notes(entryPrefix)).map(([key, text]) => ({
+      name: '',
+      group: key.slice(entryPrefix.length) as GroupId,
+      ...(JSON.parse(text) as IndexEntry),
+    }));
+    return [...ofRoot, ...(await this.#catalog())];
+  }
+
+  countGroups(owner?: string | null): Promise<number> {
+    const counts = owner === undefined ? [...this.#counts.values()] : [this.#counts.get(owner) ?? 0];
+    return Promise.resolve(counts.reduce((sum, count) => sum + count, 0));
+  }
+
+  close(): Promise<void> {
+    return this.#root.close();
+  }
+}

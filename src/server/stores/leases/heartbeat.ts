@@ -1,0 +1,129 @@
+/** Renews the lease of this process, and tracks which other processes are alive. Part of `LeasedStore`. */
+import type { Clock } from '../../../clock.ts';
+import { type Advise, messageOf } from '../../hosting/server-settings.ts';
+import type { RemoteOwner } from '../../names/name-store.ts';
+import { type Beat, beatMs, cutOffMs, type FencedTables } from './fenced-tables.ts';
+
+export interface HeartbeatInit {
+  readonly tables: FencedTables;
+  readonly clock: Clock;
+  readonly process: string;
+  readonly advise: Advise;
+}
+
+export interface HeartbeatListener {
+  /** Called before each heartbeat. Returns the function that receives its result. */
+  beforeBeat(): (beat: Beat) => void;
+  onCutOff(problem: string): void;
+  /** Called after each heartbeat, including a failed one. */
+  afterBeat(): void;
+}
+
+export class Heartbeat {
+  readonly #init: HeartbeatInit;
+  readonly #listener: HeartbeatListener;
+  /** The other processes that are alive, each with the number of heartbeats that had started when that was known. */
+  readonly #alive = new Map<string, number>();
+  #peers: readonly RemoteOwner[] = [];
+  #started = 0;
+  #address: string | null = null;
+  #storedAddress: string | null = null;
+  #beating: Promise<void> | null = null;
+  #beatenAt = 0;
+  /** The first error since the last heartbeat. */
+  #failure: string | null = null;
+  #problem: string | null = null;
+  #stopTimer: (() => void) | null = null;
+
+  constructor(init: HeartbeatInit, listener: HeartbeatListener) {
+    this.#init = init;
+    this.#listener = listener;
+  }
+
+  /** Why this process is cut off from the database; null if it is not. */
+  get problem(): string | null {
+    return this.#problem;
+  }
+
+  /** The other processes that had a lease at the last heartbeat. */
+  get peers(): readonly RemoteOwner[] {
+    return this.#peers;
+  }
+
+  get isAddressStored(): boolean {
+    return this.#storedAddress === this.#address;
+  }
+
+  /** Resolves after the first heartbeat, or throws its error. */
+  async start(): Promise<void> {
+    const { tables, clock, process } = this.#init;
+    this.#record(await tables.beat(process, this.#address));
+    this.#stopTimer = clock.every(beatMs, () => this.#tick());
+  }
+
+  /** Resolves when no heartbeat is in flight, which could renew the lease after it has been ended. */
+  async stop(): Promise<void> {
+    this.#stopTimer?.();
+    this.#stopTimer = null;
+    await this.#beating;
+  }
+
+  setAddress(address: string | null): void {
+    if (address === this.#address) return;
+    this.#address = address;
+    this.#beat();
+  }
+
+  isAlive(process: string): boolean {
+    return process === this.#init.process || this.#alive.has(process);
+  }
+
+  /** Records that the database has just reported a process as alive. It may be newer than the last heartbeat. */
+  sawAlive(process: string): void {
+    this.#alive.set(process, this.#started);
+  }
+
+  #tick(): void {
+    if (this.#problem === null && this.#init.clock.now() - this.#beatenAt >= cutOffMs) {
+      this.#problem = `no heartbeat has reached the database for ${cutOffMs / 1000} s`;
+      const cause = this.#failure === null ? '' : `: ${this.#failure}`;
+      this.#init.advise('database', `${this.#problem}, so this process has given up its names${cause}`);
+      this.#listener.onCutOff(this.#problem);
+    }
+    this.#beat();
+  }
+
+  #beat(): void {
+    if (this.#beating !== null || this.#stopTimer === null) return;
+    const { tables, process, advise } = this.#init;
+    const [address, onResult] = [this.#address, this.#listener.beforeBeat()];
+    this.#started++;
+    this.#beating = tables.beat(process, address).then(
+      (beat) => {
+        this.#beating = null;
+        if (this.#stopTimer === null) return;
+        this.#record(beat);
+        this.#storedAddress = address;
+        advise('database', null);
+        onResult(beat);
+        if (address !== this.#address) this.#beat();
+        this.#listener.afterBeat();
+      },
+      (error: unknown) => {
+        this.#beating = null;
+        this.#failure ??= messageOf(error);
+        if (this.#stopTimer === null) return;
+        if (this.#problem === null) advise('database', `writes wait: ${this.#failure}`);
+        this.#listener.afterBeat();
+      },
+    );
+  }
+
+  #record({ alive }: Beat): void {
+    this.#beatenAt = this.#init.clock.now();
+    this.#failure = this.#problem = null;
+    this.#peers = alive.filter(({ process }) => process !== this.#init.process);
+    for (const { process } of this.#peers) this.sawAlive(process);
+    for (const [process, started] of this.#alive) if (started < this.#started) this.#alive.delete(process);
+  }
+}

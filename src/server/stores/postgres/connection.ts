@@ -1,0 +1,169 @@
+/** One connection to PostgreSQL, made with the settings of the application's pool. Used by `Connections`. */
+import type { EventEmitter } from 'node:events';
+import type { Socket } from 'node:net';
+import { after, type Clock } from '../../../clock.ts';
+import { messageOf } from '../../hosting/server-settings.ts';
+import { Unanswered } from '../leases/fenced-tables.ts';
+import type { PostgresPool } from './postgres-option.ts';
+
+/** Every column is read as text, whichever type parsers the application has installed. */
+export type Row = readonly (string | null)[];
+
+/** What is used of a `Client` of `pg`. The native client has no `connection`. */
+interface Client extends EventEmitter {
+  readonly host?: string;
+  readonly port?: number;
+  readonly database?: string;
+  readonly connection?: { readonly stream?: Partial<Socket> };
+  connect(): Promise<unknown>;
+  query(config: object): Promise<{ readonly rows?: Row[] }>;
+  end(): Promise<unknown>;
+}
+
+interface PoolInternals extends EventEmitter {
+  readonly Client: new (options: object) => Client;
+  readonly options: {
+    readonly max?: number;
+    readonly password?: unknown;
+    readonly onConnect?: (client: Client) => unknown;
+  };
+}
+
+export const internalsOf = (pool: PostgresPool): PoolInternals => pool as unknown as PoolInternals;
+
+/** The `cause` of an `Unanswered` error if the database has sent nothing for too long. */
+export class Silence extends Error {}
+
+const asText = { getTypeParser: () => String };
+/** Silence is counted in ticks, so that a pause of this process does not count as one of the database. */
+const tickMs = 250;
+/** How long a connection waits for the database to confirm its end. */
+const endMs = 300;
+
+/** The SQLSTATEs of a lost connection, a conflict, a lack of resources, a shutdown, a lock timeout and a standby. */
+const transientCodes = /^(08|40|53|57|58|55P03|25006)/;
+
+export function codeOf(error: unknown): string {
+  const code = (error as { readonly code?: unknown } | null)?.code;
+  return typeof code === 'string' ? code : '';
+}
+
+/** Errors from the database have a severity. Any other is about the connection. */
+const isTransient = (error: unknown): boolean =>
+  (error as { readonly severity?: string }).severity === undefined || transientCodes.test(codeOf(error));
+
+/** Node reports a failure to connect to all addresses of a host without a message. */
+const unanswered = (cause: unknown): Unanswered => new Unanswered(messageOf(cause) || codeOf(cause), { cause });
+
+export class Connection {
+  readonly createdAt: number;
+  readonly #pool: PoolInternals;
+  readonly #clock: Clock;
+  readonly #client: Client;
+  #isConnected = false;
+  #isBroken = false;
+  #interrupt: ((cause: unknown) => void) | null = null;
+
+  /** Connects at the first statement. Throws if the pool's connection string is invalid. */
+  constructor(pool: PostgresPool, clock: Clock) {
+    this.#pool = internalsOf(pool);
+    this.#clock = clock;
+    this.createdAt = clock.now();
+    const { Client, options } = this.#pool;
+    this.#client = new Client({
+      fallback_application_name: 'flotilla',
+      ...options,
+      // The pool hides the password from enumeration.
+      password: options.password,
+      // The application's time limits are meant for its own statements.
+      ...{ statement_timeout: false, query_timeout: false, connectionTimeoutMillis: 0 },
+      ...{ types: asText, binary: false },
+    });
+    this.#client.on('error', (error) => this.destroy(error));
+    // A commit whose wait for the standby is cancelled reports success, with only this warning.
+    this.#client.on('notice', (notice: Error & { readonly routine?: string }) => {
+      if (notice.routine === 'SyncRepWaitForLSN') this.destroy(new Error(notice.message));
+    });
+  }
+
+  /** The host, port and database, without credentials. */
+  get target(): string {
+    const { host, port, database } = this.#client;
+    return `${host}:${port}/${database}`;
+  }
+
+  get localHost(): string | null {
+    return this.#client.connection?.stream?.localAddress ?? null;
+  }
+
+  get isBroken(): boolean {
+    return this.#isBroken;
+  }
+
+  /**
+   * Runs a statement. Without `values`, the text may hold several, which form one transaction.
+   * @param silentMs how long the database may send nothing
+   * @throws Unanswered, after which the connection is broken; or the database's error
+   */
+  async query(text: string, values: readonly unknown[] | undefined, silentMs: number): Promise<readonly Row[]> {
+    if (!this.#isConnected)
+      await this.#watch(
+        () => this.#connect(),
+        silentMs,
+        () => true,
+      );
+    const config = { text, values, rowMode: 'array', types: asText };
+    return (await this.#watch(() => this.#client.query(config), silentMs, isTransient)).rows ?? [];
+  }
+
+  /** Connects, and runs the pool's hooks, in which an application may set the role. */
+  async #connect(): Promise<void> {
+    await this.#client.connect();
+    await this.#pool.options.onConnect?.(this.#client);
+    this.#pool.emit('connect', this.#client);
+    this.#isConnected = true;
+  }
+
+  async #watch<Result>(
+    action: () => Promise<Result>,
+    silentMs: number,
+    breaks: (error: unknown) => boolean,
+  ): Promise<Result> {
+    if (this.#isBroken) throw new Unanswered('the connection is closed');
+    const received = (): number => this.#client.connection?.stream?.bytesRead ?? 0;
+    let [bytes, ticks] = [received(), 0];
+    const stopTimer = this.#clock.every(tickMs, () => {
+      [bytes, ticks] = [received(), received() === bytes ? ticks + 1 : 0];
+      if (ticks * tickMs >= silentMs) this.destroy(new Silence(`no response for ${Math.round(silentMs / 1000)} s`));
+    });
+    try {
+      return await new Promise<Result>((resolve, reject) => {
+        this.#interrupt = (cause) => reject(unanswered(cause));
+        action().then(resolve, (error: unknown) => (breaks(error) ? this.destroy(error) : reject(error as Error)));
+      });
+    } finally {
+      this.#interrupt = null;
+      stopTimer();
+    }
+  }
+
+  /** Closes the socket without waiting for the database. A pending statement throws `Unanswered`. */
+  destroy(cause: unknown): void {
+    if (this.#isBroken) return;
+    this.#isBroken = true;
+    this.#interrupt?.(cause);
+    this.#client.end().catch(() => undefined);
+    this.#client.connection?.stream?.destroy?.();
+  }
+
+  /** Closes the connection in an orderly way if it is idle. */
+  async end(): Promise<void> {
+    if (this.#interrupt === null && this.#isConnected && !this.#isBroken) {
+      await new Promise<void>((resolve) => {
+        const stopTimer = after(this.#clock, endMs, resolve);
+        void Promise.allSettled([this.#client.end()]).then(stopTimer).then(resolve);
+      });
+    }
+    this.destroy(new Error('the connection is closed'));
+  }
+}

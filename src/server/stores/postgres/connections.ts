@@ -1,0 +1,112 @@
+/**
+ * A bounded set of connections that only the store uses. Borrowing from the application's pool would deadlock as soon
+ * as all its connections were in transactions that await a command, and would not let the store end a hung statement.
+ */
+import type { Clock } from '../../../clock.ts';
+import { Queue } from '../../../queue.ts';
+import { Unanswered } from '../leases/fenced-tables.ts';
+import { Connection, type Row, Silence } from './connection.ts';
+import type { PostgresPool } from './postgres-option.ts';
+
+export interface ConnectionLimits {
+  readonly size: number;
+  /** How long a statement may get no response before its connection is replaced. */
+  readonly silentMs: number;
+  /**
+   * That time doubles up to this limit while a statement keeps timing out. An abandoned write occupies a session of the
+   * database for as long as it waits for a synchronous standby.
+   */
+  readonly maxSilentMs: number;
+}
+
+/** A connection is closed after it has been idle for between one and two of these periods. */
+const idleMs = 30_000;
+/** The slowest upload that does not count as silence. */
+const bytesPerMs = 500;
+
+export class Connections {
+  readonly #pool: PostgresPool;
+  readonly #clock: Clock;
+  readonly #limits: ConnectionLimits;
+  readonly #busy = new Set<Connection>();
+  /** The most recently used is last. */
+  #idle: { readonly connection: Connection; readonly since: number }[] = [];
+  /** The number of statements that are running, or that have been woken to run. */
+  #running = 0;
+  readonly #waiting = new Queue<() => void>();
+  /** The increased time limits, by statement. */
+  readonly #silentMs = new Map<string, number>();
+  readonly #stopTimer: () => void;
+  #isClosed = false;
+  /** The IP address of this end of the connection that was used last. */
+  localHost: string | null = null;
+
+  constructor(pool: PostgresPool, clock: Clock, limits: ConnectionLimits) {
+    this.#pool = pool;
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#stopTimer = clock.every(idleMs, () => void this.#endIdle(clock.now() - idleMs));
+  }
+
+  /**
+   * Runs a statement in a transaction of its own, and leaves no state in the session, so it passes through poolers.
+   * @param workMs how long the statement itself may take, in addition to the usual limit
+   * @throws Unanswered, or the database's error
+   */
+  async query(text: string, values?: readonly unknown[], workMs = 0): Promise<readonly Row[]> {
+    if (this.#running < this.#limits.size) this.#running++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      return await this.#run(text, values, workMs);
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#running--;
+      else next();
+    }
+  }
+
+  async #run(text: string, values: readonly unknown[] | undefined, workMs: number): Promise<readonly Row[]> {
+    if (this.#isClosed) throw new Unanswered('the store is closed');
+    this.#idle = this.#idle.filter(({ connection }) => !connection.isBroken);
+    const connection = this.#idle.pop()?.connection ?? new Connection(this.#pool, this.#clock);
+    const silentMs = this.#silentMs.get(text) ?? this.#limits.silentMs;
+    const bytes = values?.reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0) ?? 0;
+    this.#busy.add(connection);
+    try {
+      const rows = await connection.query(text, values, silentMs + workMs + bytes / bytesPerMs);
+      this.#silentMs.delete(text);
+      this.localHost = connection.localHost;
+      return rows;
+    } catch (error) {
+      if (error instanceof Unanswered && error.cause instanceof Silence) {
+        this.#silentMs.set(text, Math.min(2 * silentMs, this.#limits.maxSilentMs));
+        // Whatever has cut this connection has probably cut the idle ones too.
+        void this.#endIdle(Number.POSITIVE_INFINITY);
+      }
+      throw error;
+    } finally {
+      this.#busy.delete(connection);
+      if (!connection.isBroken) this.#idle.push({ connection, since: this.#clock.now() });
+    }
+  }
+
+  async #endIdle(before: number): Promise<void> {
+    const ended = this.#idle.filter(({ since }) => since < before);
+    this.#idle = this.#idle.slice(ended.length);
+    await Promise.all(ended.map(({ connection }) => connection.end()));
+  }
+
+  /** Destroys the connections that were created before `time`. Their statements throw `Unanswered`. */
+  dropOlderThan(time: number): void {
+    for (const connection of [...this.#busy, ...this.#idle.map((idle) => idle.connection)]) {
+      if (connection.createdAt <= time) connection.destroy(new Error('the connection was interrupted'));
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#stopTimer();
+    for (const connection of this.#busy) connection.destroy(new Error('the store is closed'));
+    await this.#endIdle(Number.POSITIVE_INFINITY);
+  }
+}

@@ -1,0 +1,132 @@
+/** Connects to PostgreSQL at the start of a server, checks the database, and explains why it cannot be used. */
+import { randomUUID } from 'node:crypto';
+import type { Clock } from '../../../clock.ts';
+import { RaftError } from '../../../errors.ts';
+import { type Advise, messageOf } from '../../hosting/server-settings.ts';
+import { Unanswered } from '../leases/fenced-tables.ts';
+import { LeasedStore } from '../leases/leased-store.ts';
+import { problemLog, type ServerLog } from '../../names/problem-log.ts';
+import { codeOf, Connection, Silence } from './connection.ts';
+import type { Connections } from './connections.ts';
+import type { PostgresOption } from './postgres-option.ts';
+import { PostgresTables } from './postgres-tables.ts';
+import { prepareSchema, privilegeAdvice, schemaVersion } from './schema.ts';
+
+export interface PostgresInit {
+  readonly clock: Clock;
+  readonly log: ServerLog;
+  /** Whether to fail, instead of creating a server, if the database has none. Default: false. */
+  readonly mustExist?: boolean;
+}
+
+const oldestVersion = 12;
+/** How often the settings that affect durability are checked again. */
+const recheckMs = 60_000;
+
+/**
+ * Returns the host, port and database that a pool connects to, without credentials.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function targetOf({ pool }: PostgresOption, clock: Clock): string {
+  try {
+    return new Connection(pool, clock).target;
+  } catch (error) {
+    // The error is not passed on as the cause, because it can contain the URL.
+    const reason = codeOf(error) === 'ENOENT' ? messageOf(error) : 'percent-encode special characters in the password';
+    throw new RaftError('INVALID_ARGUMENT', `the PostgreSQL connection string is invalid: ${reason}`);
+  }
+}
+
+/** Converts the error of a statement that is not repeated to one that says what to do. */
+export function explain(error: unknown, target: string, schema: string): RaftError {
+  if (error instanceof RaftError) return error;
+  const cause = error instanceof Unanswered ? (error.cause ?? error) : error;
+  const [code, message] = [codeOf(cause), messageOf(error)];
+  const failed = (as: RaftError['code'], advice: string): RaftError =>
+    new RaftError(as, `cannot use PostgreSQL at ${target}: ${message}. ${advice}`, { cause });
+  if (code.startsWith('28') || /password|SASL/.test(message)) {
+    return failed('NOT_ALLOWED', 'Check the user, the password and pg_hba.conf');
+  }
+  if (code === '3D000') return failed('INVALID_ARGUMENT', 'Create the database, or correct its name');
+  if (code === '42501') return failed('NOT_ALLOWED', privilegeAdvice(schema));
+  if (cause instanceof Silence) {
+    return failed(
+      'STORAGE_FAILED',
+      'Check the host, the port and the firewall, and that any synchronous standby is up',
+    );
+  }
+  if (/SSL|TLS|certificate/i.test(message)) return failed('STORAGE_FAILED', 'Check `sslmode` and the certificates');
+  const isUnreachable = error instanceof Unanswered && !/^\d/.test(code);
+  return failed('STORAGE_FAILED', isUnreachable ? 'Check the host and port, and that it is running' : 'See its log');
+}
+
+async function checkPrimary(sql: Connections, target: string): Promise<void> {
+  const [[version, isStandby, readOnly] = []] = await sql.query(
+    `SELECT current_setting('server_version'), pg_is_in_recovery()::text, current_setting('transaction_read_only')`,
+  );
+  if (Number.parseInt(version ?? '', 10) < oldestVersion) {
+    throw new RaftError(
+      'NOT_SUPPORTED',
+      `PostgreSQL at ${target} has version ${version}: use ${oldestVersion} or newer`,
+    );
+  }
+  if (readOnly !== 'on') return;
+  const problem = isStandby === 'true' ? 'a read-only standby: connect to the primary' : 'read-only for this role';
+  throw new RaftError('INVALID_ARGUMENT', `PostgreSQL at ${target} is ${problem}`);
+}
+
+/** Warns of settings with which the database can lose acknowledged commands. It needs no special privileges. */
+async function checkDurability(sql: Connections, advise: Advise): Promise<void> {
+  const [[fsync, synchronous, hasStandbys] = []] = await sql.query(
+    `SELECT current_setting('fsync'), current_setting('synchronous_standby_names'), (
+       EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary) OR
+       EXISTS (SELECT FROM pg_stat_replication WHERE application_name <> 'pg_basebackup'
+         AND pid NOT IN (SELECT active_pid FROM pg_replication_slots WHERE active_pid IS NOT NULL))
+     )::text`,
+  );
+  const unsynced = 'PostgreSQL runs with fsync off, so a power failure can lose acknowledged commands: turn it on';
+  const asynchronous =
+    'all standbys of PostgreSQL are asynchronous, so promoting one can lose acknowledged commands: set ' +
+    'synchronous_standby_names, and promote only synchronous standbys';
+  advise('fsync', fsync === 'off' ? unsynced : null);
+  advise('standbys', hasStandbys === 'true' && synchronous === '' ? asynchronous : null);
+}
+
+/**
+ * Connects, and creates or migrates the schema. Fails at the first error, instead of waiting for the database.
+ * @throws RaftError INVALID_ARGUMENT, NOT_ALLOWED, NOT_SUPPORTED, STORAGE_FAILED
+ */
+export async function openTables(option: PostgresOption, init: PostgresInit): Promise<PostgresTables> {
+  const [{ schema }, { clock, log, mustExist = false }] = [option, init];
+  const target = targetOf(option, clock);
+  const tables = new PostgresTables(option, clock);
+  const { sql } = tables;
+  const advise = problemLog(log, '');
+  try {
+    await checkPrimary(sql, target);
+    if (mustExist && (((await schemaVersion(sql, schema)) ?? 0) === 0 || (await tables.serverKey(null)) === null)) {
+      throw new RaftError(
+        'INVALID_ARGUMENT',
+        `no server has used the schema "${schema}" at ${target}: start one first`,
+      );
+    }
+    await prepareSchema(sql, schema);
+    await checkDurability(sql, advise);
+  } catch (error) {
+    await tables.close();
+    throw explain(error, target, schema);
+  }
+  tables.onClose = clock.every(recheckMs, () => void checkDurability(sql, advise).catch(() => undefined));
+  return tables;
+}
+
+/** Opens the store of a server. See `openTables`. */
+export async function openPostgres(option: PostgresOption, init: PostgresInit): Promise<LeasedStore> {
+  const { clock, log } = init;
+  const tables = await openTables(option, init);
+  try {
+    return await LeasedStore.open({ tables, clock, log, randomId: randomUUID, address: option.address });
+  } catch (error) {
+    throw explain(error, targetOf(option, clock), option.schema);
+  }
+}

@@ -1,0 +1,218 @@
+/** `FencedTables` in PostgreSQL. Each step is one statement, so a process that freezes holds no lock. */
+import type { Clock } from '../../../clock.ts';
+import { RaftError } from '../../../errors.ts';
+import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
+import type { GroupId } from '../../../ids.ts';
+import { entryPrefix, type IndexEntry } from '../../hosting/group-index.ts';
+import { noteKey } from '../../../storage/leveldb-records.ts';
+import {
+  type Beat,
+  type Change,
+  type Claimed,
+  type Fence,
+  type FencedTables,
+  type FoundRecord,
+  gapMs,
+  leaseMs,
+  type Reading,
+  type RecordQuery,
+  Unanswered,
+  unreachableLeaseMs,
+} from '../leases/fenced-tables.ts';
+import { afterAllKeys } from '../leases/record-cache.ts';
+import type { CatalogEntry, RemoteOwner } from '../../names/name-store.ts';
+import { internalsOf, type Row } from './connection.ts';
+import { Connections } from './connections.ts';
+import { prefixOf } from './migrations.ts';
+import type { PostgresOption } from './postgres-option.ts';
+
+const maxConnections = 10;
+const maxInteger = 2 ** 31 - 1;
+const entryKey = noteKey(entryPrefix);
+
+const entryIn = (value: Uint8Array): IndexEntry => JSON.parse(new TextDecoder().decode(value)) as IndexEntry;
+/** Returns an owner as it is stored in the catalog. No owner is the empty string. */
+const ownerText = (owner: string | null): string => owner ?? '';
+const ignore = (): void => undefined;
+
+function recordIn([key, bytes, value]: Row): FoundRecord {
+  return {
+    key: key ?? '',
+    bytes: Number(bytes),
+    value: typeof value === 'string' ? Buffer.from(value, 'base64') : null,
+  };
+}
+
+/** Returns the arguments of `flotilla_read` after the name. */
+function readArguments(query: RecordQuery | null): unknown[] {
+  if (query === null) return [null, null, null, false, null, null];
+  const [{ select }, maxBytes] = [query, Math.min(query.maxValueBytes, maxInteger)];
+  if ('keys' in select) return [select.keys, null, null, false, null, maxBytes];
+  const { gte = '', lt = afterAllKeys, lte, reverse = false, limit = null } = select;
+  return [null, gte, lte === undefined ? lt : `${lte}\x01`, reverse, limit, maxBytes];
+}
+
+export class PostgresTables implements FencedTables {
+  /** The connections for everything but the lease. */
+  readonly sql: Connections;
+  readonly #lease: Connections;
+  readonly #option: PostgresOption;
+  readonly #clock: Clock;
+  readonly #prefix: string;
+  /** When the first heartbeat failed since the last that succeeded. */
+  #interruptedAt: number | null = null;
+  /** Called when the tables are closed. */
+  onClose: () => void = ignore;
+
+  constructor(option: PostgresOption, clock: Clock) {
+    const pool = internalsOf(option.pool);
+    const size = Math.max(1, Math.min(pool.options.max ?? maxConnections, maxConnections));
+    this.sql = new Connections(option.pool, clock, { size, silentMs: 5000, maxSilentMs: 320_000 });
+    // A hung heartbeat is replaced before the lease expires.
+    this.#lease = new Connections(option.pool, clock, { size: 1, silentMs: leaseMs / 2, maxSilentMs: leaseMs });
+    this.#option = option;
+    this.#clock = clock;
+    this.#prefix = prefixOf(option.schema);
+    // Without a listener, a restart of the database ends the process if the application's pool has an idle connection.
+    pool.on('error', ignore);
+  }
+
+  get localHost(): string | null {
+    return this.#lease.localHost;
+  }
+
+  async serverKey(first: ServerKey | null): Promise<ServerKey | null> {
+    const f = this.#prefix;
+    const [row] = await (first === null
+      ? this.sql.query(`SELECT key, is_moving::text FROM ${f}server`)
+      : this.sql.query(
+          `INSERT INTO ${f}server AS s (key) SELECT $1 FROM ${f}commit_durably()
+           ON CONFLICT (id) DO UPDATE SET key = s.key RETURNING key, is_moving::text`,
+          [JSON.stringify(first)],
+        ));
+    if (row?.[1] !== 'true') return JSON.parse(row?.[0] ?? 'null') as ServerKey | null;
+    throw new RaftError(
+      'STORAGE_IN_USE',
+      'a data directory is being moved to this database: wait for `flotilla serve --move-to`, or run it again',
+    );
+  }
+
+  async beat(process: string, address: string | null): Promise<Beat> {
+    const text = `SELECT * FROM ${this.#prefix}beat($1, $2, ${gapMs}, ${leaseMs})`;
+    const [row] = await this.#lease.query(text, [process, address]).catch((error: unknown) => {
+      this.#interruptedAt ??= this.#clock.now();
+      throw error;
+    });
+    // The database is back. Connections from before may be dead without either end having noticed.
+    if (this.#interruptedAt !== null) this.sql.dropOlderThan(this.#interruptedAt);
+    this.#interruptedAt = null;
+    const alive = JSON.parse(row?.[0] ?? '[]') as RemoteOwner[];
+    return { alive, names: Number(row?.[1]), writes: Number(row?.[2]) };
+  }
+
+  async leave(process: string): Promise<void> {
+    await this.#lease.query(`DELETE FROM ${this.#prefix}processes WHERE id = $1`, [process]);
+  }
+
+  async claim({ name, token }: Fence, process: string, silentMs: number): Promise<Claimed | RemoteOwner> {
+    const text = `SELECT * FROM ${this.#prefix}claim($1, $2, $3, ${gapMs}, $4, ${unreachableLeaseMs})`;
+    const [row] = await this.sql.query(text, [name, token, process, silentMs]);
+    if (row === undefined) throw new Unanswered('the heartbeat of this process is late');
+    const [owner = null, address = null, writes, isActive] = row;
+    return owner === null ? { writes: Number(writes), isActive: isActive === 'true' } : { process: owner, address };
+  }
+
+  /** The condition that the process `p` is alive, as seen by the process `$1`. */
+  get #isAlive(): string {
+    return `${this.#prefix}silence(p.beat_at, $1, ${gapMs}) < ${leaseMs}`;
+  }
+
+  async ownerOf(name: string, process: string): Promise<RemoteOwner | null> {
+    const f = this.#prefix;
+    const [row] = await this.sql.query(
+      `SELECT p.id::text, p.address FROM ${f}names n JOIN ${f}processes p ON p.id = n.process
+       WHERE n.name = $2 AND p.id <> $1 AND ${this.#isAlive}`,
+      [process, name],
+    );
+    return row === undefined ? null : { process: row[0] ?? '', address: row[1] ?? null };
+  }
+
+  async claimsOf(process: string): Promise<readonly (Fence & { readonly writes: number })[]> {
+    const text = `SELECT name, token::text, writes::text FROM ${this.#prefix}names WHERE process = $1`;
+    const rows = await this.sql.query(text, [process]);
+    return rows.map(([name, token, writes]) => ({ name: name ?? '', token: token ?? '', writes: Number(writes) }));
+  }
+
+  /** Also updates the catalog of groups, for the operations on index entries. */
+  async write({ name, token }: Fence, number: number, { operations, isActive }: Change): Promise<boolean> {
+    const [keys, groups]: [string[], string[]] = [[], []];
+    const [starts, lengths]: [number[], (number | null)[]] = [[], []];
+    const [values, owners]: [Uint8Array[], (string | null)[]] = [[], []];
+    let bytes = 0;
+    for (const operation of operations) {
+      const [{ key }, value] = [operation, operation.type === 'put' ? operation.value : null];
+      keys.push(key);
+      starts.push(bytes);
+      lengths.push(value?.byteLength ?? null);
+      if (value !== null) values.push(value);
+      bytes += value?.byteLength ?? 0;
+      if (!key.startsWith(entryKey)) continue;
+      groups.push(key.slice(entryKey.length));
+      owners.push(value && ownerText(entryIn(value).owner));
+    }
+    const text = `SELECT ${this.#prefix}write($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)::text`;
+    const records = [keys, starts, lengths, Buffer.concat(values, bytes)];
+    const [row] = await this.sql.query(text, [name, token, number, isActive ?? null, ...records, groups, owners]);
+    return row?.[0] === 'true';
+  }
+
+  async read(name: string, query: RecordQuery | null): Promise<Reading> {
+    const text = `SELECT * FROM ${this.#prefix}read($1, $2, $3, $4, $5, $6, $7)`;
+    const [fence, ...rows] = await this.sql.query(text, [name, ...readArguments(query)]);
+    return { token: fence?.[0] ?? null, writes: Number(fence?.[1] ?? -1), records: rows.map(recordIn) };
+  }
+
+  async release({ name, token }: Fence, how: 'keep' | 'discard'): Promise<void> {
+    const f = this.#prefix;
+    const keep = `UPDATE ${f}names SET process = NULL, token = NULL WHERE name = $1 AND token = $2`;
+    await this.sql.query(how === 'keep' ? keep : `SELECT ${f}discard($1, $2)::text`, [name, token]);
+  }
+
+  async activeNames(process: string): Promise<readonly string[]> {
+    const f = this.#prefix;
+    const rows = await this.sql.query(
+      `SELECT name FROM ${f}names WHERE is_active
+       AND (process IS NULL OR process <> ALL (ARRAY(SELECT p.id FROM ${f}processes p WHERE ${this.#isAlive})))`,
+      [process],
+    );
+    return rows.map(([name]) => name ?? '');
+  }
+
+  async listGroups(): Promise<readonly CatalogEntry[]> {
+    const f = this.#prefix;
+    const rows = await this.sql.query(
+      `SELECT g.name, g.id, encode(r.value, 'base64')
+       FROM ${f}groups g JOIN ${f}records r ON r.name = g.name AND r.key = $1 || g.id`,
+      [entryKey],
+    );
+    return rows.map(([name, group, entry]) => ({
+      name: name ?? '',
+      group: group as GroupId,
+      ...entryIn(Buffer.from(entry ?? '', 'base64')),
+    }));
+  }
+
+  async countGroups(owner?: string | null): Promise<number> {
+    const text = `SELECT count(*)::text FROM ${this.#prefix}groups`;
+    const [row] = await (owner === undefined
+      ? this.sql.query(text)
+      : this.sql.query(`${text} WHERE owner = $1`, [ownerText(owner)]));
+    return Number(row?.[0]);
+  }
+
+  async close(): Promise<void> {
+    this.onClose();
+    await Promise.all([this.sql.close(), this.#lease.close()]);
+    internalsOf(this.#option.pool).off('error', ignore);
+  }
+}
