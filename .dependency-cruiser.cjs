@@ -243,7 +243,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|cli/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|server/|cli/|storage/key-value/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -253,10 +253,13 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^(src|toolkit)/',
-        pathNot: '^(src/(node/|server/|cli/|storage/level)|toolkit/server-simulation/)',
+        pathNot: '^(src/(node/|server/|cli/|storage/key-value/level)|toolkit/server-simulation/)',
       },
       // A custom key-value store has the same record format, whose files import no package.
-      to: { path: '^src/storage/level', pathNot: '^src/storage/leveldb-(base|connection|records)\\.ts$' },
+      to: {
+        path: '^src/storage/key-value/level',
+        pathNot: '^src/storage/key-value/leveldb-(base|connection|records)\\.ts$',
+      },
     },
     {
       name: 'signaling-server-knows-nothing-of-raft',

@@ -4,8 +4,8 @@ import { Table } from '../src/encoding/immutable-sorted-map.ts';
 import { encodeCommand } from '../src/machine/log-command.ts';
 import { type Applied, defineMachine } from '../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.ts';
-import { OptimisticState } from '../src/member/optimistic-state.ts';
-import type { ProposalHandle } from '../src/member/proposal.ts';
+import { OptimisticState } from '../src/member/commands/optimistic-state.ts';
+import type { ProposalHandle } from '../src/member/commands/proposal.ts';
 import { type Measure, timed } from './measure.ts';
 
 const keys = 10_000;

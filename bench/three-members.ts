@@ -8,10 +8,10 @@ import { type HostSigner, hostSigner, makeIdentity } from '../src/identity/host-
 import { memberId } from '../src/ids.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { Member } from '../src/member/member.ts';
-import { newProposals } from '../src/member/proposals.ts';
+import { newProposals } from '../src/member/commands/proposals.ts';
 import type { PeopleInit } from '../src/features/access-control/signed-commands.ts';
 import { PeopleTable } from '../src/features/access-control/people-table.ts';
-import type { ProposalOutcome } from '../src/member/proposal.ts';
+import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
 import type { MemberMessage } from '../src/transport/messages.ts';

@@ -3,5 +3,5 @@
  * page without a bundler thus has one copy of each class, such as `RaftError`.
  */
 export * from './index.ts';
-export * from './storage/custom/index.ts';
+export * from './storage/key-value/index.ts';
 export * from './transport/custom/index.ts';

@@ -1,7 +1,7 @@
 /** The page of `npm run bench -- storage`: our store, and plain IndexedDB as a baseline. */
 import type { Entry } from '../../src/core/types.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import type { Storage } from '../../src/storage/storage.ts';
 import { founding, Store } from '../../toolkit/testing/acceptance.ts';
 import { openBare, transact } from './bare-database.ts';

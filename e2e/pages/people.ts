@@ -12,7 +12,7 @@ import {
   type SessionId,
   signedMarker,
 } from '../../src/machine/log-command.ts';
-import { type ProposalBatch, ProposalQueue } from '../../src/member/proposal-queue.ts';
+import { type ProposalBatch, ProposalQueue } from '../../src/member/commands/proposal-queue.ts';
 import { deviceOf } from '../../src/features/access-control/operations.ts';
 import { game, page } from '../people.ts';
 

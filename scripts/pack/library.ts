@@ -34,6 +34,7 @@ function isExternal(id: string): boolean {
 const sources: Readonly<Record<string, string>> = {
   'src/node/cli': 'src/cli/cli.ts',
   'src/edge/index': 'src/server/edge/index.ts',
+  'src/storage/custom/index': 'src/storage/key-value/index.ts',
 };
 
 /** Returns the source file of each entry, by its path in `libraryFolder` without the extension. */

@@ -6,7 +6,7 @@ import { BackupFolder } from '../server/hosting/backup/backup-folder.ts';
 import { checkBackupFolder, type RestoreResult } from '../server/hosting/backup/restore.ts';
 import type { ServerSettings } from '../server/hosting/server-settings.ts';
 import { requirePackages } from '../optional-package.ts';
-import { LevelDatabase } from '../storage/leveldb.ts';
+import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import { backedUpNames, locateBackupFolder } from '../server/names/backup-layout.ts';
 import { OwnerRouter } from '../server/cluster/owner-router.ts';
 import { DirectoryStore } from '../server/stores/directory-store.ts';

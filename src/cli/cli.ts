@@ -18,7 +18,7 @@ import { addTimingFlags } from './timing-flags.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { isGroupId } from '../ids.ts';
 import { inspectStore, type StoreReport } from '../storage/inspection.ts';
-import { LevelDatabase } from '../storage/leveldb.ts';
+import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import { type RestoreAs, restoreKinds, restoreStore } from '../storage/restore-backup.ts';
 import { BackupFile } from '../storage/read-backup.ts';
 

@@ -5,7 +5,7 @@ import { InvalidArgumentError } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { RaftError } from '../errors.ts';
 import type { LogFields, Logger } from '../host/logger.ts';
-import { LevelDatabase } from '../storage/leveldb.ts';
+import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import type { AlwaysOn } from './always-on.ts';
 import { prometheusContentType, prometheusText } from '../node/prometheus.ts';
 

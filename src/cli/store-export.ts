@@ -3,7 +3,7 @@ import { createWriteStream, renameSync, rmSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { GroupId } from '../ids.ts';
-import type { LevelDatabase } from '../storage/leveldb.ts';
+import type { LevelDatabase } from '../storage/key-value/leveldb.ts';
 
 /**
  * Exports a group to `file`. A regular file is replaced only when the export is complete. Other targets, such as

@@ -1,7 +1,7 @@
 /**
  * The placeholder machine of a log-only member, which runs without the application's code. Such a member tracks only
  * what all machines share: sessions, time and version. It can vote, lead and store the log, but it has no application
- * state. It cannot write snapshots, so it fetches them from other members (`member/snapshot-copier.ts`).
+ * state. It cannot write snapshots, so it fetches them from other members (`member/snapshots/snapshot-copier.ts`).
  */
 import type { MachineDefinition, MachineInstance } from './machine.ts';
 import { anyVersion } from './log-command.ts';

@@ -11,9 +11,9 @@ import { type Entry, entryBytes, type Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { AppliedCommand, CommittedCommand } from '../machine/committed-command.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { CommandHistory, type HistoryLimits } from './command-history.ts';
+import { CommandHistory, type HistoryLimits } from './commands/command-history.ts';
 import type { MemberMeter } from './member-metrics.ts';
-import type { Proposals } from './proposals.ts';
+import type { Proposals } from './commands/proposals.ts';
 import type { CommandSigning } from './member-policy.ts';
 
 /**

@@ -4,7 +4,7 @@
 import type { Clock } from '../clock.ts';
 import type { Write } from '../core/effects.ts';
 import type { HardState, Index, NodeId, Term } from '../core/types.ts';
-import type { ProposalOutcome, ProposalTimes } from './proposal.ts';
+import type { ProposalOutcome, ProposalTimes } from './commands/proposal.ts';
 
 /** A member's metrics since it was opened, as plain data. */
 export interface MemberMetrics {

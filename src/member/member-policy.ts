@@ -11,8 +11,8 @@ import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/co
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { type LinkPolicy, openLinkPolicy } from './link-policy.ts';
 import type { PeerReports } from './peer-reports.ts';
-import type { ProposalBatch } from './proposal-queue.ts';
-import type { KnownMember } from './voter-policy.ts';
+import type { ProposalBatch } from './commands/proposal-queue.ts';
+import type { KnownMember } from './membership/voter-policy.ts';
 
 /** The policy of one member. An instance must not be shared, because `commands` holds replicated state. */
 export interface MemberPolicy {

@@ -6,11 +6,11 @@ import type { RaftError } from '../errors.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { Durability, Storage } from '../storage/storage.ts';
 import type { Applier } from './applier.ts';
-import type { Autopilot, AutopilotStatus } from './autopilot.ts';
-import type { CommandVersions } from './command-versions.ts';
+import type { Autopilot, AutopilotStatus } from './membership/autopilot.ts';
+import type { CommandVersions } from './commands/command-versions.ts';
 import type { PeerReports, PeerStatus } from './peer-reports.ts';
-import type { Proposals } from './proposals.ts';
-import type { Snapshots } from './snapshots.ts';
+import type { Proposals } from './commands/proposals.ts';
+import type { Snapshots } from './snapshots/snapshots.ts';
 
 type ReplicaStatus = Pick<
   RaftStatus,

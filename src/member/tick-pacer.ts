@@ -9,7 +9,7 @@ import { isPair } from '../core/two-voters.ts';
 import type { Applier } from './applier.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import type { PeerServices } from './peer-services.ts';
-import type { Proposals } from './proposals.ts';
+import type { Proposals } from './commands/proposals.ts';
 import { Ticker } from './ticker.ts';
 
 export interface TickPacerDeps extends PeerDeps {

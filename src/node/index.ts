@@ -38,7 +38,7 @@ import { checkReachable } from './without-webrtc.ts';
 export type { Cause } from '../group/cause.ts';
 export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
-export { LevelDatabase, type LevelOptions } from '../storage/leveldb.ts';
+export { LevelDatabase, type LevelOptions } from '../storage/key-value/leveldb.ts';
 export type { RestoreAs };
 export type { NodeHostListener } from './node-host.ts';
 export type { LogFields, Logger } from '../host/logger.ts';

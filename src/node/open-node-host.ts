@@ -18,7 +18,7 @@ import { type Logger, validateLogger } from '../host/logger.ts';
 import type { OpenGroupInfo } from '../host/open-group-list.ts';
 import { makeIdentity } from '../identity/host-keys.ts';
 import type { Database } from '../storage/database.ts';
-import { LevelDatabase } from '../storage/leveldb.ts';
+import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { validateTransport } from '../transport/transport-option.ts';

@@ -1,7 +1,7 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
 import { messageOf, type SuggestCommand } from './hosting/server-settings.ts';
 import { requirePackages } from '../optional-package.ts';
-import { LevelDatabase } from '../storage/leveldb.ts';
+import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import { canListenForAdmin, listenForAdmin } from './node/admin-socket.ts';
 import { DirectoryStore } from './stores/directory-store.ts';
 import type { FlotillaServer } from './flotilla-server.ts';

@@ -183,7 +183,7 @@ export interface Report extends MemberReport, Route {
   readonly wallTime: number;
 }
 
-/** Requests the next chunk of another member's latest snapshot. See `member/snapshot-copier.ts`. */
+/** Requests the next chunk of another member's latest snapshot. See `member/snapshots/snapshot-copier.ts`. */
 export interface CopySnapshot extends Route {
   readonly kind: 'CopySnapshot';
   /** The requester only wants a snapshot whose index is greater than this. */
@@ -200,7 +200,7 @@ export interface SnapshotCopy extends Route {
   readonly data: Uint8Array;
 }
 
-/** Identifies the state that a digest covers. See `member/state-comparison.ts`. */
+/** Identifies the state that a digest covers. See `member/snapshots/state-comparison.ts`. */
 interface DigestAt {
   /** The index of the last entry applied to the state. */
   readonly index: Index;

@@ -7,7 +7,7 @@ import {
   type Database,
   type DatabaseOptions,
   openDatabase,
-} from '../../src/storage/custom/index.ts';
+} from '../../src/storage/key-value/index.ts';
 import { connect, linkKinds, newTransport } from '../transport/custom/wires.ts';
 import { judgeCall } from './hostile.ts';
 import { list, type List } from '../host/tabs.ts';

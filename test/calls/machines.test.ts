@@ -4,7 +4,7 @@ import type { NodeId } from '../../src/core/types.ts';
 import type { ReducerMachine } from '../../src/machine/reducer.ts';
 import * as machines from '../../src/machines/index.ts';
 import * as simulation from '../../toolkit/simulation/index.ts';
-import { createMemoryStore } from '../../src/storage/custom/index.ts';
+import { createMemoryStore } from '../../src/storage/key-value/index.ts';
 import * as testing from '../../toolkit/testing/index.ts';
 import { type Call, callsOf, failing, judgeCall } from './hostile.ts';
 

@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
 import * as flotilla from '../../src/index.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import { sayings } from '../host/people.ts';
 import { openPage } from './page.ts';
 

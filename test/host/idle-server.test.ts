@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
-import { Autopilot } from '../../src/member/autopilot.ts';
+import { Autopilot } from '../../src/member/membership/autopilot.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
 

@@ -5,7 +5,7 @@ import { cloneRules } from '../../src/identity/cloned-store.ts';
 import { restoreMember } from '../../src/host/public-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import { inspectDatabase } from '../../src/storage/inspection.ts';
 import { exportGroup } from '../../src/storage/write-backup.ts';
 import { list, type List, Tabs } from './tabs.ts';

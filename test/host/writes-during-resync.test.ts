@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { CloneDetection } from '../../src/features/recovery/clone-detection.ts';
 import type { Host } from '../../src/host/host.ts';
 import { ReplicaSwitch } from '../../src/host/replica-switch.ts';
-import { Proposals } from '../../src/member/proposals.ts';
+import { Proposals } from '../../src/member/commands/proposals.ts';
 import { storeOf } from '../../src/storage/database.ts';
 import { TestBrowser } from './browser.ts';
 import { list, type List, signalingUrl, Tabs } from './tabs.ts';

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { AppliedCommand } from '../../src/machine/committed-command.ts';
-import { CommandHistory } from '../../src/member/command-history.ts';
+import { CommandHistory } from '../../src/member/commands/command-history.ts';
 
 const command = (index: number, bytes = 1): AppliedCommand => ({
   entry: { index, term: 1, kind: 'command', data: new Uint8Array(bytes) },

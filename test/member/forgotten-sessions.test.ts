@@ -6,8 +6,8 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import type { SessionLookup } from '../../src/machine/replicated-machine.ts';
 import { defaultSessionLimits } from '../../src/machine/sessions.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
-import type { ProposalOutcome } from '../../src/member/proposal.ts';
-import { Proposals } from '../../src/member/proposals.ts';
+import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
+import { Proposals } from '../../src/member/commands/proposals.ts';
 import { World } from './world.ts';
 
 const list = defineMachine({

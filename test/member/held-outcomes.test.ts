@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { encodePayload } from '../../src/machine/log-command.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
-import type { ProposalOutcome } from '../../src/member/proposal.ts';
-import { newProposals } from '../../src/member/proposals.ts';
+import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
+import { newProposals } from '../../src/member/commands/proposals.ts';
 
 /** Returns a queue whose one command turned out to be applied at index 7 when a snapshot was restored. */
 function recovered() {

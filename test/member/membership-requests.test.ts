@@ -5,7 +5,10 @@ import { seededRandom } from '../../src/core/random.ts';
 import type { Configuration, Index, NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../src/member/member-options.ts';
-import { type CancelMembershipRequest, type MembershipOutcome } from '../../src/member/membership-requests.ts';
+import {
+  type CancelMembershipRequest,
+  type MembershipOutcome,
+} from '../../src/member/membership/membership-requests.ts';
 import type { MemberMessage, MembershipRequest } from '../../src/transport/messages.ts';
 import { World } from './world.ts';
 

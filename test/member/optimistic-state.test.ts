@@ -7,8 +7,8 @@ import type { Index, NodeId } from '../../src/core/types.ts';
 import { encodeCommand } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { OptimisticState } from '../../src/member/optimistic-state.ts';
-import type { ProposalHandle } from '../../src/member/proposal.ts';
+import { OptimisticState } from '../../src/member/commands/optimistic-state.ts';
+import type { ProposalHandle } from '../../src/member/commands/proposal.ts';
 import { commandEntry } from '../machine/log.ts';
 
 let applied = 0;

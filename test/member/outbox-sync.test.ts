@@ -4,11 +4,11 @@ import { type Random, seededRandom } from '../../src/core/random.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { SessionId } from '../../src/machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../../src/machine/replicated-machine.ts';
-import { Outbox } from '../../src/member/outbox.ts';
+import { Outbox } from '../../src/member/commands/outbox.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
-import type { ProposalOutcome } from '../../src/member/proposal.ts';
-import type { ProposalBatch } from '../../src/member/proposal-queue.ts';
-import { Proposals } from '../../src/member/proposals.ts';
+import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
+import type { ProposalBatch } from '../../src/member/commands/proposal-queue.ts';
+import { Proposals } from '../../src/member/commands/proposals.ts';
 import type { OutboxChange } from '../../src/storage/storage.ts';
 import { MemoryOutbox } from '../../toolkit/world/memory-disk.ts';
 

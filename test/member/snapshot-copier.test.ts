@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Entry, NodeId, Snapshot } from '../../src/core/types.ts';
-import { SnapshotCopier, type SnapshotCopierInit } from '../../src/member/snapshot-copier.ts';
+import { SnapshotCopier, type SnapshotCopierInit } from '../../src/member/snapshots/snapshot-copier.ts';
 
 const [server, page] = ['server', 'page'] as [NodeId, NodeId];
 const configuration = bootstrapConfiguration([server]);

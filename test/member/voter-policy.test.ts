@@ -9,7 +9,7 @@ import {
   nextVoterChange,
   type VoterDecision,
   votersToSpare,
-} from '../../src/member/voter-policy.ts';
+} from '../../src/member/membership/voter-policy.ts';
 
 const policy: VoterPolicy = { ...defaultVoterPolicy, votersOfTwo: 2, vanishedMs: 10_000 };
 

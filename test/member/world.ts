@@ -8,7 +8,7 @@ import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { MemberOptions } from '../../src/member/member-options.ts';
-import type { ProposalOutcome } from '../../src/member/proposal.ts';
+import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
 import type { PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { highWaterBytes } from '../../src/transport/link.ts';

@@ -1,7 +1,7 @@
 /** The optional controls work together, through the public API, in real time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createGroup, joinGroup, type Logger } from '../../src/node/index.ts';
-import { createMemoryStore, type KeyValueStore, openDatabase } from '../../src/storage/custom/index.ts';
+import { createMemoryStore, type KeyValueStore, openDatabase } from '../../src/storage/key-value/index.ts';
 import { createTransport, type CustomTransport } from '../../src/transport/custom/index.ts';
 import { bytes, LedgerFile, ledgerOn, text } from '../features/persistent-machine/ledger.ts';
 import { numbered } from '../features/persistent-machine/members.ts';

@@ -8,7 +8,7 @@ import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import type { GroupId, PersonId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { groupKey } from '../../src/storage/leveldb-records.ts';
+import { groupKey } from '../../src/storage/key-value/leveldb-records.ts';
 import { copyBackups } from '../backup-copy.ts';
 import { type Said, sayings, type Sayings } from '../host/people.ts';
 import { list } from '../host/tabs.ts';

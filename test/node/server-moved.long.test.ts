@@ -8,7 +8,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { joinGroup } from '../../src/node/index.ts';
 import { type RunningServer, startServer } from '../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { defaultSettings, temporaryFolder } from './serve/fixture.ts';
 import { visitor } from './server-process.ts';
 

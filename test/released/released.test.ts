@@ -18,9 +18,9 @@ import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { SectionReader } from '../../src/machine/snapshot-stream.ts';
 import type { Database } from '../../src/storage/database.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
-import { LevelConnection } from '../../src/storage/leveldb-connection.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
+import { LevelConnection } from '../../src/storage/key-value/leveldb-connection.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { BackupFile } from '../../src/storage/read-backup.ts';
 import { decodeFrame, decodeLinkFrame, isLinkFrame } from '../../src/transport/wire/frame-codec.ts';
 import { formatRecord, parseRecords } from '../../toolkit/devtools/index.ts';

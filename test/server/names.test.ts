@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { signalingOf } from '../../src/identity/invite.ts';
 import { folderOfName } from '../../src/server/names/names.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { list } from '../host/tabs.ts';
 import { visitor } from '../node/server-process.ts';
 import { createInPage, metric, mount, polling } from './mounted.ts';

@@ -6,7 +6,7 @@ import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { hostIdOf, makeIdentity } from '../../src/identity/host-keys.ts';
 import { isHostId } from '../../src/ids.ts';
 import type { Database } from '../../src/storage/database.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { codeOf, founding, range, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup, record } from './fixtures.ts';

@@ -10,8 +10,8 @@ import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupKeys, GroupSecret, InviteKey } from '../../src/identity/stored-keys.ts';
 import { sessionId } from '../../src/machine/log-command.ts';
 import type { Database, GroupRecord, Sighting } from '../../src/storage/database.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { group, otherGroup, record } from './fixtures.ts';
 

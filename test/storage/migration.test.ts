@@ -11,10 +11,10 @@ import { openDB } from 'idb';
 import { describe, expect, test } from 'vitest';
 import type { PersistentState } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
-import { IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
-import { IndexedDbRecords } from '../../src/storage/indexeddb-records.ts';
-import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { IndexedDbConnection } from '../../src/storage/indexeddb/indexeddb-connection.ts';
+import { IndexedDbRecords } from '../../src/storage/indexeddb/indexeddb-records.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { migrate, type MigrationSteps, migrationSteps } from '../../src/storage/migration.ts';
 import {
   addChecksums,

@@ -2,8 +2,8 @@
 import 'fake-indexeddb/auto';
 import { describe, test } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
-import { IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
-import { IndexedDbRecords } from '../../src/storage/indexeddb-records.ts';
+import { IndexedDbConnection } from '../../src/storage/indexeddb/indexeddb-connection.ts';
+import { IndexedDbRecords } from '../../src/storage/indexeddb/indexeddb-records.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { storageAcceptance } from '../../toolkit/testing/storage-acceptance.ts';
 import { faultyHarness, group, otherGroup, record } from './fixtures.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { crc32c } from '../../src/encoding/crc32c.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { entry, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup, record } from './fixtures.ts';
 

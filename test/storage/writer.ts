@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import type { NodeId } from '../../src/core/types.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { founding, range, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup } from './fixtures.ts';
 

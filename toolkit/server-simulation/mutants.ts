@@ -38,7 +38,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'shutdown',
     edits: [
       {
-        file: 'src/storage/leveldb-connection.ts',
+        file: 'src/storage/key-value/leveldb-connection.ts',
         right: 'level.batch(operations, { sync })',
         wrong: 'level.batch(operations, { sync: false })',
       },
@@ -194,7 +194,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'builds',
     edits: [
       {
-        file: 'src/member/snapshots.ts',
+        file: 'src/member/snapshots/snapshots.ts',
         right: 'take: () => this.take(),',
         wrong: 'take: () => init.machine.hasState && this.take(),',
       },
@@ -221,7 +221,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'outbox',
     edits: [
       {
-        file: 'src/member/outbox.ts',
+        file: 'src/member/commands/outbox.ts',
         right: 'this.restored = storage.outbox;',
         wrong: 'this.restored = { placement: null, commands: [] };',
       },

@@ -15,7 +15,7 @@ import { NameSweep } from '../../src/server/names/name-sweep.ts';
 import { pathOfName } from '../../src/server/names/names.ts';
 import { Operations } from '../../src/server/names/operations.ts';
 import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/names/problem-log.ts';
-import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { watchClaims } from './claims.ts';
 import type { SimDatabase } from './cluster/database.ts';
 import type { PeerNetwork } from './cluster/peer-network.ts';

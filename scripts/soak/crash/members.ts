@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { createSignalingServer, type SignalingServer } from '../../../signaling-server/index.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { checkMemberStates, Ledger } from './ledger.ts';
 import { type ProcessRequest, lineReader, type ProcessReport } from './messages.ts';
 

@@ -4,7 +4,7 @@
  * already.
  */
 import { writeSync } from 'node:fs';
-import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { group, StoreHistory } from './history.ts';
 
 const [directory = '', seed = '0', done = '0'] = process.argv.slice(2);

@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { PersistentState, Snapshot } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import type { Storage } from '../../../src/storage/storage.ts';
 import { group, StoreHistory } from './history.ts';
 

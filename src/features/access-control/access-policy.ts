@@ -1,7 +1,7 @@
 /** Assembles the `MemberPolicy` of an access-controlled group, and gives access to a member's table. */
 import type { AttachedPolicy, MemberPolicy, PolicyContext } from '../../member/member-policy.ts';
 import type { Member } from '../../member/member.ts';
-import type { ProposalHandle, ProposalOutcome } from '../../member/proposal.ts';
+import type { ProposalHandle, ProposalOutcome } from '../../member/commands/proposal.ts';
 import { appendAccountSwitch } from './account-switch.ts';
 import { encodeOperation, type Operation } from './operations.ts';
 import { PeopleLinks } from './people-links.ts';

@@ -8,7 +8,7 @@ import type { Raft } from '../../core/raft.ts';
 import type { Configuration, Index, NodeId } from '../../core/types.ts';
 import { hostOf } from '../../ids.ts';
 import type { PeopleTable } from './people-table.ts';
-import type { KnownMember } from '../../member/voter-policy.ts';
+import type { KnownMember } from '../../member/membership/voter-policy.ts';
 import type { MembershipPolicy } from '../../member/member-policy.ts';
 
 /** The reason that is traced with each change. The simulator recognizes these changes by it. */

@@ -19,8 +19,8 @@ import { Queue } from '../../queue.ts';
 import { admitCommands, withOwner, type MissedTime } from './command-gate.ts';
 import { authenticateEntry, founding } from './entry-proofs.ts';
 import { maxReadersCommandBytes } from './people-links.ts';
-import { placeholder } from '../../member/command-versions.ts';
-import type { ProposalBatch } from '../../member/proposal-queue.ts';
+import { placeholder } from '../../member/commands/command-versions.ts';
+import type { ProposalBatch } from '../../member/commands/proposal-queue.ts';
 import type { CommandSigning, PolicyContext } from '../../member/member-policy.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** Adapts a Durable Object's storage to the `Level` interface, on which a name's database runs. */
-import type { Level, LevelRange, Operation } from '../../storage/leveldb-connection.ts';
+import type { Level, LevelRange, Operation } from '../../storage/key-value/leveldb-connection.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 
 /**

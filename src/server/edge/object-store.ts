@@ -8,9 +8,9 @@ import type { GroupId } from '../../ids.ts';
 import { entryPrefix, type IndexEntry } from '../hosting/group-index.ts';
 import { storedServerKey, storeServerKey } from '../hosting/server-keys.ts';
 import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
-import { BaseLevelDatabase } from '../../storage/leveldb-base.ts';
-import { noteKey } from '../../storage/leveldb-records.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
+import { BaseLevelDatabase } from '../../storage/key-value/leveldb-base.ts';
+import { noteKey } from '../../storage/key-value/leveldb-records.ts';
 import { ObjectLevel } from './object-level.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 

@@ -10,7 +10,7 @@ import type { GroupKeys } from '../../identity/stored-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
 import { type Checkpoint, checkpointFields, latestOf, readCheckpoint } from './backup/checkpoint.ts';
 import { Tombstones } from './tombstones.ts';

@@ -2,7 +2,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Host } from '../../host/host.ts';
 import type { GroupId } from '../../ids.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { Backups } from './backup/backups.ts';
 import type { GroupIndex } from './group-index.ts';
 import type { LoadLimit } from './load-limit.ts';

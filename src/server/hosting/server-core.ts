@@ -8,7 +8,7 @@ import type { Invite } from '../../identity/invite.ts';
 import type { GroupId } from '../../ids.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { hostOf } from '../../ids.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';
 import type { AnyGroup } from './leadership.ts';

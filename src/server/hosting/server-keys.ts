@@ -13,7 +13,7 @@ import {
   sealForServer,
   type ServerKey,
 } from '../../features/server-client/server-public-key.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { readBytes, type ServerFiles, writeDurably } from './backup/server-files.ts';
 
 export const serverKeyNote = 'key of the server';

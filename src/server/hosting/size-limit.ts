@@ -1,7 +1,7 @@
 /** `flotilla serve --max-group-mb`: measures a group, and decides whether the server may still load it. */
 import type { GroupId } from '../../ids.ts';
 import { storeOf } from '../../storage/database.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { IndexEntry } from './group-index.ts';
 import type { GroupProblem } from './hosted-group.ts';
 

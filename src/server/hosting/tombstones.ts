@@ -3,7 +3,7 @@
  * restore from importing it. It holds only the group's signaling topics, which are hashes.
  */
 import type { GroupId } from '../../ids.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 
 const prefix = 'deleted ';
 

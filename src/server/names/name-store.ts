@@ -2,7 +2,7 @@
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
 import type { IndexEntry } from '../hosting/group-index.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 
 /** This process's ownership of a name. */
 export interface Claim {

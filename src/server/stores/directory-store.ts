@@ -7,9 +7,9 @@ import type { ServerKey } from '../../features/server-client/server-public-key.t
 import type { GroupId } from '../../ids.ts';
 import { entryPrefix, type IndexEntry } from '../hosting/group-index.ts';
 import { storedServerKey } from '../hosting/server-keys.ts';
-import { LevelDatabase } from '../../storage/leveldb.ts';
-import type { Operation } from '../../storage/leveldb-connection.ts';
-import { noteKey } from '../../storage/leveldb-records.ts';
+import { LevelDatabase } from '../../storage/key-value/leveldb.ts';
+import type { Operation } from '../../storage/key-value/leveldb-connection.ts';
+import { noteKey } from '../../storage/key-value/leveldb-records.ts';
 import { LevelSection } from './level-section.ts';
 import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
 

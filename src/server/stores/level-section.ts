@@ -1,6 +1,6 @@
 /** A key-value store inside another one: the keys with a given prefix. `DirectoryStore` has one for each name. */
 import { RaftError } from '../../errors.ts';
-import type { Level, LevelConnection, LevelRange, Operation } from '../../storage/leveldb-connection.ts';
+import type { Level, LevelConnection, LevelRange, Operation } from '../../storage/key-value/leveldb-connection.ts';
 
 /** Sorts after every key, because keys are printable ASCII. */
 const afterAllKeys = '\x7f';

@@ -10,7 +10,7 @@ import type { Host } from '../../../src/host/host.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { defineByteMachine, type SnapshotPolicy } from '../../../src/index.ts';
 import { LevelDatabase, openNodeHost } from '../../../src/node/index.ts';
-import { IndexedDbDatabase } from '../../../src/storage/indexeddb.ts';
+import { IndexedDbDatabase } from '../../../src/storage/indexeddb/indexeddb.ts';
 import { inspectDatabase } from '../../../src/storage/inspection.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { encodeFencingRecord } from '../../../src/storage/record-format.ts';

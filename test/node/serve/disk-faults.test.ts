@@ -8,8 +8,8 @@ import { Host } from '../../../src/host/host.ts';
 import { deriveTopic, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { openStoreFile } from '../../../src/server/hosting/backup/backup-folder.ts';
 import { diskFiles } from '../../../src/server/node/disk-files.ts';
-import type { Level } from '../../../src/storage/leveldb-connection.ts';
-import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import type { Level } from '../../../src/storage/key-value/leveldb-connection.ts';
+import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import {
   addEmptyGroup,
   addGroup,

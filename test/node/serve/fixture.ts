@@ -15,7 +15,7 @@ import { ServerCore } from '../../../src/server/hosting/server-core.ts';
 import type { ServerFiles } from '../../../src/server/hosting/backup/server-files.ts';
 import type { ServerSettings } from '../../../src/server/hosting/server-settings.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
-import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { list } from '../../host/tabs.ts';
 
 export const hourMs = 3_600_000;

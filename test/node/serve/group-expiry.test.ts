@@ -6,7 +6,7 @@ import { CarriedRights } from '../../../src/server/hosting/backup/carried-rights
 import { diskFiles } from '../../../src/server/node/disk-files.ts';
 import type { EntryChange } from '../../../src/server/hosting/group-index.ts';
 import type { ServerSettings } from '../../../src/server/hosting/server-settings.ts';
-import type { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import type { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { sayings } from '../../host/people.ts';
 import {
   addEmptyGroup,

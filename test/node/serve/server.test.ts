@@ -11,7 +11,7 @@ import { encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { makeServerKey, sealForServer } from '../../../src/features/server-client/server-public-key.ts';
 import { startServer } from '../../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../../src/server/stores/directory-store.ts';
-import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { list, type List } from '../../host/tabs.ts';
 import { Client } from '../../signaling-server/client.ts';
 import { until, visitor } from '../server-process.ts';

@@ -12,7 +12,7 @@ import { lastIndexOf, readStore } from '../../../src/server/hosting/backup/store
 import { isMoreUpToDate, withoutOverwrittenTail } from '../../../src/server/hosting/backup/uncommitted-tail.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { writeStore } from '../../../src/cli/store-export.ts';
-import type { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import type { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { storeNewMember } from '../../../src/storage/new-member.ts';
 import { list } from '../../host/tabs.ts';
 import { addGroup, openCore, openDatabase, startDate, temporaryFolder, withHost } from './fixture.ts';

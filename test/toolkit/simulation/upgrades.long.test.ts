@@ -1,6 +1,6 @@
 /** Upgrades under faults: a reducer only receives commands of its own version. */
 import { expect, test, vi } from 'vitest';
-import { VersionGuard } from '../../../src/member/version-guard.ts';
+import { VersionGuard } from '../../../src/member/commands/version-guard.ts';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { runWithUpgrades } from '../../../toolkit/simulation/upgrades.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';

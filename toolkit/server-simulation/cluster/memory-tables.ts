@@ -14,7 +14,7 @@ import {
   unreachableLeaseMs,
 } from '../../../src/server/stores/leases/fenced-tables.ts';
 import type { CatalogEntry, RemoteOwner } from '../../../src/server/names/name-store.ts';
-import { noteKey } from '../../../src/storage/leveldb-records.ts';
+import { noteKey } from '../../../src/storage/key-value/leveldb-records.ts';
 import { keysIn } from '../world/level-disk.ts';
 
 interface ProcessRow {

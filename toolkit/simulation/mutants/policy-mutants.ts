@@ -5,7 +5,7 @@ import {
   type KnownMember,
   nextVoterChange,
   type VoterDecision,
-} from '../../../src/member/voter-policy.ts';
+} from '../../../src/member/membership/voter-policy.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Member options with an autopilot that reacts within a short run. The autopilot needs CheckQuorum. */

@@ -8,7 +8,7 @@ import type { ServerKey } from '../../../features/server-client/server-public-ke
 import type { GroupId } from '../../../ids.ts';
 import { SerialQueue } from '../../../queue.ts';
 import { committedIn } from '../../../storage/cross-tab-database.ts';
-import type { LevelDatabase } from '../../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { verifiedStateIn } from '../../../storage/restore-backup.ts';
 import {
   type BackupFolder,

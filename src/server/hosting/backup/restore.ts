@@ -17,7 +17,7 @@ import { noKeys } from '../../../identity/stored-keys.ts';
 import type { GroupId } from '../../../ids.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
 import type { GroupRecord } from '../../../storage/database.ts';
-import type { LevelDatabase } from '../../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { type Backup, configurationIn, replaceMember } from '../../../features/recovery/new-generation.ts';
 import { newMemberId, storeNewMember } from '../../../storage/new-member.ts';
 import { BackupFolder, inWriteOrder, type Manifest, openStoreFile } from './backup-folder.ts';

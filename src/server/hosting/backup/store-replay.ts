@@ -15,7 +15,7 @@ import type { Proof } from '../../../machine/command-policy.ts';
 import { PeopleTable } from '../../../features/access-control/people-table.ts';
 import { storedIn } from '../../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../../storage/database.ts';
-import type { LevelDatabase } from '../../../storage/leveldb.ts';
+import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type { Backup } from '../../../features/recovery/new-generation.ts';
 import type { BackupFile } from '../../../storage/read-backup.ts';
 import { recordBytes } from '../../../storage/record-format.ts';

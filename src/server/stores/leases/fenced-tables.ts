@@ -3,7 +3,7 @@
  * implement it in memory. Each method is one atomic step, which holds no lock once it has run.
  */
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
-import type { LevelRange, Operation } from '../../../storage/leveldb-connection.ts';
+import type { LevelRange, Operation } from '../../../storage/key-value/leveldb-connection.ts';
 import type { CatalogEntry, RemoteOwner } from '../../names/name-store.ts';
 
 /** The interval between two heartbeats of a process. */

@@ -6,7 +6,7 @@ import { after, type Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { Advise } from '../../hosting/server-settings.ts';
-import { LevelDatabase } from '../../../storage/leveldb.ts';
+import { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type { CatalogEntry, Claim, ClaimOptions, Cluster, NameStore, RemoteOwner } from '../../names/name-store.ts';
 import { problemLog, type ServerLog } from '../../names/problem-log.ts';
 import { FencedLevel, type FenceListener, type Loss } from './fenced-level.ts';

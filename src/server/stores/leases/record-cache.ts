@@ -2,8 +2,8 @@
  * A copy of a name's keys and small values, which `FencedLevel` reads instead of the database. It cannot become stale
  * while the claim lasts, because the owner is the only writer.
  */
-import type { LevelRange, Operation } from '../../../storage/leveldb-connection.ts';
-import { noteKey } from '../../../storage/leveldb-records.ts';
+import type { LevelRange, Operation } from '../../../storage/key-value/leveldb-connection.ts';
+import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import type { FoundRecord, RecordQuery } from './fenced-tables.ts';
 
 /** Sorts after every key, because keys are printable ASCII. */

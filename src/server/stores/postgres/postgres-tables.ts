@@ -4,7 +4,7 @@ import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../ids.ts';
 import { entryPrefix, type IndexEntry } from '../../hosting/group-index.ts';
-import { noteKey } from '../../../storage/leveldb-records.ts';
+import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import {
   type Beat,
   type Change,

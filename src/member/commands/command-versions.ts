@@ -1,0 +1,159 @@
+/**
+ * Converts this member's proposals to the machine version that the group runs. A proposal is stored, also in the
+ * outbox, in the version of the code that created it, and is converted each time it is sent.
+ *
+ * A command that cannot be converted may already be in the log under its sequence number, so only the log can decide
+ * its outcome. A placeholder that every member rejects is sent under the same number, and the first of the two to be
+ * applied wins. A command of a newer version is briefly held back first, because an upgrade may be imminent.
+ */
+import type { Raft } from '../../core/raft.ts';
+import { RaftError } from '../../errors.ts';
+import { awaitingUpgrade, convertPayload } from '../../machine/command-conversion.ts';
+import { encodePayload, maxVersion, versionOf } from '../../machine/log-command.ts';
+import type { MachineDefinition } from '../../machine/machine.ts';
+import type { PeerReports } from '../peer-reports.ts';
+import type { UpgradingMember } from './pending-upgrades.ts';
+import type { ProposalBatch } from './proposal-queue.ts';
+import type { Proposals } from './proposals.ts';
+import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
+
+/**
+ * The payload sent in place of an unconvertible command. No group runs its version, so members of every release reject
+ * it without calling the machine.
+ */
+export const placeholder: Uint8Array = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
+
+export interface CommandVersionsInit extends UpgradingMember {
+  readonly raft: UpgradingMember['raft'] & Pick<Raft, 'contact'>;
+  readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'conversion'>;
+  readonly machine: { readonly version: number | null; readonly stateError: RaftError | null };
+  readonly peers: UpgradingMember['peers'] & Pick<PeerReports, 'leadersVersionLimit'>;
+  readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'upgrades' | 'settledTo'>;
+  readonly maxCommandBytes: number;
+  /**
+   * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
+   * failed.
+   */
+  readonly untilCaughtUp: (done: (isCaughtUp: boolean) => void) => void;
+}
+
+export class CommandVersions {
+  readonly #init: CommandVersionsInit;
+  /** Caches each payload's latest conversion, so that a retry sends the same bytes and can reuse their signature. */
+  readonly #converted = new WeakMap<Uint8Array, { readonly to: number; readonly result: Uint8Array | RaftError }>();
+  /** The payloads whose wait for an upgrade has timed out. */
+  readonly #overdue = new WeakSet<Uint8Array>();
+  #wait: UpgradeWait | null = null;
+  /** The version that the group ran when a command last timed out waiting for an upgrade; null if none has. */
+  #refusedAt: number | null = null;
+
+  constructor(init: CommandVersionsInit) {
+    this.#init = init;
+  }
+
+  /**
+   * An end-user message if commands fail because the group still runs an older machine version; otherwise undefined.
+   */
+  get problem(): string | undefined {
+    const { machine, definition } = this.#init;
+    const { version: running } = machine;
+    if (running === null || running >= definition.version) return undefined;
+    const canRevert = (definition.conversion?.(definition.version, running) ?? null) !== null;
+    return canRevert && this.#refusedAt !== running ? undefined : awaitingUpgrade;
+  }
+
+  tick(ticks: number): void {
+    if (this.#wait === null) return;
+    this.#wait.ticks += ticks;
+    if (this.#wait.ticks >= this.#init.raft.baselineTicks) this.#wait.cancelTransfer?.();
+  }
+
+  /** The machine version that the group runs, or will start with; 0 while that is unknown. */
+  get #running(): number {
+    return this.#init.machine.version ?? this.#init.peers.leadersVersionLimit;
+  }
+
+  /**
+   * Returns the longest prefix of a batch that can be sent now, converted to the group's machine version.
+   * @param send signs and sends a batch outside this member's session; returns whether it was sent
+   */
+  prepare({ payloads, sequence }: ProposalBatch, send: (batch: ProposalBatch) => boolean): readonly Uint8Array[] {
+    const running = this.#running;
+    if (running === 0) return payloads;
+    const { proposals } = this.#init;
+    const { upgrades } = proposals;
+    const upgrade = upgrades.first(running);
+    const isFirst = sequence === proposals.settledTo + 1;
+    // An upgrade is sent alone: the commands before it determine whether the state can be migrated, and its outcome
+    // determines the version of the commands after it.
+    if (upgrade !== undefined && (upgrade.sequence ?? sequence) < sequence) return [];
+    const ready: Uint8Array[] = [];
+    for (const payload of payloads) {
+      const isHead = isFirst && ready.length === 0;
+      if (payload === upgrade?.payload) {
+        if (!isHead) break;
+        const prepared = upgrades.prepare(payload, this.#init, () => this.#currentWait());
+        return prepared instanceof RaftError ? [this.#refuse(payload, prepared)] : prepared;
+      }
+      const converted = versionOf(payload) === running ? payload : this.#convert(payload, running);
+      if (!(converted instanceof RaftError)) {
+        ready.push(converted);
+      } else if (converted.code !== 'VERSION_NOT_IN_FORCE') {
+        ready.push(this.#refuse(payload, converted));
+      } else if (this.#overdue.has(payload)) {
+        this.#refusedAt = running;
+        ready.push(this.#refuse(payload, converted));
+      } else {
+        if (isHead) this.#hold(send);
+        break;
+      }
+    }
+    return ready;
+  }
+
+  #convert(payload: Uint8Array, to: number): Uint8Array | RaftError {
+    const known = this.#converted.get(payload);
+    if (known?.to === to) return known.result;
+    const { definition, maxCommandBytes } = this.#init;
+    let result = convertPayload(definition, payload, to);
+    if (!(result instanceof RaftError) && result.byteLength > maxCommandBytes) {
+      result = new RaftError('TOO_LARGE', `converted to version ${to}, the command exceeds ${maxCommandBytes} bytes`);
+    }
+    this.#converted.set(payload, { to, result });
+    return result;
+  }
+
+  #refuse(payload: Uint8Array, error: RaftError): Uint8Array {
+    this.#init.proposals.refusals.set(payload, error);
+    return placeholder;
+  }
+
+  #currentWait(): UpgradeWait {
+    const { raft, peers, proposals } = this.#init;
+    const running = this.#running;
+    const isUpgrading = proposals.upgrades.first(running) !== undefined;
+    const circumstances = [raft.contact?.term, running, peers.leadersVersionLimit, isUpgrading].join();
+    if (this.#wait?.circumstances !== circumstances) {
+      this.#wait?.cancelTransfer?.();
+      this.#wait = { circumstances, ticks: 0, isConfirming: false, ahead: null, cancelTransfer: null };
+    }
+    return this.#wait;
+  }
+
+  /**
+   * Holds back the oldest pending command, which needs an upgrade. Marks all pending commands as overdue on timeout.
+   */
+  #hold(send: (batch: ProposalBatch) => boolean): void {
+    const { raft, proposals, untilCaughtUp } = this.#init;
+    const wait = this.#currentWait();
+    proposals.upgrades.sendAhead(this.#running, wait, this.#init, send);
+    if (wait.ticks < holdTimeouts * raft.baselineTicks || wait.isConfirming) return;
+    // This member may merely be lagging, so it gives up only after a linearizable read.
+    wait.isConfirming = true;
+    untilCaughtUp((isCaughtUp) => {
+      wait.isConfirming = false;
+      if (!isCaughtUp || this.#currentWait() !== wait) return;
+      for (const { payload } of proposals.list) this.#overdue.add(payload);
+    });
+  }
+}

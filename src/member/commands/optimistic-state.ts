@@ -1,0 +1,94 @@
+/**
+ * Computes the optimistic state: the state as it would be if this member's pending commands were committed next, in
+ * order. The commands are applied to a copy of the latest committed state, so the result is never older than that
+ * state. It is computed lazily, and cached until something changes.
+ */
+import type { Index, NodeId, Term } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import type { Author } from '../../machine/author.ts';
+import type { OptimisticPreview } from '../../machine/optimistic-preview.ts';
+import type { ProposalHandle } from './proposal.ts';
+
+export interface OptimisticStateInit<State> {
+  /** This member's id, which the machine sees as the proposer. */
+  readonly id: NodeId;
+  readonly machine: {
+    readonly state: State;
+    /** Whether the machine's state can be copied. */
+    readonly canPreview: boolean;
+    preview(): OptimisticPreview<State>;
+  };
+  readonly proposals: { readonly list: readonly ProposalHandle[] };
+  /** Returns the current user: null if the user may not write, and undefined without access control. */
+  readonly author?: () => Author | null | undefined;
+  /** Returns the applied index and the current term, from which the position of a pending command is predicted. */
+  readonly position: () => { readonly index: Index; readonly term: Term };
+}
+
+/** A copy of a committed state, with pending commands applied. */
+interface PreviewedState<State> {
+  /** The applied index of the committed state that the preview is based on. */
+  readonly index: Index;
+  readonly preview: OptimisticPreview<State>;
+  readonly tried: TriedProposal[];
+}
+
+interface TriedProposal {
+  readonly proposal: ProposalHandle;
+  /** Whether the command is known to have the previewed effect if it is committed next. */
+  readonly isCertain: boolean;
+}
+
+export class OptimisticState<State> {
+  readonly #init: OptimisticStateInit<State>;
+  #previewed: PreviewedState<State> | null = null;
+
+  constructor(init: OptimisticStateInit<State>) {
+    this.#init = init;
+  }
+
+  /**
+   * The optimistic state. Returns the same object until it changes.
+   * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
+   */
+  get state(): State {
+    const { machine, proposals, position, id: proposer } = this.#init;
+    const author = this.#init.author?.();
+    if (!machine.canPreview) {
+      const remedy = 'define `fork` on the machine, or use `state`';
+      throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied for optimistic updates: ${remedy}`);
+    }
+    const list = proposals.list.filter(({ held }) => held === undefined);
+    if (list.length === 0) {
+      this.#previewed = null;
+      return machine.state;
+    }
+    const { index, term } = position();
+    this.#previewed = this.#continued(index, list) ?? { index, preview: machine.preview(), tried: [] };
+    const { preview, tried } = this.#previewed;
+    for (const proposal of list.slice(tried.length)) {
+      const { payload, time, wallTime } = proposal;
+      const context = { index: index + 1 + tried.length, term, time, wallTime, proposer };
+      const isCertain = author !== null && preview.apply(payload, { ...context, author });
+      tried.push({ proposal, isCertain });
+    }
+    return preview.state;
+  }
+
+  /**
+   * Returns the previous preview if it is still valid, so that only new commands need to be applied; otherwise null. It
+   * is valid if every entry applied since is a previewed command at its predicted index, and the remaining previewed
+   * commands are still first in `list`.
+   */
+  #continued(index: Index, list: readonly ProposalHandle[]): PreviewedState<State> | null {
+    const previewed = this.#previewed;
+    if (previewed === null) return null;
+    const committed = previewed.tried.slice(0, index - previewed.index);
+    const isAsTried =
+      committed.length === index - previewed.index &&
+      committed.every(({ proposal, isCertain }, i) => isCertain && proposal.appliedAt === previewed.index + 1 + i);
+    const rest = previewed.tried.slice(committed.length);
+    if (!isAsTried || !rest.every(({ proposal }, i) => proposal === list[i])) return null;
+    return { ...previewed, index, tried: rest };
+  }
+}

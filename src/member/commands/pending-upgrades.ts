@@ -1,0 +1,135 @@
+/**
+ * Tracks a member's pending upgrades, and decides when `CommandVersions` may send them. An upgrade is either proposed
+ * by `group.upgrade` or restored from an outbox.
+ */
+import type { Raft } from '../../core/raft.ts';
+import type { Index, NodeId } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import { decodePayload, isUpgrade, type SessionId, versionOf } from '../../machine/log-command.ts';
+import type { MembershipRequests } from '../membership/membership-requests.ts';
+import type { PeerReports } from '../peer-reports.ts';
+import type { ProposalBatch } from './proposal-queue.ts';
+import type { Proposal } from './proposal.ts';
+import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
+
+/** Leaders with an earlier minor version of the wire format have no `VersionGuard`. */
+const minorWithVersionGuard = 4;
+
+/** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
+export interface UpgradingMember {
+  readonly raft: Pick<Raft, 'commit' | 'leader' | 'configuration'> & { readonly baselineTicks: number };
+  readonly definition: { readonly version: number };
+  readonly machine: { readonly stateError: RaftError | null };
+  readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;
+  readonly membership: () => MembershipRequests;
+}
+
+type TrackedUpgrade = Pick<Proposal<unknown>, 'payload' | 'sequence' | 'isSentAhead' | 'whenSettled'>;
+
+export class PendingUpgrades {
+  readonly #newSession: (opened: Index) => SessionId;
+  /** The pending proposals that are upgrades, in order. */
+  readonly #upgrades = new Set<TrackedUpgrade>();
+
+  /** @param newSession returns a new session id, given a committed index */
+  constructor(newSession: (opened: Index) => SessionId) {
+    this.#newSession = newSession;
+  }
+
+  /** Tracks a new proposal until it settles, if it is an upgrade. */
+  track(proposal: TrackedUpgrade): void {
+    if (!isUpgrade(proposal.payload)) return;
+    this.#upgrades.add(proposal);
+    proposal.whenSettled(() => this.delete(proposal));
+  }
+
+  delete(proposal: TrackedUpgrade): void {
+    this.#upgrades.delete(proposal);
+  }
+
+  /** Returns the first pending upgrade to a version above `running`, if there is one. */
+  first(running: number): TrackedUpgrade | undefined {
+    for (const upgrade of this.#upgrades) if (versionOf(upgrade.payload) > running) return upgrade;
+    return undefined;
+  }
+
+  /**
+   * Returns the payloads to send for an upgrade that is the oldest pending proposal: the upgrade, or none while it must
+   * wait. Returns an error if the upgrade must be refused.
+   */
+  prepare(
+    upgrade: Uint8Array,
+    member: UpgradingMember,
+    currentWait: () => UpgradeWait,
+  ): readonly Uint8Array[] | RaftError {
+    const failure = migrationFailure(upgrade, member);
+    if (failure !== null) return new RaftError('REJECTED', failure.message, { cause: failure });
+    return isLeaderReady(upgrade, member, currentWait) ? [upgrade] : [];
+  }
+
+  /**
+   * Sends a copy of a pending upgrade in a separate session, because an upgrade queued behind a held command would
+   * otherwise deadlock with it. The duplicate is harmless: upgrades are idempotent. The upgrade can then no longer be
+   * withdrawn.
+   */
+  sendAhead(
+    running: number,
+    wait: UpgradeWait,
+    member: UpgradingMember,
+    send: (batch: ProposalBatch) => boolean,
+  ): void {
+    const upgrade = this.first(running);
+    if (upgrade === undefined || migrationFailure(upgrade.payload, member) !== null) return;
+    if (!isLeaderReady(upgrade.payload, member, () => wait)) return;
+    const { raft } = member;
+    if (wait.ahead === null) {
+      upgrade.isSentAhead = true;
+      const batch = { session: this.#newSession(raft.commit), sequence: 1, known: 0, payloads: [upgrade.payload] };
+      wait.ahead = { batch, dueAt: 0 };
+    }
+    if (wait.ticks >= wait.ahead.dueAt && send(wait.ahead.batch)) wait.ahead.dueAt = wait.ticks + raft.baselineTicks;
+  }
+}
+
+/**
+ * Returns the error that migrating the current state would cause, or null. An upgrade that would fail must not reach
+ * the log, because members with older code halt at an upgrade regardless of its outcome.
+ */
+function migrationFailure(upgrade: Uint8Array, { definition, machine }: UpgradingMember): RaftError | null {
+  return decodePayload(upgrade).version === definition.version ? machine.stateError : null;
+}
+
+/** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
+function requestLeader({ membership }: UpgradingMember, id: NodeId): () => void {
+  try {
+    const cancel = membership().add({ kind: 'transfer', id }, null, () => undefined);
+    return () => cancel('ABORTED', 'the transfer is no longer needed');
+  } catch (error) {
+    if (!(error instanceof RaftError)) throw error;
+    return () => undefined;
+  }
+}
+
+/**
+ * Returns whether the upgrade can be sent to the current leader. A leader from an earlier release has no
+ * `VersionGuard`, so this first requests a leadership transfer, and returns false until it happens or times out.
+ */
+function isLeaderReady(upgrade: Uint8Array, member: UpgradingMember, currentWait: () => UpgradeWait): boolean {
+  const { raft } = member;
+  const successor = leaderForUpgrade(versionOf(upgrade), member);
+  if (successor === null) return true;
+  const wait = currentWait();
+  wait.cancelTransfer ??= requestLeader(member, successor);
+  return wait.ticks >= holdTimeouts * raft.baselineTicks - 1;
+}
+
+/**
+ * Returns a voter that should take over leadership before an upgrade to `version`, because the leader is a page from a
+ * release without `VersionGuard`. Null if the leader is suitable, or no other voter is.
+ */
+function leaderForUpgrade(version: number, { raft, peers }: UpgradingMember): NodeId | null {
+  const { leader, configuration } = raft;
+  const hasGuard = (id: NodeId): boolean => !peers.linked.includes(id) || peers.minorOf(id) >= minorWithVersionGuard;
+  if (leader === null || hasGuard(leader) || peers.isAlwaysOn(leader)) return null;
+  return configuration.voters.find((id) => hasGuard(id) && (peers.machineVersionOf(id) ?? 0) >= version) ?? null;
+}

@@ -1,0 +1,152 @@
+/**
+ * A proposal is a command from this member that has no outcome yet. `ProposalHandle` is the view for callers, and
+ * `Proposal` is the mutable object in the queue.
+ */
+import type { Index } from '../../core/types.ts';
+import type { RaftError } from '../../errors.ts';
+
+export type ProposalOutcome<Result> =
+  | { readonly kind: 'applied'; readonly result: Result; readonly index: Index }
+  | { readonly kind: 'failed'; readonly error: RaftError };
+
+/** Whether a command is persisted in the outbox, and so survives a restart: not stored, being written, or durable. */
+export type OutboxState = 'not-kept' | 'on-its-way' | 'kept';
+
+/** An outcome that is reported once the log up to `index` is stored on enough disks. */
+interface HeldOutcome<Result = unknown> {
+  readonly index: Index;
+  readonly outcome: ProposalOutcome<Result>;
+}
+
+/** A caller's view of a pending command. */
+export interface ProposalHandle {
+  /** The encoded command, as `encodePayload` returns it. */
+  readonly payload: Uint8Array;
+  /** The group time when the command was proposed, in milliseconds; 0 if unknown or restored from the outbox. */
+  readonly time: number;
+  /** When the command was proposed, in milliseconds since the Unix epoch on the local wall clock. */
+  readonly wallTime: number;
+  /** The command's sequence number in this member's session; null until one is assigned for sending. */
+  readonly sequence: number | null;
+  readonly outboxState: OutboxState;
+  /** The index of the entry that applied the command; null while it is pending, and if it failed. */
+  readonly appliedAt: Index | null;
+  /** The outcome of a committed command while it waits for more disks (D15). The state already reflects it. */
+  readonly held?: HeldOutcome | undefined;
+  /** The index of the entry at which the machine applied or rejected the command; undefined until then. */
+  readonly index?: Index | undefined;
+  /**
+   * Withdraws an unsent command, which fails with `error` as soon as it is removed from the outbox.
+   * @returns false if the command has already settled or may have been sent. A sent command still settles normally.
+   */
+  withdraw(error: RaftError): boolean;
+}
+
+/** A proposal whose outcome can be observed without its original caller, such as one restored from the outbox. */
+export interface RestoredProposal<Result> extends ProposalHandle {
+  /** Calls `settled` once with the outcome, immediately if it is already known. */
+  whenSettled(settled: (outcome: ProposalOutcome<Result>) => void): void;
+}
+
+/**
+ * Merges the proposals of several tabs by time. Preserves the order within each tab, even if the clock was set back.
+ */
+export function mergeByTime<Result>(
+  lists: readonly (readonly RestoredProposal<Result>[])[],
+): readonly RestoredProposal<Result>[] {
+  const dated = lists.flatMap((list) => {
+    let latest = 0;
+    return list.map((proposal) => ({ proposal, time: (latest = Math.max(latest, proposal.wallTime)) }));
+  });
+  return dated.sort((one, other) => one.time - other.time).map(({ proposal }) => proposal);
+}
+
+/** The timestamps of a proposal for metrics, in milliseconds on the monotonic clock. */
+export interface ProposalTimes {
+  /** When the command was proposed; null if it was restored from the outbox. */
+  proposedAt: number | null;
+  /** When the command was first sent to the leader or appended to the log; null until then. */
+  sentAt: number | null;
+}
+
+interface ProposalOwner {
+  withdraw(proposal: ProposalHandle, error: RaftError): boolean;
+  ended(proposal: ProposalTimes, outcome: ProposalOutcome<unknown>): void;
+}
+
+/**
+ * The deadline of an unsent command on two clocks. The command expires when either clock reaches it, because a
+ * monotonic clock may stop during system sleep, and a wall clock may be set back.
+ */
+interface Expiry {
+  /** The deadline on the monotonic clock, in milliseconds. */
+  readonly now: number;
+  /** The deadline on the wall clock, in milliseconds since the Unix epoch. */
+  readonly wallTime: number;
+}
+
+interface ProposalInit {
+  readonly payload: Uint8Array;
+  readonly time: number;
+  readonly wallTime: number;
+  readonly expiry: Expiry | null;
+  readonly owner: ProposalOwner;
+}
+
+export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes {
+  readonly payload: Uint8Array;
+  readonly time: number;
+  readonly wallTime: number;
+  /** When the command expires if it is still unsent; null if it never does. */
+  readonly expiry: Expiry | null;
+  sequence: number | null = null;
+  index: Index | undefined = undefined;
+  outboxState: OutboxState = 'not-kept';
+  /** The command's number in the outbox; null if it was not added to an outbox. */
+  outboxNumber: number | null = null;
+  /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */
+  isSentAhead = false;
+  held: HeldOutcome<Result> | undefined;
+  proposedAt: number | null = null;
+  sentAt: number | null = null;
+  readonly #owner: ProposalOwner;
+  #outcome: ProposalOutcome<Result> | null = null;
+  /** Notifies everything that registered through `whenSettled`; null if nothing has, and after settling. */
+  #onSettled: ((outcome: ProposalOutcome<Result>) => void) | null = null;
+
+  constructor({ payload, time, wallTime, expiry, owner }: ProposalInit) {
+    this.payload = payload;
+    this.time = time;
+    this.wallTime = wallTime;
+    this.expiry = expiry;
+    this.#owner = owner;
+  }
+
+  get appliedAt(): Index | null {
+    return this.#outcome?.kind === 'applied' ? this.#outcome.index : null;
+  }
+
+  withdraw(error: RaftError): boolean {
+    return this.#owner.withdraw(this, error);
+  }
+
+  settle(outcome: ProposalOutcome<Result>): void {
+    this.#outcome = outcome;
+    this.#owner.ended(this, outcome);
+    const onSettled = this.#onSettled;
+    this.#onSettled = null;
+    onSettled?.(outcome);
+  }
+
+  whenSettled(settled: (outcome: ProposalOutcome<Result>) => void): void {
+    const before = this.#onSettled;
+    if (this.#outcome !== null) settled(this.#outcome);
+    else if (before === null) this.#onSettled = settled;
+    else {
+      this.#onSettled = (outcome) => {
+        before(outcome);
+        settled(outcome);
+      };
+    }
+  }
+}

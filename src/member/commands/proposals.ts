@@ -1,0 +1,470 @@
+/**
+ * Manages this member's pending commands. Each gets a sequence number in this member's session before it is sent, and
+ * is retried until it has an outcome. The session table in the replicated state ensures that commands take effect once
+ * and in order. With an outbox, proposals survive a restart (`outbox-sync.ts`).
+ */
+import type { Clock } from '../../clock.ts';
+import type { Random } from '../../core/random.ts';
+import type { Index } from '../../core/types.ts';
+import { type Outcome, RaftError } from '../../errors.ts';
+import type { HostId } from '../../ids.ts';
+import { reasonForPeople } from '../../machine/committed-command.ts';
+import { isCommand, type SessionId, sessionId } from '../../machine/log-command.ts';
+import type { EntryEffect, KnownOutcome, SessionLookup } from '../../machine/replicated-machine.ts';
+import { OutboxSync } from './outbox-sync.ts';
+import type { Outbox } from './outbox.ts';
+import { PendingUpgrades } from './pending-upgrades.ts';
+import { type ProposalLimits, checkCapacity } from '../member-options.ts';
+import type { ProposalMeter } from '../member-metrics.ts';
+import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
+import type { InFlight } from './proposal-retries.ts';
+import {
+  mergeByTime,
+  Proposal,
+  type ProposalHandle,
+  type ProposalOutcome,
+  type ProposalTimes,
+  type RestoredProposal,
+} from './proposal.ts';
+
+/** The callbacks into the driver, which sends and stores commands. */
+export interface ProposalsListener {
+  /** Called when there is something to send or store, or when the list of proposals has changed. */
+  changed(): void;
+  /** Called when the store that holds the outbox has failed permanently. */
+  failed(error: RaftError): void;
+}
+
+export class Proposals<Result> {
+  readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
+  #limits: ProposalLimits;
+  readonly #newSession: (opened: Index) => SessionId;
+  /** The current session. Null until there is a command to send, and again after the session has ended or expired. */
+  #session: SessionId | null = null;
+  /**
+   * Whether the session was restored from the outbox. More commands may have been sent in it than the outbox recorded,
+   * so it is only used to finish the stored commands. New commands use a new session.
+   */
+  #isSessionRestored: boolean;
+  /** Whether this member must apply all committed entries before it may send in the current session. */
+  #isBehind: boolean;
+  /** The pending commands. Those with a sequence number have been sent, or will be once that number is durable. */
+  readonly #queue: ProposalQueue<Result> = new ProposalQueue();
+  /** Null until an outbox is used. */
+  #outboxSync: OutboxSync<Result> | null;
+  /** The proposals that were restored from the outbox at startup. */
+  readonly restored: readonly RestoredProposal<Result>[];
+  /** The proposals of closed tabs, which appear in `list` but are sent by other replicas. */
+  readonly #orphaned = new Set<Proposals<Result>>();
+  /** The pending proposals that are machine upgrades. */
+  readonly upgrades: PendingUpgrades;
+  /** For each payload that was replaced by a placeholder, the error to report to its caller. See `CommandVersions`. */
+  readonly refusals: WeakMap<Uint8Array, RaftError> = new WeakMap();
+  #list: readonly RestoredProposal<Result>[] = [];
+  #listedAt = -1;
+  #heldBytes = 0;
+  meter: ProposalMeter | null = null;
+  /** The driver's callbacks. Replaced when another replica takes over the proposals. */
+  listener: ProposalsListener = { changed: () => undefined, failed: () => undefined };
+
+  /**
+   * Creates the queue, and restores the commands that are stored in `outbox`.
+   * @param newSession returns a new session id, given a committed index
+   * @param outbox persists commands; null if the outbox is disabled and empty
+   */
+  constructor(
+    newSession: (opened: Index) => SessionId,
+    clock: Pick<Clock, 'now' | 'wallTime'>,
+    limits: ProposalLimits,
+    outbox: Outbox | null = null,
+  ) {
+    this.#clock = clock;
+    this.#newSession = newSession;
+    this.#limits = limits;
+    this.upgrades = new PendingUpgrades(newSession);
+    this.#outboxSync = outbox && this.#syncWith(outbox);
+    const { session = null, commands = [] } =
+      this.#outboxSync?.restore(({ payload, time: wallTime, expires }) =>
+        this.#newProposal(payload, 0, wallTime, expires === null ? null : expires - wallTime),
+      ) ?? {};
+    this.restored = commands;
+    this.#session = session;
+    this.#isSessionRestored = this.#isBehind = session !== null;
+  }
+
+  #syncWith(outbox: Outbox): OutboxSync<Result> {
+    const changed = (): void => this.listener.changed();
+    return new OutboxSync({ queue: this.#queue, outbox, changed, failed: (error) => this.listener.failed(error) });
+  }
+
+  /**
+   * Creates a proposal, and tracks it if it is an upgrade.
+   * @param expiresInMs the time until expiry, in milliseconds; null for no expiry
+   */
+  #newProposal(payload: Uint8Array, time: number, wallTime: number, expiresInMs: number | null): Proposal<Result> {
+    const expiry =
+      expiresInMs === null ? null : { now: this.#clock.now() + expiresInMs, wallTime: wallTime + expiresInMs };
+    const proposal = new Proposal<Result>({ payload, time, wallTime, expiry, owner: this });
+    this.upgrades.track(proposal);
+    return proposal;
+  }
+
+  /** The highest sequence number that has an outcome. */
+  get settledTo(): number {
+    return this.#queue.settledTo;
+  }
+
+  /** Detaches the outbox if it is empty and idle, so that another tab can use it. Returns whether it was detached. */
+  detachOutbox(): boolean {
+    return this.#outboxSync?.detachOutbox() === true;
+  }
+
+  /** Switches to `outbox`, which must be empty, and stores the unsent commands and all future commands in it. */
+  moveTo(outbox: Outbox): void {
+    (this.#outboxSync ??= this.#syncWith(outbox)).moveTo(outbox);
+    this.listener.changed();
+  }
+
+  /** Changes the limits for later proposals. Commands that are already pending are unaffected. */
+  setLimits(limits: Partial<ProposalLimits>): void {
+    this.#limits = { ...this.#limits, ...limits };
+  }
+
+  get pending(): number {
+    return this.#queue.length + this.#queue.held.length;
+  }
+
+  /** Whether there are only unsent commands of the application, which may wait for more disks before they are sent. */
+  get mayWait(): boolean {
+    return this.#queue.assignedLength === 0 && this.#queue.unassigned.every(({ payload }) => isCommand(payload));
+  }
+
+  /** All pending proposals in order, including those added by `include`. Returns the same array until it changes. */
+  get list(): readonly RestoredProposal<Result>[] {
+    if (this.#orphaned.size === 0) return this.#queue.list;
+    const { changes } = this;
+    if (this.#listedAt !== changes) {
+      this.#list = mergeByTime([this.#queue.list, ...[...this.#orphaned].map(({ list }) => list)]);
+      this.#listedAt = changes;
+    }
+    return this.#list;
+  }
+
+  /** A counter that increases whenever `list` changes. */
+  get changes(): number {
+    let sum = this.#queue.changes;
+    for (const { changes } of this.#orphaned) sum += changes;
+    return sum;
+  }
+
+  /** Adds the proposals of a closed tab to `list`. Returns a function that removes them again. */
+  include(left: Proposals<Result>): () => void {
+    this.#orphaned.add(left);
+    this.#queue.changes++;
+    return () => {
+      if (!this.#orphaned.delete(left)) return;
+      // Keep `changes` increasing, although the counter of `left` no longer contributes to it.
+      this.#queue.changes += left.changes + 1;
+    };
+  }
+
+  /** The session in which commands are sent; null if none is open. */
+  get session(): SessionId | null {
+    return this.#session;
+  }
+
+  get isAwaitingOutcome(): boolean {
+    return this.#queue.isAwaitingOutcomes;
+  }
+
+  /**
+   * Queues a command. `settle` is called once, later, with its outcome.
+   * @param payload the result of `encodePayload`
+   * @param time the current group time; 0 if it is unknown
+   * @param expiresInMs milliseconds after which the command is withdrawn if it is still unsent; null for no expiry
+   * @param minimum the group's `minDurableCopies`. Commands that wait for disks leave room for one operation of the
+   *   library, which may be needed to end their wait.
+   * @throws RaftError TOO_LARGE, BUSY
+   */
+  add(
+    payload: Uint8Array,
+    time: number,
+    settle: (outcome: ProposalOutcome<Result>) => void,
+    expiresInMs: number | null = null,
+    minimum?: number | null,
+  ): ProposalHandle {
+    const { pending: length } = this;
+    const spare = minimum && length > 0 && isCommand(payload) ? 1 : 0;
+    checkCapacity(this.#limits, payload.length, { length, bytes: this.#queue.bytes + this.#heldBytes }, spare);
+    const proposal = this.#newProposal(payload, time, this.#clock.wallTime(), expiresInMs);
+    this.meter?.proposed(proposal);
+    proposal.whenSettled(settle);
+    this.#queue.push(proposal);
+    this.#outboxSync?.add(proposal);
+    this.listener.changed();
+    return proposal;
+  }
+
+  /** Withdraws an unsent command, which fails with `error`. Returns false if it has settled or may have been sent. */
+  withdraw(proposal: ProposalHandle, error: RaftError): boolean {
+    if (proposal instanceof Proposal && proposal.isSentAhead) return false;
+    const withdrawn = this.#queue.takeUnassigned(proposal);
+    if (withdrawn === undefined) return false;
+    this.upgrades.delete(withdrawn);
+    const fail = (): void => withdrawn.settle({ kind: 'failed', error });
+    if (this.#outboxSync === null) fail();
+    else this.#outboxSync.withdraw(withdrawn, fail);
+    return true;
+  }
+
+  /** Withdraws expired commands that were not sent. Called before commands are sent. */
+  expire(): void {
+    if (!this.#queue.mayExpire) return;
+    const [now, wallTime] = [this.#clock.now(), this.#clock.wallTime()];
+    const expired = this.#queue.unassigned.filter(
+      ({ expiry }) => expiry !== null && (expiry.now <= now || expiry.wallTime <= wallTime),
+    );
+    const message = 'the command expired before it could be sent';
+    for (const proposal of expired) this.withdraw(proposal, new RaftError('EXPIRED', message));
+  }
+
+  /** Whether there are commands to send, but no open session. */
+  get wantsSession(): boolean {
+    return this.#session === null && this.#queue.length > 0;
+  }
+
+  /**
+   * Opens a new session.
+   * @param opened an index that is known to be committed
+   */
+  openSession(opened: Index): void {
+    this.#session = this.#newSession(opened);
+  }
+
+  /**
+   * Pauses sending after this member's store was abandoned (cloned, rolled back or removed), until `continueSession`
+   * has checked the session against the group.
+   */
+  pauseUntilCaughtUp(): void {
+    this.#isBehind = this.#session !== null;
+    // The group's log may have other entries at the indexes of the held commands.
+    const message = "this member's store was replaced: check the state";
+    this.acknowledge(Infinity, (outcome) => new RaftError('COPIED', message, { outcome }));
+  }
+
+  /** Whether pending commands are waiting for this member to catch up and call `continueSession`. */
+  get wantsToContinue(): boolean {
+    return this.#isBehind && this.#queue.length > 0;
+  }
+
+  /**
+   * Resumes sending in the existing session. Call it after applying all committed entries, so that applied commands
+   * have settled and an expired session has been detected. If a forced recovery lost commands that this member saw
+   * settle, the session has a gap, and the remaining commands move to a new session.
+   * @param last the sequence number of the session's last command that took effect in the group
+   */
+  continueSession(last: number): void {
+    this.#isBehind = false;
+    if (last < this.#queue.settledTo) this.#abandonSession();
+  }
+
+  /** Assigns sequence numbers to the commands in the outbox that have none. */
+  assignSequences(): void {
+    if (this.#session !== null && !this.#isSessionRestored) this.#outboxSync?.assignSequences(this.#session);
+  }
+
+  /**
+   * Writes new commands to the outbox, along with any change that a caller or an unsent command is waiting for.
+   * @param areSentSafe true if this member is writing all sent commands to its own log and commits them alone, so that
+   *   the outbox does not need to store them too
+   */
+  flush(areSentSafe = false, isTick = false): void {
+    this.#outboxSync?.flush(areSentSafe && this.#queue.hasSentAll, isTick);
+  }
+
+  /** Withdraws expired commands, and writes the outbox changes, including non-urgent removals. See `flush`. */
+  tick(areSentSafe = false): void {
+    this.expire();
+    this.flush(areSentSafe, true);
+  }
+
+  /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
+  nextBatch(maxBytes: number): ProposalBatch | null {
+    if (this.#session === null || this.#isBehind) return null;
+    return this.#queue.nextBatch(this.#session, maxBytes, this.#outboxSync);
+  }
+
+  /** Records that a batch from `nextBatch` was sent. Its commands may take effect from now on. */
+  batchSent({ payloads }: ProposalBatch): void {
+    const sent = this.#queue.sent(payloads.length);
+    this.meter?.sent(sent);
+  }
+
+  ended(proposal: ProposalTimes, outcome: ProposalOutcome<unknown>): void {
+    this.meter?.ended(proposal, outcome);
+  }
+
+  /** The commands that were sent and have no outcome yet. */
+  get inFlight(): InFlight {
+    return this.#queue;
+  }
+
+  /** A batch without commands that follows those in flight; null if no session is open. */
+  get probe(): ProposalBatch | null {
+    return this.#session && { session: this.#session, sequence: this.#queue.nextSequence, known: 0, payloads: [] };
+  }
+
+  /**
+   * Processes the effect of an applied entry. If it is this member's oldest pending command, settles the proposal.
+   * @param minimum the group's `minDurableCopies`. Above 0, a command is settled only by `acknowledge`.
+   */
+  observe({ session, sequence, verdict }: EntryEffect<Result>, index: Index, minimum?: number | null): void {
+    if (session !== this.#session) return;
+    if (verdict.kind === 'early') {
+      this.#queue.retry();
+      return;
+    }
+    if (verdict.kind === 'forgotten') {
+      // The session has expired. No pending command took effect, or an earlier entry or snapshot would have settled it.
+      this.#abandonSession();
+      return;
+    }
+    if (verdict.kind === 'repeated' || sequence !== this.#queue.settledTo + 1) return;
+    this.#settle({ index, verdict }, minimum);
+  }
+
+  /**
+   * Settles pending commands from the session table of a restored snapshot. If the session has expired, the sent
+   * commands fail with outcome `unknown`, because resending them could apply them twice.
+   */
+  recover(memory: SessionLookup<Result>): void {
+    const session = this.#session;
+    if (session === null) return;
+    while (this.#queue.assignedLength > 0) {
+      const outcome = memory.outcomeOf(session, this.#queue.settledTo + 1);
+      if (outcome === null) break;
+      this.#settle(outcome, memory.minDurableCopies);
+    }
+    if (!memory.isForgotten(session)) return;
+    this.#outboxSync?.unassignUnsent();
+    const message = "this member's session expired, so the command's outcome is unknown: check the state";
+    for (let lost = this.#queue.settle(); lost !== undefined; lost = this.#queue.settle()) {
+      this.#outboxSync?.removeSettled(lost);
+      lost.settle({ kind: 'failed', error: new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' }) });
+    }
+    this.#abandonSession();
+  }
+
+  #settle({ index, verdict }: KnownOutcome<Result>, minimum?: number | null): void {
+    const proposal = this.#queue.settle();
+    if (proposal === undefined) return;
+    proposal.index = index;
+    this.#outboxSync?.removeSettled(proposal);
+    let outcome: ProposalOutcome<Result>;
+    if (verdict.kind === 'applied') {
+      outcome = { kind: 'applied', result: verdict.result, index };
+    } else if (verdict.reason.startsWith('NotInForce:')) {
+      const message = 'the command was written for a machine version that the group does not run';
+      const error = this.refusals.get(proposal.payload) ?? new RaftError('VERSION_NOT_IN_FORCE', message);
+      outcome = { kind: 'failed', error };
+    } else {
+      const { reason, cause, isForbidden = false } = verdict;
+      const error = isForbidden
+        ? new RaftError('NOT_ALLOWED', reason)
+        : new RaftError('REJECTED', `the machine rejected the command: ${reason}`, {
+            forPeople: reasonForPeople(reason, cause),
+            cause,
+          });
+      outcome = { kind: 'failed', error };
+    }
+    // D15: the library's own operations do not wait, because they admit further disks and lower the minimum.
+    if ((minimum || this.#queue.held.length > 0) && isCommand(proposal.payload)) {
+      proposal.held = { index, outcome };
+      this.#queue.held.push(proposal);
+      this.#heldBytes += proposal.payload.byteLength;
+    } else {
+      proposal.settle(outcome);
+    }
+    if (this.#isSessionRestored && this.#queue.assignedLength === 0) this.#endSession();
+  }
+
+  /**
+   * Settles the held commands up to the log index `upTo`.
+   * @param error if given, they fail with an unknown outcome instead of reporting their own
+   */
+  acknowledge(upTo: Index, error?: (outcome: Outcome) => RaftError): void {
+    const { held } = this.#queue;
+    for (let first = held.at(0); first?.held !== undefined && first.held.index <= upTo; first = held.at(0)) {
+      held.shift();
+      this.#heldBytes -= first.payload.byteLength;
+      this.#queue.changes++;
+      // Another history may replace the entry of a command whose outcome is unknown.
+      if (error) first.index = undefined;
+      first.settle(error ? { kind: 'failed', error: error('unknown') } : first.held.outcome);
+    }
+  }
+
+  /**
+   * Abandons a session in which no command can take effect any more. All pending commands start over in a new session,
+   * and can be withdrawn until they are sent again.
+   */
+  #abandonSession(): void {
+    this.#endSession();
+    this.#outboxSync?.dropSession();
+  }
+
+  #endSession(): void {
+    this.#queue.restart();
+    this.#session = null;
+    this.#isSessionRestored = this.#isBehind = false;
+    this.#outboxSync?.endSession();
+  }
+
+  /**
+   * Fails all proposals. The outcome is `not-done` for unsent commands, unless they remain in the outbox, and `unknown`
+   * for all others.
+   * @param mayRestart whether the member may restart and send the commands in its outbox
+   */
+  failAll(error: (outcome: Outcome) => RaftError, mayRestart = true): void {
+    this.acknowledge(Infinity, error);
+    const { assigned, unassigned } = this.#queue.clear();
+    const unsent = [...(this.#outboxSync?.takeWithdrawn() ?? []), ...unassigned];
+    // End the session, so that the sequence numbers of sent commands are never reused.
+    this.#endSession();
+    for (const proposal of assigned) proposal.settle({ kind: 'failed', error: error('unknown') });
+    for (const proposal of unsent) {
+      const inOutbox = mayRestart ? this.#outboxSync?.errorAtShutdown(proposal, error) : null;
+      proposal.settle({ kind: 'failed', error: inOutbox ?? error(proposal.isSentAhead ? 'unknown' : 'not-done') });
+    }
+  }
+
+  /**
+   * Fails proposals after this member has halted or diverged. Without an outbox, all of them fail. With one, only those
+   * that are neither stored nor sent fail, and the others stay pending.
+   */
+  failWhatCannotWait(error: (outcome: Outcome) => RaftError): void {
+    if (this.#outboxSync?.isInUse !== true) {
+      this.failAll(error);
+      return;
+    }
+    const ended = this.#queue.unassigned.filter(({ outboxNumber }) => outboxNumber === null);
+    for (const proposal of ended) proposal.withdraw(error('not-done'));
+  }
+}
+
+/**
+ * Creates the proposal queue for one instance of a member. Each new session id has 64 random bits, so that no two
+ * instances share a session unless one restores it from the outbox.
+ * @param device the browser or process that signs the commands; null without access control
+ */
+export function newProposals<Result>(
+  random: Random,
+  clock: Pick<Clock, 'now' | 'wallTime'>,
+  limits: ProposalLimits,
+  outbox: Outbox | null = null,
+  device: HostId | null = null,
+): Proposals<Result> {
+  const owner = device === null ? '' : `${device}.`;
+  const part = (): string => random.below(0x1_0000_0000).toString(16).padStart(8, '0');
+  return new Proposals((opened) => sessionId(`${owner}${part()}${part()}`, opened), clock, limits, outbox);
+}

@@ -1,0 +1,96 @@
+/**
+ * Serves requests for membership changes and leadership transfers: the leader proposes them, and a sync source relays
+ * them for a replica without leader contact. `membership-requests.ts` sends this member's own requests.
+ */
+import type { Raft } from '../../core/raft.ts';
+import type { Index, NodeId } from '../../core/types.ts';
+import type {
+  ChangeRefused,
+  ChangeRequest,
+  MembershipRequest,
+  MembershipRequestRefusal,
+} from '../../transport/messages.ts';
+import type { Transport } from '../../transport/transport.ts';
+import type { MembershipPolicy } from '../member-policy.ts';
+import { membershipSteps, refusalsOfCore } from './membership-steps.ts';
+
+/** The maximum number of relayed requests whose refusals can be routed back. */
+const maxRelayed = 100;
+
+export class MembershipService {
+  readonly id: NodeId;
+  readonly raft: Raft;
+  readonly transport: Transport;
+  /** Decides which members may request membership changes. */
+  readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
+  #requests = 0;
+  /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
+  readonly #relayed: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
+
+  constructor(id: NodeId, raft: Raft, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
+    this.id = id;
+    this.raft = raft;
+    this.transport = transport;
+    this.#policy = policy;
+  }
+
+  /** Returns the number for a request that this member sends or relays. */
+  nextNumber(): number {
+    return ++this.#requests;
+  }
+
+  /** Proposes the change if this member is the leader. Returns the reason for a refusal; null on success. */
+  proposeAsLeader(request: MembershipRequest, expected: Index | null, from: NodeId): MembershipRequestRefusal | null {
+    const raft = this.raft;
+    if (raft.role !== 'leader') return 'not-leader';
+    if (request.kind === 'transfer') {
+      const result = raft.transferLeadership(request.id, request.id === from);
+      if (result.accepted || result.reason === 'is-leader') return null;
+      return result.reason === 'silent' ? 'not-caught-up' : result.reason;
+    }
+    if (!this.#policy.mayManage(from)) return 'no-owner';
+    if (expected !== raft.configuration.version) return 'outdated';
+    const steps = membershipSteps(request, raft.configuration);
+    if (typeof steps === 'string') return steps;
+    const result = raft.proposeMembership(steps, { ifVersion: expected });
+    return result.accepted ? null : refusalsOfCore[result.reason];
+  }
+
+  /**
+   * Handles another replica's request: proposes it as the leader, or relays it. Only a refusal is answered, because the
+   * requester sees a success in its log.
+   */
+  receive(message: ChangeRequest): void {
+    const { from: to, number, request, expected } = message;
+    const isRelayed = this.raft.mayPassOn(to);
+    const reason = isRelayed ? this.#relay(message) : this.proposeAsLeader(request, expected, to);
+    if (reason !== null) this.#refuse(to, number, reason);
+  }
+
+  #refuse(to: NodeId, number: number, reason: MembershipRequestRefusal): void {
+    this.transport.send(to, { kind: 'ChangeRefused', from: this.id, to, number, reason }, 'control');
+  }
+
+  #relay(message: ChangeRequest): MembershipRequestRefusal | null {
+    // Check the permission here, because the leader attributes a relayed request to this member.
+    if (message.request.kind !== 'transfer' && !this.#policy.mayManage(message.from)) return 'no-owner';
+    const { upstream: to } = this.raft;
+    const number = this.nextNumber();
+    if (to === null || !this.transport.send(to, { ...message, from: this.id, to, number }, 'control')) {
+      return 'not-leader';
+    }
+    // Clearing is safe: if a refusal cannot be routed back, the requester retries after its timeout.
+    if (this.#relayed.size >= maxRelayed) this.#relayed.clear();
+    this.#relayed.set(number, { by: message, to });
+    return null;
+  }
+
+  /** Routes a refusal back to the replica whose request this member relayed. Returns false for any other refusal. */
+  relayRefusal({ from, number, reason }: ChangeRefused): boolean {
+    const relayed = this.#relayed.get(number);
+    if (relayed?.to !== from) return false;
+    this.#relayed.delete(number);
+    this.#refuse(relayed.by.from, relayed.by.number, reason);
+    return true;
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * Decides which members vote, one change at a time (rules V1 to V7). The leader's autopilot calls `nextVoterChange`
+ * with its facts about each member, and proposes the result. The function is pure, and ignores the order of the
+ * members.
+ *
+ * It avoids three bugs that have cost other implementations their quorum. Promoting before demoting a dead voter turned
+ * three voters into four, two of them dead (hashicorp/raft-autopilot#55). Recomputing the best set from scratch demoted
+ * the leader itself (scylladb#23888). A dead voter that was missing from the input kept its vote forever
+ * (scylladb#30801), so `members` must contain every voter of the configuration.
+ */
+import { neededToCommit } from '../../core/two-voters.ts';
+import type { NodeId } from '../../core/types.ts';
+import type { VoterPolicy } from '../member-options.ts';
+
+export interface Liveness {
+  readonly kind:
+    /** Online: connected to the leader and responsive. */
+    | 'here'
+    /** The member closed its link gracefully, for example because its page closed. */
+    | 'left'
+    /** Unreachable: the member is unresponsive, or its link broke. */
+    | 'vanished';
+  /**
+   * How long the member has been in this state, in milliseconds; Infinity for a learner that this leader never saw
+   * online.
+   */
+  readonly forMs: number;
+}
+
+/** What the leader knows about a member, as input for the voter policy. */
+export interface KnownMember {
+  readonly id: NodeId;
+  /** The id of the member's browser. Members of one browser share a disk and a network, and fail together. */
+  readonly browser: string;
+  readonly isVoter: boolean;
+  readonly isLeader: boolean;
+  /**
+   * Whether the member is eligible to vote. Read-only members (M18) and removed devices are not. Always true for a
+   * current voter.
+   */
+  readonly mayVote: boolean;
+  readonly liveness: Liveness;
+  /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
+  readonly hiddenMs: number;
+  readonly isPhone: boolean;
+  /** Whether the member is a long-running, log-only process rather than a page. */
+  readonly isAlwaysOn: boolean;
+  /** Whether the member has caught up with the log, which a promotion requires (M14). Ignored for voters. */
+  readonly isCaughtUp: boolean;
+  /** Whether the member is receiving a snapshot. It is alive, but acknowledges no entries until it has finished. */
+  readonly isRestoring: boolean;
+}
+
+export type VoterChange =
+  | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' }
+  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' };
+
+export type VoterDecision =
+  | VoterChange
+  | {
+      readonly kind: 'none';
+      readonly reason:
+        /** Too few voters are responsive to commit a change. */
+        | 'no-majority'
+        /** A voter is offline, but still within its grace period. */
+        | 'awaiting-return'
+        /** A member will be promoted once it has been online long enough and has caught up. */
+        | 'awaiting-candidate'
+        | 'settled';
+    };
+
+export type DecideVoters = (members: readonly KnownMember[], policy: VoterPolicy) => VoterDecision;
+
+/** Returns the next promotion or demotion, or the reason why there is none. */
+export const nextVoterChange: DecideVoters = (members, policy) => {
+  if (votersToSpare(members) < 0) return { kind: 'none', reason: 'no-majority' };
+  const ordered = [...members].sort(byTimeOnline);
+  const voters = ordered.filter(({ isVoter }) => isVoter);
+  const lost = offlineVoterDemotion(voters, policy);
+  if (lost !== null) return lost;
+
+  const wanted = voterCount(
+    ordered.filter((member) => isExpected(member, policy)),
+    policy,
+  );
+  const surplus = voters.length > wanted ? surplusVoter(voters, policy) : null;
+  if (surplus !== null) return { kind: 'demote', id: surplus.id, reason: 'surplus' };
+
+  // V2: with an odd number of voters and one offline, demote before promoting. A promotion would raise the quorum, and
+  // the group would stall if the new voter failed too.
+  const live = voters.filter(isLive);
+  if (voters.length % 2 === 1 && live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
+  // A sole voter is a single point of failure, so a second voter is promoted without waiting for it to be stable.
+  const stableMs = voters.length === 1 ? 0 : policy.stableMs;
+  const candidates = ordered.filter((member) => isCandidate(member, stableMs));
+  const next = best(candidates, (candidate) => cost([...voters, candidate], policy));
+  if (next !== null && voters.length < Math.min(wanted, voterCount([...live, ...candidates], policy))) {
+    return { kind: 'promote', id: next.id, reason: 'free-seat' };
+  }
+  const better = voters.length === wanted ? betterCandidate(voters, candidates, policy) : null;
+  if (better !== null) return { kind: 'promote', id: better.id, reason: 'better' };
+  if (live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
+  return { kind: 'none', reason: voters.length < wanted ? 'awaiting-candidate' : 'settled' };
+};
+
+/** Returns how many more voters can fail while the rest can still commit (V6); negative if they already cannot. */
+export function votersToSpare(members: readonly KnownMember[]): number {
+  const voters = members.filter(({ isVoter }) => isVoter);
+  return voters.filter(isLive).length - neededToCommit(voters.length);
+}
+
+/**
+ * Returns how many of `members` should vote. Odd numbers are preferred, because one more voter tolerates no more
+ * failures. Each browser gets one vote (V3), but up to three tabs of one browser may vote, because they close one at a
+ * time.
+ */
+function voterCount(members: readonly KnownMember[], { voters: most, votersOfTwo }: VoterPolicy): number {
+  const count = Math.min(members.length, most);
+  if (count <= 2) return Math.min(count, votersOfTwo);
+  // V7: the always-on members must form a quorum when all pages close at once. The leader of two voters commits alone
+  // (W1).
+  const staying = members.filter(({ isAlwaysOn }) => isAlwaysOn).length;
+  if (staying > 0) return Math.min(most, Math.max(2, 2 * staying - 1));
+  const browsers = new Set(members.map(({ browser }) => browser)).size;
+  const odd = browsers % 2 === 1 ? browsers : browsers - 1;
+  return Math.min(most, Math.max(3, odd));
+}
+
+/**
+ * Returns the demotion of a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
+ * The voter that has been offline longest goes first.
+ */
+function offlineVoterDemotion(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): VoterChange | null {
+  const isLost = ({ liveness: presence, isLeader, isRestoring }: KnownMember): boolean => {
+    if (isLeader || presence.kind === 'here') return false;
+    // V4: a voter that is receiving a snapshot does not count as offline, however long it is silent.
+    return presence.kind === 'left' || (presence.forMs >= vanishedMs && !isRestoring);
+  };
+  const lost = best(voters.filter(isLost), ({ liveness: presence }) => -presence.forMs);
+  if (lost === null) return null;
+  return { kind: 'demote', id: lost.id, reason: lost.liveness.kind === 'left' ? 'left' : 'vanished' };
+}
+
+/**
+ * Picks the voter to demote when there are too many: preferably an unresponsive one, and the one whose removal leaves
+ * the lowest `cost`. Never picks the leader.
+ */
+function surplusVoter(voters: readonly KnownMember[], policy: VoterPolicy): KnownMember | null {
+  const others = voters.filter(({ isLeader }) => !isLeader);
+  const absent = others.filter((member) => !isLive(member));
+  // On a tie, demote the most recently connected voter, so that established voters stay.
+  const newestFirst = (absent.length > 0 ? absent : others).toReversed();
+  return best(newestFirst, (member) => cost(without(voters, member), policy));
+}
+
+/**
+ * Returns a candidate that would strictly lower the `cost` by replacing a voter, or null: ties cause no change (V1).
+ * After the promotion, the next decision demotes the surplus voter.
+ */
+function betterCandidate(
+  voters: readonly KnownMember[],
+  candidates: readonly KnownMember[],
+  policy: VoterPolicy,
+): KnownMember | null {
+  const replaceable = voters.filter(({ isLeader }) => !isLeader);
+  const costWith = (candidate: KnownMember): number =>
+    Math.min(...replaceable.map((voter) => cost([...without(voters, voter), candidate], policy)));
+  const candidate = best(candidates, costWith);
+  return candidate !== null && costWith(candidate) < cost(voters, policy) ? candidate : null;
+}
+
+/**
+ * Scores a set of voters; lower is better (V3). The penalties, largest first: sharing a browser, running on a phone,
+ * being hidden, and being a page rather than an always-on process.
+ */
+function cost(voters: readonly KnownMember[], { hiddenMs }: VoterPolicy): number {
+  const shared = voters.length - new Set(voters.map(({ browser }) => browser)).size;
+  const phones = voters.filter(({ isPhone }) => isPhone).length;
+  // V1 (no change on a tie): pages are often hidden together, so a hidden candidate is penalized at once, and a voter
+  // only after `hiddenMs`.
+  const hidden = voters.filter((member) => member.hiddenMs >= (member.isVoter ? hiddenMs : 1)).length;
+  const pages = voters.filter(({ isAlwaysOn }) => !isAlwaysOn).length;
+  return shared * 1e9 + phones * 1e6 + hidden * 1e3 + pages;
+}
+
+/** Returns whether the member can acknowledge entries, and so counts toward a quorum. */
+function isLive({ liveness: presence, isRestoring, isLeader }: KnownMember): boolean {
+  return isLeader || (presence.kind === 'here' && !isRestoring);
+}
+
+function isCandidate(
+  { isVoter, mayVote, liveness: presence, isCaughtUp, isRestoring }: KnownMember,
+  stableMs: number,
+): boolean {
+  if (isVoter || !mayVote || !isCaughtUp || isRestoring) return false;
+  return presence.kind === 'here' && presence.forMs >= stableMs;
+}
+
+/**
+ * Returns whether the member may vote and is online or only briefly offline. Reloads thus keep the voter count stable.
+ */
+function isExpected({ mayVote, liveness: presence, isRestoring }: KnownMember, { vanishedMs }: VoterPolicy): boolean {
+  return mayVote && (presence.kind === 'here' || isRestoring || presence.forMs < vanishedMs);
+}
+
+function without(members: readonly KnownMember[], member: KnownMember): KnownMember[] {
+  return members.filter((other) => other !== member);
+}
+
+/** Sorts online members first, longest online at the front, then offline members. Ties are broken by id. */
+function byTimeOnline(one: KnownMember, other: KnownMember): number {
+  const time = ({ liveness: presence }: KnownMember): number =>
+    presence.kind === 'here' ? presence.forMs : -presence.forMs;
+  const [first, second] = [time(one), time(other)];
+  if (first !== second) return first > second ? -1 : 1;
+  return one.id < other.id ? -1 : 1;
+}
+
+/** Returns the first member with the lowest cost; null if there is none. */
+function best(members: readonly KnownMember[], costOf: (member: KnownMember) => number): KnownMember | null {
+  let found: KnownMember | null = null;
+  let lowest = Infinity;
+  for (const member of members) {
+    const itsCost = costOf(member);
+    if (itsCost >= lowest) continue;
+    found = member;
+    lowest = itsCost;
+  }
+  return found;
+}
+
+const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
+  'free-seat': 'promoted: the group needs more voters',
+  better: 'promoted: replaces a less stable voter',
+  left: 'demoted: its page was closed',
+  // The simulator's check of rule V4 recognizes this reason by the word "away".
+  vanished: 'demoted: away for too long',
+  surplus: 'demoted: the group needs fewer voters',
+  'no-majority': 'too few voters are reachable to change the voters',
+  'awaiting-return': 'a voter is unreachable, but within its grace period',
+  'awaiting-candidate': 'a member will be promoted once it is stable and has caught up',
+  settled: 'no change of voters is needed',
+};
+
+/** Describes a decision in one sentence, for the status and the trace. */
+export function explainDecision(decision: VoterDecision): string {
+  const sentence = sentences[decision.reason];
+  return decision.kind === 'none' ? sentence : `${decision.id} ${sentence}`;
+}

@@ -1,0 +1,492 @@
+/**
+ * Performs snapshot I/O for one member: takes snapshots of the machine, stores received chunks, reads chunks for other
+ * members, and restores the machine. The core decides when a snapshot takes effect, and the driver calls this class.
+ */
+import type { SnapshotRead, StagedPart } from '../../core/effects.ts';
+import { defaultRaftOptions, type RaftOptions } from '../../core/options.ts';
+import { type Entry, entryBytes, type Index, type LogStart, type Snapshot } from '../../core/types.ts';
+import { crc32c } from '../../encoding/crc32c.ts';
+import { RaftError } from '../../errors.ts';
+import { anyVersion } from '../../machine/log-command.ts';
+import type { MachineDefinition, Restorer } from '../../machine/machine.ts';
+import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
+import { splitIntoChunks, SectionReader } from '../../machine/snapshot-stream.ts';
+import { SnapshotCopier, type SnapshotCopierInit } from './snapshot-copier.ts';
+
+export interface SnapshotOptions {
+  /**
+   * A snapshot is taken when this many entries have been applied since the last one. With signed commands, a tenth as
+   * many suffice while the last snapshot is smaller than `bytes`.
+   */
+  readonly entries: number;
+  /**
+   * A snapshot is also taken after this many bytes of entries, or after the size of the last snapshot if that is
+   * larger.
+   */
+  readonly bytes: number;
+  /** Whether `entries` also applies to signed commands and to an idle member, which otherwise need fewer. */
+  readonly isExact?: boolean;
+  /** A snapshot is also taken this many ticks after the last one, if a command has been applied since. */
+  readonly intervalTicks?: number;
+  /** Returns whether a copied snapshot at `index` must wait, because the log before it is still needed. @internal */
+  readonly isHeldBack?: (index: Index) => boolean;
+}
+
+export const defaultSnapshotOptions: SnapshotOptions = { entries: 10_000, bytes: 4 * 1024 * 1024 };
+
+/**
+ * Returns how much of the log compaction retains: one regular snapshot interval. Additional snapshots, for signed
+ * commands or when idle, then discard no entry from which a returning member could have caught up without them.
+ */
+export function logTailFor(
+  { entries, bytes }: SnapshotOptions,
+  { version, hasPeople }: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople'>,
+): Partial<RaftOptions> {
+  // A log-only member takes no additional snapshots, and the default tail already covers a short interval.
+  if (version === anyVersion || (!hasPeople && entries <= defaultRaftOptions.trailingEntries)) return {};
+  return { trailingEntries: entries, trailingBytes: bytes };
+}
+
+/** The number of commands since the last snapshot from which an idle member takes one, to shorten its next start. */
+const idleCommands = 64;
+
+/**
+ * An idle member also waits until the last snapshot is at most this many times as large as the entries since. This
+ * bounds the write amplification for a large state, which takes longer to restore than those entries take to apply.
+ */
+const idleAmplification = 8;
+
+/** With signed commands and a small state, `SnapshotOptions.entries` is divided by this factor. */
+const signedEntriesDivisor = 10;
+
+/** The size of a stored snapshot chunk, in bytes. Chromium stores larger values separately, which is slow. */
+const partBytes = 60 * 1024;
+
+/**
+ * A member that copies its snapshots stops after this many consecutive failed attempts, if its log is also too long.
+ */
+const maxCopyTimeouts = 10;
+
+/** The number of random 32-bit words in a snapshot id. */
+const idWords = 4;
+
+export interface SnapshotsInit extends Omit<
+  SnapshotCopierInit,
+  'options' | 'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
+> {
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
+  readonly options: SnapshotOptions;
+  /** The number of ticks without a new entry after which the member counts as idle. */
+  readonly idleTicks: number;
+  /**
+   * Returns whether commands are signed. If so, a restart has to verify every command after the last snapshot again.
+   */
+  readonly isSigned: () => boolean;
+  /**
+   * The maximum bytes of entries to retain while snapshots fail, because the log is held in memory. Beyond this limit,
+   * `fail` is called.
+   */
+  readonly maxLogBytes: number;
+  /** Stops the member, after a permanent storage failure or when snapshots have been failing for too long. */
+  readonly fail: (error: RaftError) => void;
+  /** Called after the machine was restored from a snapshot at `index`. */
+  readonly restored: (index: Index) => void;
+  /**
+   * Called when this code cannot restore the snapshot at `index`, such as a newer version's. The machine is unchanged.
+   */
+  readonly halted: (index: Index, error: RaftError) => void;
+}
+
+interface Download {
+  readonly receivedBytes: number;
+  readonly totalBytes: number;
+}
+
+/** A snapshot of this member's machine that is being stored. */
+interface Taking {
+  readonly position: LogStart;
+  readonly id: string;
+  readonly parts: Iterator<Uint8Array>;
+  offset: number;
+  checksum: number;
+  /** Why the machine or the store failed to complete the snapshot. */
+  error?: RaftError | null;
+}
+
+/** A snapshot from which the machine is being restored. */
+interface Restoring {
+  readonly snapshot: Snapshot;
+  readonly reader: SectionReader;
+  readonly machine: Restorer<void>;
+  /** Whether the snapshot was just received from another member, rather than loaded at startup. */
+  readonly isReceived: boolean;
+  offset: number;
+  checksum: number;
+  /** The error that the machine threw, or null. It is reported only after the checksum has ruled out corrupt bytes. */
+  error: Error | null;
+}
+
+export class Snapshots {
+  readonly #init: SnapshotsInit;
+  /** Transfers snapshots to and from log-only and diverged members. */
+  readonly copies: SnapshotCopier;
+  /** Splits a snapshot into the chunks to stage. A persistent machine replaces it, to choose their sizes. */
+  split: typeof splitIntoChunks = splitIntoChunks;
+  /** The number of entries applied since the last snapshot. */
+  #entries = 0;
+  #bytes = 0;
+  /** The number of commands among those entries. */
+  #commands = 0;
+  /** The core's tick at which the last entry was applied. */
+  #appliedAt = 0;
+  /** Whether the last snapshot was discarded because it would have evicted one that is being sent (S9). */
+  #isRetakeDue = false;
+  /** The core's tick at which the last snapshot was started or restored. */
+  #takenAt = 0;
+  #taking: Taking | null = null;
+  /** The last snapshot that this member has started to take, whatever became of it; null before the first. */
+  attempt: Pick<Taking, 'position' | 'error'> | null = null;
+  #restoring: Restoring | null = null;
+  #download: Download | null = null;
+  #isStopped = false;
+  /** SNAPSHOT_FAILED if the machine's last attempt to serialize its state failed; otherwise null. */
+  error: RaftError | null = null;
+  /** The bytes of entries applied since the last successful snapshot. */
+  #bytesSinceSnapshot = 0;
+  /**
+   * Non-null while the local state has diverged, so that snapshots are copied from other members. `copied` is the index
+   * of the first copied snapshot, and `restores` is whether the machine is then restored from it.
+   */
+  #divergence: { readonly restores: boolean; copied: Index | null } | null = null;
+
+  constructor(init: SnapshotsInit) {
+    this.#init = init;
+    this.copies = new SnapshotCopier({
+      ...init,
+      chunkBytes: partBytes,
+      take: () => this.take(),
+      copied: (index) => {
+        if (this.#divergence !== null) this.#divergence.copied ??= index;
+        this.#entries = Math.max(0, init.raft.appliedIndex - index);
+        this.#bytes = 0;
+        this.#bytesSinceSnapshot = 0;
+        this.#isRetakeDue = false;
+      },
+      isNeeded: () => this.#divergence?.restores === true && this.#divergence.copied === null && !this.isRestoring,
+      abandoned: () => {
+        this.#divergence = null;
+        init.restored(init.raft.appliedIndex);
+      },
+      timedOut: (times) => {
+        if (times >= maxCopyTimeouts && this.#bytesSinceSnapshot > init.maxLogBytes) init.fail(nothingToCopy());
+      },
+    });
+  }
+
+  /** Whether the machine is being restored from a snapshot. No entries may be applied meanwhile. */
+  get isRestoring(): boolean {
+    return this.#restoring !== null;
+  }
+
+  /**
+   * The progress of loading a snapshot, from 0 to 1 in steps of 0.01; null if none is being loaded. For a snapshot from
+   * another member, receiving it is the first nine tenths and restoring it is the rest.
+   */
+  get loading(): number | null {
+    const restoring = this.#restoring;
+    const received = restoring === null ? this.#init.raft.receivedShare : null;
+    if (restoring === null) return received === null ? null : Math.floor(90 * received) / 100;
+    const { offset, snapshot, isReceived } = restoring;
+    const read = offset / Math.max(1, snapshot.bytes);
+    return Math.floor(isReceived ? 90 + 10 * read : 100 * read) / 100;
+  }
+
+  /**
+   * Whether the log has reached its size limit while the snapshot that will compact it is still being copied. A leader
+   * then refuses large commands, so that their writers wait and leave the link to the snapshot (R27).
+   */
+  get isOutrun(): boolean {
+    const { raft, maxLogBytes } = this.#init;
+    return this.#bytesSinceSnapshot > maxLogBytes + (raft.snapshot?.bytes ?? 0) && this.copies.isArriving;
+  }
+
+  /** See `MemberStatus.download`. Returns the same object until the progress changes. */
+  get download(): Download | null {
+    const incoming = this.#init.raft.incomingSnapshot;
+    if (incoming === null) return null;
+    const { staged: receivedBytes, snapshot } = incoming;
+    if (this.#download?.receivedBytes !== receivedBytes || this.#download.totalBytes !== snapshot.bytes) {
+      this.#download = { receivedBytes, totalBytes: snapshot.bytes };
+    }
+    return this.#download;
+  }
+
+  /**
+   * Replaces the stored snapshot with another member's after the local state diverged, so that a restart loads the
+   * group's state.
+   * @param restores whether to also restore the running machine from that snapshot
+   */
+  copyFromOthers(restores: boolean): void {
+    this.#divergence = { restores, copied: null };
+    this.#taking = null;
+    // After an older snapshot, this code would reapply the entries at which it diverged.
+    this.copies.requireAfter(this.#init.raft.appliedIndex - 1);
+    this.take();
+  }
+
+  /** Stops taking snapshots permanently, because the machine has halted and no longer matches the applied index. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#taking = null;
+  }
+
+  applied(entries: readonly Entry[]): void {
+    this.#entries += entries.length;
+    this.#appliedAt = this.#init.raft.ticks;
+    for (const entry of entries) {
+      if (entry.kind === 'command') this.#commands++;
+      this.#bytes += entryBytes(entry);
+      this.#bytesSinceSnapshot += entryBytes(entry);
+    }
+    this.takeIfDue();
+    if (this.error !== null && this.#bytesSinceSnapshot > this.#init.maxLogBytes) this.#init.fail(this.error);
+  }
+
+  /** Takes a snapshot if one is due and possible now. Called periodically, and after entries were applied. */
+  takeIfDue(): void {
+    const { raft, machine, storage, options, isSigned, idleTicks } = this.#init;
+    const { isExact = false, intervalTicks = Infinity } = options;
+    const last = raft.snapshot?.bytes ?? 0;
+    // Writing a small state is faster than verifying a thousand signatures after a restart.
+    const entries =
+      !isExact && isSigned() && last < options.bytes ? options.entries / signedEntriesDivisor : options.entries;
+    const replacesCorrupt = !this.attempt && !!storage.retention?.corrupt.length;
+    const isAwaited = this.#isRetakeDue || this.#divergence?.copied === null || replacesCorrupt;
+    if (isAwaited || this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last)) this.take();
+    // A member without a usable state would have to download the snapshot, which costs more than a slower start.
+    const isWorthIt = !isExact && this.#commands >= idleCommands && idleAmplification * this.#bytes >= last;
+    const isIdle = raft.ticks - this.#appliedAt >= idleTicks;
+    const isOverdue = this.#commands > 0 && raft.ticks - this.#takenAt >= intervalTicks;
+    if ((isOverdue || (isWorthIt && isIdle)) && machine.hasState && this.#divergence === null) this.take();
+  }
+
+  /**
+   * Starts a snapshot, or copies one if this member has no usable state. Does nothing if there are no new entries, a
+   * snapshot is being taken or restored, or an older snapshot that the store would drop is still being sent.
+   */
+  take(): void {
+    const { raft, machine, random } = this.#init;
+    if (this.#isStopped || this.#taking !== null || this.isRestoring || raft.isSendingOldSnapshot) return;
+    if (this.copies.isServingOldSnapshot && this.#bytesSinceSnapshot < this.#init.maxLogBytes / 2) return;
+    const position = raft.snapshotPoint();
+    if (position === null || position.index <= (raft.snapshot?.index ?? 0)) return;
+    if (!machine.hasState || this.#divergence !== null) {
+      this.copies.start();
+      return;
+    }
+    const id = Array.from({ length: idWords }, () =>
+      random
+        .below(2 ** 32)
+        .toString(16)
+        .padStart(8, '0'),
+    ).join('');
+    this.#resetCounts();
+    const parts = this.split(sectionsOf(machine, position.index), partBytes);
+    this.#taking = { position, id, parts, offset: 0, checksum: 0 };
+    this.attempt = this.#taking;
+    this.#stageNext(this.#taking);
+  }
+
+  #resetCounts(): void {
+    this.#entries = 0;
+    this.#bytes = 0;
+    this.#commands = 0;
+    this.#takenAt = this.#init.raft.ticks;
+    this.#isRetakeDue = false;
+  }
+
+  /**
+   * Returns the next chunk of the serialized state; null if the machine threw. The log is then not compacted, and the
+   * snapshot is retried when the next one is due.
+   */
+  #nextChunk({ parts }: Taking): IteratorResult<Uint8Array> | null {
+    try {
+      return parts.next();
+    } catch (cause) {
+      const message = `the machine could not create a snapshot (${String(cause)}): the log cannot be compacted`;
+      this.error = new RaftError('SNAPSHOT_FAILED', message, { cause });
+      return null;
+    }
+  }
+
+  /** Stages the next chunk, and continues when it is stored, so that only one chunk is in memory at a time. */
+  #stageNext(taking: Taking): void {
+    const { raft, storage } = this.#init;
+    const { position, id, offset } = taking;
+    const next = this.#nextChunk(taking);
+    if (next === null) {
+      taking.error = this.error;
+      this.#taking = null;
+      return;
+    }
+    if (next.done === true) {
+      this.#taking = null;
+      this.error = null;
+      this.#bytesSinceSnapshot = 0;
+      const isAccepted = raft.snapshotTaken({ ...position, id, bytes: offset, checksum: taking.checksum });
+      this.#isRetakeDue = !isAccepted && position.index > (raft.snapshot?.index ?? 0);
+      return;
+    }
+    const data = next.value;
+    taking.offset += data.byteLength;
+    taking.checksum = crc32c(data, taking.checksum);
+    storage.stage({ snapshot: { index: position.index, id }, offset, data }, (error) => {
+      this.#stopIfFailed(offset, error);
+      this.#init.react(() => {
+        // S9: a failure loses nothing, because the previous snapshot and the log after it are retained.
+        if (this.#taking !== taking) return;
+        taking.error = error;
+        if (error === null) this.#stageNext(taking);
+        else this.#taking = null;
+      });
+    });
+  }
+
+  /**
+   * Handles a snapshot that has durably become the newest one: restores the machine from it if it is ahead of
+   * `applied`, and otherwise compacts the log.
+   */
+  promoted(snapshot: Snapshot, applied: Index): void {
+    if (snapshot.index > applied) {
+      this.restore(snapshot, true);
+      return;
+    }
+    this.#init.raft.compact();
+    if (this.#divergence?.restores === true && this.#divergence.copied === snapshot.index) this.restore(snapshot, true);
+  }
+
+  /** Stages a received chunk. If that fails, the core requests the snapshot again: it is only installed whole (S6). */
+  stageChunk(part: StagedPart): void {
+    const { raft, storage, react } = this.#init;
+    storage.stage(part, (error) => {
+      this.#stopIfFailed(part.offset, error);
+      react(() => {
+        if (error === null) raft.partStaged(part);
+        else raft.partsDamaged(part.snapshot);
+      });
+    });
+  }
+
+  /**
+   * Stops the member if a staging error means that the store has failed permanently (D8). That is the case if a first
+   * chunk fails, and neither for lack of space nor for corrupt data. Other errors only restart the transfer.
+   */
+  #stopIfFailed(offset: number, error: RaftError | null): void {
+    if (error === null || offset > 0 || error.code === 'QUOTA_EXCEEDED' || error.code === 'STORAGE_CORRUPT') return;
+    this.#init.fail(error);
+  }
+
+  /** Reads a snapshot chunk from the store, for a member that needs entries that have been compacted. */
+  read(read: SnapshotRead): void {
+    const { raft, storage, react } = this.#init;
+    storage.readSnapshot(read.snapshot, read.offset, read.length, (result) => {
+      react(() => {
+        if (result instanceof RaftError) raft.reportSnapshot(read.to, 'failed');
+        else raft.partRead(read, result);
+      });
+    });
+  }
+
+  /** Restores the machine from a stored snapshot, chunk by chunk. A newer snapshot supersedes a restore in progress. */
+  restore(snapshot: Snapshot, isReceived = false): void {
+    if (this.#restoring !== null && this.#restoring.snapshot.index >= snapshot.index) return;
+    const machine = this.#init.machine.restorer(snapshot.index);
+    this.#restoring = {
+      snapshot,
+      reader: new SectionReader(),
+      machine,
+      isReceived,
+      offset: 0,
+      checksum: 0,
+      error: null,
+    };
+    this.#resetCounts();
+    this.#readNext(this.#restoring);
+  }
+
+  #readNext(restoring: Restoring): void {
+    const { storage, react } = this.#init;
+    const { snapshot, offset } = restoring;
+    const length = Math.min(partBytes, snapshot.bytes - offset);
+    if (length === 0) {
+      this.#finish(restoring);
+      return;
+    }
+    storage.readSnapshot(snapshot, offset, length, (result) => {
+      react(() => {
+        if (this.#restoring !== restoring) return;
+        if (result instanceof RaftError) {
+          this.#init.fail(result);
+          return;
+        }
+        restoring.offset += result.byteLength;
+        restoring.checksum = crc32c(result, restoring.checksum);
+        if (restoring.error === null) feedChunk(restoring, result);
+        this.#readNext(restoring);
+      });
+    });
+  }
+
+  #finish({ snapshot, reader, machine, checksum, error }: Restoring): void {
+    const { fail, restored, halted } = this.#init;
+    try {
+      if (checksum !== snapshot.checksum) throw new RangeError('checksum mismatch');
+      if (error !== null) throw error;
+      reader.end();
+      machine.end();
+    } catch (cause) {
+      if (cause instanceof RaftError) {
+        this.#restoring = null;
+        halted(snapshot.index, cause);
+      } else {
+        fail(unreadable(snapshot, cause));
+      }
+      return;
+    }
+    this.#restoring = null;
+    if (this.#divergence?.restores === true) this.#divergence = null;
+    restored(snapshot.index);
+  }
+}
+
+/**
+ * Feeds a chunk to the machine as soon as it is read, to spread out the decoding work. Errors go into
+ * `restoring.error`.
+ */
+function feedChunk(restoring: Restoring, part: Uint8Array): void {
+  const { reader, machine } = restoring;
+  try {
+    reader.add(part);
+    for (const section of reader.sections.splice(0)) machine.add(section);
+  } catch (error) {
+    restoring.error = error instanceof Error ? error : new Error(String(error));
+  }
+}
+
+/** Defers `machine.snapshot()` until the first chunk is requested, so that `#nextChunk` catches all of its errors. */
+function* sectionsOf(
+  machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot'>,
+  index: Index,
+): Generator<Uint8Array> {
+  yield* machine.snapshot(index);
+}
+
+function nothingToCopy(): RaftError {
+  const message = 'the log has grown too long, and no other member has provided a snapshot';
+  return new RaftError('SNAPSHOT_FAILED', message);
+}
+
+function unreadable({ index }: Snapshot, cause: unknown): RaftError {
+  const message = `the snapshot of entry ${index} cannot be restored (${String(cause)}); join the group as a new member`;
+  return new RaftError('STORAGE_CORRUPT', message, { cause });
+}

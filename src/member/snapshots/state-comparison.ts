@@ -1,0 +1,312 @@
+/**
+ * Detects replicas whose state has diverged from the group's (C7). Two builds with the same machine version may apply a
+ * command differently, and nothing else would notice.
+ *
+ * Every replica computes state digests at the same indexes, sends its digest upstream, and receives the group's digest
+ * in response. The leader decides the group's digest: its own, unless more voters agree on another. Of two members that
+ * disagree, the follower therefore counts as diverged. A replica with a sync source asks that source, which relays the
+ * digest that it received.
+ *
+ * An idle group hashes its current state, with slow heartbeats at most once per period. A busy group hashes at
+ * multiples of a power of two that grows with the size of the state. Log-only members and members from earlier releases
+ * supply no digest, which never counts as a divergence.
+ *
+ * A diverged replica abstains while it waits for the group's state. If no member supplies that state, its digest counts
+ * again. Once the members with the other state have left, its state thus becomes the group's, as it would after a
+ * reload.
+ */
+import type { Index, NodeId } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import { sessionId } from '../../machine/log-command.ts';
+import { editHint } from '../../machine/machine.ts';
+import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
+import type { DigestWork } from '../../machine/state-digest.ts';
+import type { GroupDigest, StateDigest } from '../../transport/messages.ts';
+import { type Applier, digestInterval } from '../applier.ts';
+import type { Forwarding } from '../commands/forwarding.ts';
+import type { PeerDeps } from '../peer-reports.ts';
+import type { Snapshots } from './snapshots.ts';
+
+/** The number of ticks without a newly applied entry after which the group counts as idle. */
+const ticksUntilIdle = 4;
+
+/**
+ * The hashing steps per tick. They take about 0.05 ms of a 50 ms tick, so hashing uses about 0.1 % of a page's time,
+ * regardless of the size of the state and of how often the group becomes idle.
+ */
+const stepsInTick = 2048;
+
+/** The number of recent digests to retain, for replicas that lag behind. */
+const maxKnown = 8;
+
+/** How long the leader waits for the other voters' digests, in election timeouts. Hidden pages respond slowly. */
+const decisionTimeouts = 4;
+
+/** How long a diverged replica waits for the group's state before its own digest counts again, in election timeouts. */
+const supplyTimeouts = 6;
+
+type IndexedDigest = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
+type PeerDigest = Pick<StateDigest, 'index' | 'form' | 'digest'>;
+
+export interface StateComparisonInit extends PeerDeps {
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
+  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
+  readonly snapshots: Pick<Snapshots, 'copies'>;
+  readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
+  readonly electionTicks: number;
+  readonly isReadOnly: () => boolean;
+  /**
+   * Called when this replica's state is found to differ from the group's.
+   * @param isStored true if the cause may be stored data rather than different code
+   */
+  readonly diverged: (error: RaftError, isStored: boolean) => void;
+}
+
+export class StateComparison {
+  readonly #init: StateComparisonInit;
+  #computing: { readonly index: Index; readonly form: number; readonly work: DigestWork } | null = null;
+  /** Whether the local machine cannot compute digests, as on a log-only member. */
+  #hasNoDigests = false;
+  /** This replica's recent digests, oldest first. */
+  #ownDigests: IndexedDigest[] = [];
+  /** The group's recent digests, as decided by the leader. */
+  readonly #groupDigests: IndexedDigest[] = [];
+  /** The latest unanswered digest from each connected replica. */
+  readonly #peerDigests: Map<NodeId, PeerDigest> = new Map();
+  /** The link over which our newest digest was sent upstream; null if it has not been sent. */
+  #sentOver: object | null = null;
+  #interval = digestInterval;
+  #applied: Index = 0;
+  #idleTicks = 0;
+  /** The value of `Raft.slowPeriod` when the last digest was started. */
+  #startedIn: number | null = null;
+  /** The index whose digest the leader is deciding, and the ticks for which it has waited for the other voters. */
+  #deciding: { readonly index: Index; ticks: number } = { index: 0, ticks: 0 };
+  /** Whether the state has been compared or replaced since startup. Any later divergence must be caused by the code. */
+  #hasAgreed = false;
+  /** The replicas whose digest differed from the group's, each with the link over which that digest arrived. */
+  readonly #differing = new Map<NodeId, object | null>();
+  /**
+   * The ticks for which this replica has waited for the group's state, and how often it has requested a new comparison.
+   */
+  #waiting = { ticks: 0, retries: 0 };
+
+  constructor(init: StateComparisonInit) {
+    this.#init = init;
+  }
+
+  /** Whether a digest is being computed. */
+  get isBusy(): boolean {
+    return this.#computing !== null;
+  }
+
+  /** Returns whether a connected replica is known to have diverged. Snapshots are not copied from such a replica. */
+  differs(id: NodeId): boolean {
+    const link = this.#init.peers.linkTo(id);
+    return link !== null && this.#differing.get(id) === link;
+  }
+
+  /** Whether this replica's digest is ignored when the leader decides the group's digest. */
+  get #abstains(): boolean {
+    return this.#hasNoDigests || (this.#init.applier.diverged !== null && !this.#isUnsupplied);
+  }
+
+  get #isUnsupplied(): boolean {
+    return this.#waiting.retries > 0 && this.#init.snapshots.copies.isAwaited;
+  }
+
+  /** Starts a digest if one is due at `index`. Must be called before the next entry is applied. */
+  reachedDigestIndex(index: Index): void {
+    if (index % this.#interval === 0) this.#startDigest(index);
+  }
+
+  tick(ticks: number): void {
+    const { applier, peers } = this.#init;
+    if (applier.haltReason === null) this.#awaitState(ticks);
+    if (applier.haltReason !== null || applier.isStarting || peers.linked.length === 0) {
+      this.#computing = null;
+      return;
+    }
+    const { appliedIndex } = applier;
+    this.#idleTicks = appliedIndex === this.#applied ? this.#idleTicks + ticks : 0;
+    this.#applied = appliedIndex;
+    const { slowPeriod } = this.#init.raft;
+    const mayWait = slowPeriod !== null && slowPeriod === this.#startedIn;
+    if (this.#idleTicks >= ticksUntilIdle && !mayWait) this.#startDigest(appliedIndex);
+    this.#compute(ticks * stepsInTick);
+    this.#deciding.ticks += ticks;
+    this.#settle();
+  }
+
+  #awaitState(ticks: number): void {
+    const { raft, peers, snapshots, electionTicks, diverged } = this.#init;
+    if (!snapshots.copies.isAwaited) return;
+    const waiting = this.#waiting;
+    waiting.ticks += ticks;
+    if (waiting.ticks < supplyTimeouts * electionTicks) return;
+    if (raft.role === 'leader' && raft.electsItself && peers.linked.length === 0) {
+      snapshots.copies.abandon();
+      return;
+    }
+    if (waiting.ticks < supplyTimeouts * electionTicks * 2 ** waiting.retries) return;
+    if (waiting.retries++ === 0) {
+      const problem = "this tab's state differs from the group's, and no connected member has supplied a snapshot";
+      const remedy = 'open the group where it was last used; if a server is the leader, update its Flotilla';
+      diverged(new RaftError('DIVERGED', `${problem}: ${remedy}${editHint}`), true);
+    }
+    this.#advanceLog();
+  }
+
+  /**
+   * Proposes an entry that every member ignores. An idle group needs a new index to compare states again, and for a
+   * snapshot that can replace one taken here at the last index.
+   */
+  #advanceLog(): void {
+    const { id: from, raft, transport, forwarding, isReadOnly } = this.#init;
+    const { upstream: to } = raft;
+    if (to === null || isReadOnly() || raft.configuration.readers.includes(from)) return;
+    const batch = { session: sessionId('compare', raft.commit), sequence: 1, known: 0, payloads: [new Uint8Array(0)] };
+    const message = { kind: 'Propose', from, to, proposer: from, ...batch } as const;
+    if (to === from) forwarding.receive(message);
+    else transport.send(to, message, 'bulk');
+  }
+
+  #startDigest(index: Index): void {
+    const { machine, peers } = this.#init;
+    if (this.#computing !== null || index <= (this.#ownDigests.at(-1)?.index ?? 0) || peers.linked.length === 0) return;
+    this.#startedIn = this.#init.raft.slowPeriod;
+    const begun = machine.digest();
+    this.#hasNoDigests = begun === null;
+    if (begun !== null) this.#computing = { index, ...begun };
+  }
+
+  #compute(steps: number): void {
+    if (this.#computing === null) return;
+    const { index, form, work } = this.#computing;
+    const digest = work.advance(steps);
+    if (digest === null) return;
+    this.#computing = null;
+    this.#sentOver = null;
+    remember(this.#ownDigests, { index, form, digest });
+    // The group's digest may have arrived earlier, for example before a snapshot replaced the local state.
+    const known = find(this.#groupDigests, index, form);
+    if (known !== undefined) this.#decided(known);
+    // Keep the interval at about one entry per hashing step. Even at 500 commands per tick, a digest then finishes
+    // before the next one is due.
+    while (this.#interval < work.steps) this.#interval *= 2;
+    while (this.#interval > digestInterval && this.#interval >= 2 * work.steps) this.#interval /= 2;
+  }
+
+  /** Discards the local digests after the machine was restored from another member's snapshot. */
+  restored(): void {
+    this.#ownDigests = [];
+    this.#computing = null;
+    this.#hasAgreed = true;
+    this.#waiting = { ticks: 0, retries: 0 };
+  }
+
+  /** Handles a replica's digest, and responds with the group's digest once that is known. */
+  receivePeerDigest({ from, index, form, digest }: StateDigest): void {
+    this.#peerDigests.set(from, { index, form, digest });
+    this.#settle();
+  }
+
+  /** Handles the group's digest. It is accepted only from the upstream replica (the leader or the sync source). */
+  receiveGroupDigest({ from, index, form, digest }: GroupDigest): void {
+    if (from !== this.#init.raft.upstream) return;
+    this.#decided({ index, form, digest });
+    this.#settle();
+  }
+
+  #settle(): void {
+    const { id: from, raft, transport, peers } = this.#init;
+    if (raft.role === 'leader') this.#decide();
+    else this.#sendDigest();
+    for (const id of this.#differing.keys()) if (!this.differs(id)) this.#differing.delete(id);
+    for (const [to, { index, form, digest }] of this.#peerDigests) {
+      const known = find(this.#groupDigests, index, form);
+      if (known?.digest === digest) this.#differing.delete(to);
+      else if (known !== undefined && digest !== null) this.#differing.set(to, peers.linkTo(to));
+      if (known !== undefined) transport.send(to, { kind: 'GroupDigest', from, to, ...known }, 'control');
+      if (known !== undefined || !peers.isConnected(to)) this.#peerDigests.delete(to);
+    }
+  }
+
+  /** The newest local digest. A replica without digests uses the newest one that it received from a non-reader. */
+  get #newest(): PeerDigest | undefined {
+    if (!this.#hasNoDigests) return this.#ownDigests.at(-1);
+    const { readers } = this.#init.raft.configuration;
+    const received = [...this.#peerDigests].filter(([id]) => !readers.includes(id)).map(([, indexed]) => indexed);
+    return received.sort((one, other) => one.index - other.index).at(-1);
+  }
+
+  #sendDigest(): void {
+    const { id: from, raft, transport, peers } = this.#init;
+    const indexed = this.#newest;
+    const to = raft.upstream;
+    if (indexed === undefined || to === null || find(this.#groupDigests, indexed.index, indexed.form) !== undefined)
+      return;
+    const link = peers.linkTo(to);
+    if (link === null || link === this.#sentOver) return;
+    const digest = this.#abstains ? null : indexed.digest;
+    if (transport.send(to, { kind: 'StateDigest', from, to, ...indexed, digest }, 'control')) this.#sentOver = link;
+  }
+
+  /**
+   * Decides the group's digest on the leader, once missing voters cannot change the result or the wait has timed out.
+   */
+  #decide(): void {
+    const { id, raft, peers, applier, electionTicks } = this.#init;
+    const indexed = this.#newest;
+    if (indexed === undefined || find(this.#groupDigests, indexed.index, indexed.form) !== undefined) return;
+    const { index, form } = indexed;
+    if (this.#deciding.index !== index) this.#deciding = { index, ticks: 0 };
+    const supporters = new Map<number, NodeId[]>();
+    const count = (voter: NodeId, digest: number): void => {
+      supporters.set(digest, [...(supporters.get(digest) ?? []), voter]);
+    };
+    const own = this.#abstains ? null : indexed.digest;
+    if (own !== null) count(id, own);
+    let silent = 0;
+    for (const voter of raft.configuration.voters) {
+      if (voter === id || !peers.isConnected(voter) || peers.isAlwaysOn(voter)) continue;
+      const received = this.#peerDigests.get(voter);
+      if (received?.index !== index || received.form !== form) silent++;
+      else if (received.digest !== null) count(voter, received.digest);
+    }
+    // The sort is stable, so a tie goes to the leader's own digest, or else to the first voter's.
+    const [most, second] = [...supporters].sort(([, one], [, other]) => other.length - one.length);
+    if (most === undefined) return;
+    const [digest, [first = id]] = most;
+    const lead = most[1].length - (second?.[1].length ?? 0) - silent;
+    const isCertain = digest === own ? lead >= 0 : lead > 0;
+    if (!isCertain && this.#deciding.ticks < decisionTimeouts * electionTicks) return;
+    this.#decided({ index, form, digest });
+    // A diverged leader transfers leadership to a voter that has the group's state.
+    if (applier.diverged !== null && first !== id) raft.transferLeadership(first);
+  }
+
+  #decided(indexed: IndexedDigest): void {
+    const { index, form, digest } = indexed;
+    if (find(this.#groupDigests, index, form) === undefined) remember(this.#groupDigests, indexed);
+    const own = find(this.#ownDigests, index, form);
+    if (own?.digest === digest && this.#isUnsupplied) this.#init.snapshots.copies.abandon();
+    if (own === undefined || this.#init.applier.diverged !== null) return;
+    const isStored = !this.#hasAgreed;
+    this.#hasAgreed = true;
+    if (own.digest === digest) return;
+    const message = isStored
+      ? `this tab's state diverged from the group's at entry ${index}: loading the group's state`
+      : `this tab runs different code from the group: at entry ${index} its state diverged; reload the page`;
+    this.#init.diverged(new RaftError('DIVERGED', message + editHint), isStored);
+  }
+}
+
+function find(digests: readonly IndexedDigest[], index: Index, form: number): IndexedDigest | undefined {
+  return digests.find((indexed) => indexed.index === index && indexed.form === form);
+}
+
+function remember(digests: IndexedDigest[], indexed: IndexedDigest): void {
+  digests.push(indexed);
+  if (digests.length > maxKnown) digests.shift();
+}

@@ -1,0 +1,338 @@
+/**
+ * A connection to a host's IndexedDB database, used by `IndexedDbDatabase` and `IndexedDbRecords`. It handles the
+ * connection's lifecycle: it closes when another tab upgrades or deletes the database, fails with a timeout if a tab
+ * with older code blocks an upgrade, and reconnects if the browser drops the connection, as Safari does in the
+ * background.
+ */
+import {
+  type DBSchema,
+  type IDBPDatabase,
+  type IDBPObjectStore,
+  type IDBPTransaction,
+  openDB,
+  type StoreNames,
+  unwrap,
+} from 'idb';
+import type { Index } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import type { GroupId } from '../../ids.ts';
+import { orderedTables, singleTables } from '../record-tables.ts';
+import { formatVersion } from '../record-format.ts';
+
+const objectStores = ['host', 'groups', ...singleTables, ...orderedTables] as const;
+
+/**
+ * How long to wait for a tab with older code to close the database, in milliseconds. It may need to finish a
+ * transaction.
+ */
+const defaultBlockedGraceMs = 5000;
+
+export interface Schema extends DBSchema {
+  /**
+   * The host's id and key pair. The keys are stored as `CryptoKey` objects, so pages never see the private key's bytes.
+   */
+  host: { key: 'id' | 'keys'; value: unknown };
+  /** Each group's original record, under its id, and each field updated since, under `[id, field]`. */
+  groups: { key: GroupId | [GroupId, field: string]; value: unknown };
+  starts: { key: GroupId; value: Uint8Array };
+  hardStates: { key: [GroupId, number]; value: Uint8Array };
+  snapshots: { key: GroupId; value: Uint8Array };
+  entries: { key: [GroupId, Index]; value: Uint8Array };
+  chunks: { key: [GroupId, slot: number, offset: number]; value: Uint8Array };
+  commands: { key: [GroupId, number]; value: Uint8Array };
+}
+
+export type OpenDatabase = IDBPDatabase<Schema>;
+
+/**
+ * The names of the errors that indicate a dead connection: it was closed, a transaction was aborted, or Safari lost its
+ * storage process.
+ */
+const lostConnection = ['InvalidStateError', 'AbortError', 'UnknownError'];
+
+function nameOf(error: unknown): string {
+  return error instanceof Error || error instanceof DOMException ? error.name : '';
+}
+
+/** The error text for a transaction that aborts without an error, as happens in WebKit when the disk is full. */
+const noReason = 'the browser gave no reason';
+
+/**
+ * The advice for a lost connection. A full disk can crash WebKit's storage process, and only a page reload recovers
+ * from that.
+ */
+const adviceWhenLost = 'reload the page; the disk may be full';
+
+/**
+ * Returns whether `error` indicates a dead connection, so that reconnecting may help. Checks the `cause` of a
+ * `RaftError`.
+ */
+const isLost = (error: unknown): boolean =>
+  lostConnection.includes(nameOf(error instanceof RaftError ? error.cause : error));
+
+/**
+ * The delays before successive reconnection attempts, in milliseconds: about 30 s in total. Safari usually restarts its
+ * storage process within a second.
+ */
+const defaultRetryDelaysMs = [0, 100, 200, 400, 800, 1500, 3000, 5000, 8000, 10_000];
+
+/** The error text for a page that is not allowed to store data. */
+export const storageBlockedMessage =
+  "IndexedDB is unavailable or site data is blocked; allow site data, or use `storage: 'memory'`";
+
+/**
+ * Returns whether this page is allowed to store data. If site data is blocked, or in a sandbox with an opaque origin,
+ * `indexedDB` exists but fails differently in each browser. Accessing `sessionStorage` throws in all of them, so it
+ * serves as the test.
+ */
+export function mayStore(): boolean {
+  try {
+    return (
+      typeof indexedDB !== 'undefined' && (globalThis as { readonly sessionStorage?: unknown }).sessionStorage !== null
+    );
+  } catch {
+    return false;
+  }
+}
+
+export function indexedDbError(what: string, cause: unknown): RaftError {
+  if (cause instanceof RaftError) return cause;
+  if (!mayStore()) return new RaftError('NOT_SUPPORTED', `${what} failed: ${storageBlockedMessage}`, { cause });
+  if (nameOf(cause) === 'QuotaExceededError') {
+    const message = `${what} failed: the storage quota is exceeded; free some space, or call persistStorage()`;
+    return new RaftError('QUOTA_EXCEEDED', message, { cause });
+  }
+  if (nameOf(cause) === 'VersionError') {
+    const message = `${what} failed: newer code has upgraded the database; reload the page`;
+    return new RaftError('STORAGE_FAILED', message, { cause });
+  }
+  const message = `${what} failed: ${String(cause)}${isLost(cause) ? `; ${adviceWhenLost}` : ''}`;
+  return new RaftError('STORAGE_FAILED', message, { cause });
+}
+
+/**
+ * Runs `read` in a read-only transaction that is committed immediately, so that a frozen page cannot keep it open.
+ * `read` must issue all of its requests synchronously.
+ */
+export function readAtOnce<Table extends StoreNames<Schema>, Result>(
+  database: OpenDatabase,
+  table: Table,
+  read: (store: IDBPObjectStore<Schema, [Table], Table>) => Promise<Result>,
+): Promise<Result> {
+  const transaction = database.transaction(table);
+  const result = read(transaction.store);
+  commitRead(transaction);
+  return result;
+}
+
+/** Commits a read-only transaction. Failures surface through its requests, so a rejection of `done` is ignored. */
+export function commitRead(transaction: Pick<IDBPTransaction<Schema>, 'done' | 'commit'>): void {
+  transaction.done.catch(() => undefined);
+  transaction.commit();
+}
+
+/**
+ * Runs `write` in an atomic transaction that is committed immediately, so that a frozen page cannot keep it open.
+ * `write` must issue all of its requests synchronously. It receives the raw transaction, because a promise per request
+ * would add latency to every acknowledgement.
+ * @returns the transaction's durability hint; undefined in older browsers, which ignore the hint
+ */
+export function writeAtOnce(
+  database: OpenDatabase,
+  tables: readonly StoreNames<Schema>[],
+  write: (transaction: IDBTransaction) => void,
+  durability: 'strict' | 'relaxed' = 'strict',
+): Promise<IDBTransactionDurability | undefined> {
+  return new Promise((resolve, reject) => {
+    const transaction = unwrap(database).transaction([...tables], 'readwrite', { durability });
+    transaction.oncomplete = () => resolve(transaction.durability);
+    transaction.onabort = () => reject(transaction.error ?? new DOMException(noReason, 'AbortError'));
+    try {
+      write(transaction);
+      transaction.commit();
+    } catch (error) {
+      // Without the abort, the browser would auto-commit the requests issued so far.
+      transaction.abort();
+      reject(error instanceof Error ? error : new Error(String(error)));
+    }
+  });
+}
+
+/** Returns whether `error` means that an `add` failed because its key already exists. */
+export function isDuplicateKey(error: unknown): boolean {
+  return error instanceof DOMException && error.name === 'ConstraintError';
+}
+
+export interface ConnectionOptions {
+  /** How long to wait for tabs with older code to close the database, in milliseconds. */
+  readonly blockedGraceMs?: number;
+  /** The delay before each successive reconnection attempt, in milliseconds. */
+  readonly retryPausesMs?: readonly number[];
+  /** Whether to create the database if it does not exist. Default: true. */
+  readonly mayCreate?: boolean;
+  readonly version?: number;
+}
+
+/** The subset of `IndexedDbConnection` that `IndexedDbRecords` uses. */
+export type DatabaseUser = Pick<IndexedDbConnection, 'use'> & Partial<Pick<IndexedDbConnection, 'problem'>>;
+
+export class IndexedDbConnection {
+  readonly #name: string;
+  readonly #options: Required<ConnectionOptions>;
+  /** The current database connection; null after it has died, until the next action reopens it. */
+  #database: Promise<OpenDatabase> | null;
+  #isClosed = false;
+  /** The actions that are currently retrying after a lost connection. */
+  readonly #waiting: Set<unknown> = new Set();
+
+  private constructor(name: string, options: Required<ConnectionOptions>, database: OpenDatabase) {
+    this.#name = name;
+    this.#options = options;
+    this.#database = Promise.resolve(database);
+  }
+
+  /**
+   * Opens the database, creating it if necessary.
+   * @throws RaftError NOT_SUPPORTED if this page may not store data, STORAGE_LOST if the database is missing and
+   *   `mayCreate` is false, STORAGE_IN_USE if a tab with older code keeps it open, STORAGE_CORRUPT, STORAGE_FAILED,
+   *   QUOTA_EXCEEDED
+   */
+  static async open(
+    name: string,
+    {
+      blockedGraceMs = defaultBlockedGraceMs,
+      retryPausesMs = defaultRetryDelaysMs,
+      mayCreate = true,
+      version = formatVersion,
+    }: ConnectionOptions = {},
+  ): Promise<IndexedDbConnection> {
+    const options = { blockedGraceMs, retryPausesMs, mayCreate, version };
+    try {
+      return new IndexedDbConnection(name, { ...options, mayCreate: false }, await openDatabase(name, options));
+    } catch (cause) {
+      throw indexedDbError(`opening the database ${name}`, cause);
+    }
+  }
+
+  /** A sentence for end users while operations are being retried after a lost connection; otherwise null. */
+  get problem(): string | null {
+    return this.#waiting.size > 0 ? 'this browser is not saving data right now: retrying for 30 seconds' : null;
+  }
+
+  /**
+   * Runs an action on the database. If the connection is dead, reconnects and retries for about 30 s, so the action
+   * must be idempotent.
+   * @param what describes the action in error messages
+   * @throws RaftError thrown by the action, or wrapping any other error
+   */
+  async use<Result>(what: string, action: (database: OpenDatabase) => Promise<Result>): Promise<Result> {
+    try {
+      for (const pauseMs of this.#options.retryPausesMs) {
+        try {
+          return await this.#use(action);
+        } catch (error) {
+          if (this.#isClosed || !isLost(error)) throw error;
+        }
+        if (pauseMs === 0) continue;
+        this.#waiting.add(action);
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      }
+      return await this.#use(action);
+    } catch (cause) {
+      throw indexedDbError(what, cause);
+    } finally {
+      this.#waiting.delete(action);
+    }
+  }
+
+  async #use<Result>(action: (database: OpenDatabase) => Promise<Result>): Promise<Result> {
+    const opened = this.#open();
+    try {
+      return await action(await opened);
+    } catch (error) {
+      if (isLost(error) && this.#database === opened) {
+        this.#database = null;
+        void opened.then(
+          (database) => database.close(),
+          () => undefined,
+        );
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the current connection, reopening the database if necessary. Concurrent callers share one new connection.
+   */
+  #open(): Promise<OpenDatabase> {
+    if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');
+    return (this.#database ??= openDatabase(this.#name, this.#options));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#database?.then(
+      (database) => database.close(),
+      () => undefined,
+    );
+  }
+}
+
+function openDatabase(
+  name: string,
+  { blockedGraceMs, mayCreate, version }: Omit<Required<ConnectionOptions>, 'retryPausesMs'>,
+): Promise<OpenDatabase> {
+  return new Promise((resolve, reject) => {
+    let graceTimer: ReturnType<typeof setTimeout> | undefined;
+    let hasTimedOut = false;
+    let refusal: RaftError | null = null;
+    openDB<Schema>(name, version, {
+      upgrade(database, oldVersion, _newVersion, transaction) {
+        // A failed upgrade is reported through the promise of `openDB`.
+        transaction.done.catch(() => undefined);
+        if (oldVersion === 0 && !mayCreate) {
+          refusal = new RaftError('STORAGE_LOST', `the database ${name} was deleted; rejoin the group as a new member`);
+        } else if (oldVersion > 0 && !isOurs(database)) refusal = foreignDatabaseError(name);
+        if (refusal !== null) {
+          transaction.abort();
+          return;
+        }
+        for (const store of objectStores) {
+          if (!database.objectStoreNames.contains(store)) database.createObjectStore(store);
+        }
+      },
+      blocking(_current, _blocked, event) {
+        // Another tab is upgrading or deleting the database. Close this connection so that it is not blocked.
+        (event.target as IDBDatabase).close();
+      },
+      blocked() {
+        graceTimer = setTimeout(() => {
+          hasTimedOut = true;
+          const message = `another tab with older code has the database ${name} open; close or reload that tab`;
+          reject(new RaftError('STORAGE_IN_USE', message));
+        }, blockedGraceMs);
+      },
+    })
+      .then(
+        (database) => {
+          if (!hasTimedOut && isOurs(database)) {
+            resolve(database);
+            return;
+          }
+          database.close();
+          reject(foreignDatabaseError(name));
+        },
+        (error: unknown) => reject(refusal ?? indexedDbError(`opening the database ${name}`, error)),
+      )
+      .finally(() => clearTimeout(graceTimer));
+  });
+}
+
+const isOurs = ({ objectStoreNames }: Pick<OpenDatabase, 'objectStoreNames'>): boolean =>
+  objectStoreNames.contains('hardStates');
+
+const foreignDatabaseError = (name: string): RaftError =>
+  new RaftError(
+    'STORAGE_CORRUPT',
+    `the database ${name} was not created by Flotilla: other code on this origin must use a different name`,
+  );

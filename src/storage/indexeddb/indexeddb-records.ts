@@ -1,0 +1,209 @@
+/**
+ * The records of one store in IndexedDB, for `IndexedDbDatabase`. Each commit is one transaction with the requested
+ * durability hint. The hint that the browser accepted is read back and reported, never assumed (rule D12).
+ *
+ * Each commit also adds a journal record under the next number, which fences off stale writers: if a page was frozen
+ * while another tab took over the store, that number already exists and its transaction aborts.
+ *
+ * Every transaction issues all of its requests synchronously and is committed explicitly. Otherwise it would stay open
+ * until the page had handled every result, and a page frozen at that moment would block writes from all other tabs.
+ */
+import type { IDBPObjectStore } from 'idb';
+import { RaftError } from '../../errors.ts';
+import type { GroupId } from '../../ids.ts';
+import type { Change, ClaimedRecords, RecordTables, StoredRecords } from '../record-tables.ts';
+import {
+  commitRead,
+  type DatabaseUser,
+  isDuplicateKey,
+  type OpenDatabase,
+  type Schema,
+  readAtOnce,
+  writeAtOnce,
+} from './indexeddb-connection.ts';
+import type { Durability } from '../storage.ts';
+
+/** All tables of a store except the snapshot chunks. */
+const stateTables = ['starts', 'hardStates', 'snapshots', 'entries', 'commands'] as const;
+
+type StateTable = (typeof stateTables)[number];
+
+type TableReader = <Table extends StateTable>(
+  table: Table,
+) => Pick<IDBPObjectStore<Schema, StateTable[], Table>, 'get' | 'getAll' | 'getAllKeys'>;
+
+export class IndexedDbRecords implements RecordTables {
+  readonly #connection: DatabaseUser;
+  readonly #group: GroupId;
+  readonly #requestedDurability: 'strict' | 'relaxed';
+  durability: Durability = 'unknown';
+
+  constructor(connection: DatabaseUser, group: GroupId, durability: 'strict' | 'relaxed') {
+    this.#connection = connection;
+    this.#group = group;
+    this.#requestedDurability = durability;
+  }
+
+  get problem(): string | null {
+    return this.#connection.problem ?? null;
+  }
+
+  claim(claim: Uint8Array): Promise<ClaimedRecords> {
+    return this.#connection.use('reading the storage', async (database) => {
+      for (;;) {
+        const claimed = (await this.#lastNumber(database)) + 1;
+        const stored = await this.#claimAs(claimed, claim, database);
+        // Retry on null: the previous owner wrote in the meantime. It stops once it learns that it has lost its lock.
+        if (stored !== null) return { ...stored, claimed };
+      }
+    });
+  }
+
+  async #lastNumber(database: OpenDatabase): Promise<number> {
+    const all = rangeOf(this.#group, 0, Infinity);
+    const last = await readAtOnce(database, 'hardStates', (store) => store.openKeyCursor(all, 'prev'));
+    return last?.primaryKey[1] ?? 0;
+  }
+
+  /**
+   * Reads all records and adds the fencing record under `number`, in one transaction. Returns null if that number
+   * exists.
+   */
+  async #claimAs(number: number, claim: Uint8Array, database: OpenDatabase): Promise<StoredRecords | null> {
+    const transaction = database.transaction(stateTables, 'readwrite', { durability: this.#requestedDurability });
+    const stored = this.#readAll((table) => transaction.objectStore(table));
+    const added = transaction.objectStore('hardStates').add(claim, [this.#group, number]);
+    transaction.commit();
+    try {
+      const [records] = await Promise.all([stored, added, transaction.done]);
+      return records;
+    } catch (error) {
+      if (isDuplicateKey(error)) return null;
+      throw error;
+    }
+  }
+
+  read(): Promise<StoredRecords> {
+    return this.#connection.use('reading the storage', (database) => {
+      const transaction = database.transaction(stateTables);
+      const all = this.#readAll((table) => transaction.objectStore(table));
+      commitRead(transaction);
+      return all;
+    });
+  }
+
+  async #readAll(table: TableReader): Promise<StoredRecords> {
+    const all = rangeOf(this.#group, 0, Infinity);
+    const [start, snapshots, numbers, states, indexes, values, slots, commands] = await Promise.all([
+      table('starts').get(this.#group),
+      table('snapshots').get(this.#group),
+      table('hardStates').getAllKeys(all),
+      table('hardStates').getAll(all),
+      table('entries').getAllKeys(all),
+      table('entries').getAll(all),
+      table('commands').getAllKeys(all),
+      table('commands').getAll(all),
+    ]);
+    return {
+      start,
+      snapshots,
+      hardStates: numbers.map(([, number], i) => [number, states[i]] as const),
+      entries: indexes.map(([, index], i) => [index, values[i]] as const),
+      commands: slots.map(([, number], i) => [number, commands[i]] as const),
+    };
+  }
+
+  async commit(changes: readonly Change[]): Promise<void> {
+    let isRetry = false;
+    await this.#connection.use('writing to the storage', async (database) => {
+      if (isRetry && (await this.#wasCommitted(database, changes))) return;
+      isRetry = true;
+      const tables = [...new Set(changes.map(({ table }) => table))];
+      const write = (transaction: IDBTransaction): void => {
+        for (const change of changes) request(transaction, change, this.#group);
+      };
+      try {
+        this.durability = acceptedDurability(await writeAtOnce(database, tables, write, this.#requestedDurability));
+      } catch (cause) {
+        throw isDuplicateKey(cause) ? storageLostError() : cause;
+      }
+    });
+  }
+
+  /**
+   * Returns whether a commit took effect although its connection was lost before it was confirmed.
+   * @throws RaftError STORAGE_LOST if another owner has since claimed the store. That owner may have deleted the
+   *   commit's journal record, but its fencing record remains under a higher number.
+   */
+  async #wasCommitted(database: OpenDatabase, changes: readonly Change[]): Promise<boolean> {
+    for (const change of changes) {
+      if (change.table !== 'hardStates' || !('bytes' in change)) continue;
+      const [number = 0] = change.key;
+      const behind = rangeOf(this.#group, number, Infinity);
+      const [found] = await readAtOnce(database, 'hardStates', (store) => store.getAll(behind, 1));
+      if (found === undefined) return false;
+      if (found.length !== change.bytes.length || found.some((byte, i) => byte !== change.bytes[i]))
+        throw storageLostError();
+    }
+    return true;
+  }
+
+  async check(last: number): Promise<void> {
+    const range = rangeOf(this.#group, last, Infinity);
+    const numbers = await this.#connection.use('reading the storage', (database) =>
+      readAtOnce(database, 'hardStates', (store) => store.getAllKeys(range, 2)),
+    );
+    if (numbers.length !== 1 || numbers[0]?.[1] !== last) throw storageLostError();
+  }
+
+  chunks(slot: number, from: number, to: number): Promise<readonly (readonly [number, unknown])[]> {
+    return this.#connection.use('reading a snapshot', async (database) => {
+      const at = (offset: number): [GroupId, number, number] => [this.#group, slot, offset];
+      const behind = IDBKeyRange.bound(at(from), at(to), true, true);
+      const [first, keys, values] = await readAtOnce(database, 'chunks', (store) =>
+        Promise.all([
+          // The chunk that contains the byte at `from` starts at or before that offset.
+          store.openCursor(IDBKeyRange.bound([this.#group, slot], at(from)), 'prev'),
+          store.getAllKeys(behind),
+          store.getAll(behind),
+        ]),
+      );
+      const chunks = keys.map(([, , offset], i) => [offset, values[i]] as const);
+      return first === null ? chunks : [[first.primaryKey[2], first.value] as const, ...chunks];
+    });
+  }
+}
+
+function storageLostError(): RaftError {
+  return new RaftError('STORAGE_LOST', 'another tab has taken over this storage, so this member can no longer write');
+}
+
+function request(transaction: IDBTransaction, change: Change, group: GroupId): void {
+  const store = transaction.objectStore(change.table);
+  if ('from' in change) store.delete(rangeOf(group, change.from, change.to));
+  else if (!('key' in change)) store.put(change.bytes, group);
+  else if (change.table === 'hardStates') store.add(change.bytes, keyOf(group, change.key));
+  else store.put(change.bytes, keyOf(group, change.key));
+}
+
+function keyOf(group: GroupId, key: readonly number[]): [GroupId, number, number] {
+  return [group, ...key] as unknown as [GroupId, number, number];
+}
+
+/**
+ * Returns the range of a store's keys whose first number is in [`from`, `to`). It includes longer keys, which IndexedDB
+ * sorts directly after their prefix.
+ */
+function rangeOf(group: GroupId, from: number, to: number): IDBKeyRange {
+  return IDBKeyRange.bound([group, from], [group, to], false, true);
+}
+
+/**
+ * Maps `IDBTransaction.durability` to a `Durability`. That property shows only that the browser accepted the hint; no
+ * API reveals whether it syncs. Chromium, Firefox and WebKit sync every `strict` transaction, except in private windows
+ * that hold IndexedDB in memory, which a page cannot detect. Older browsers ignore the hint and lack the property.
+ */
+export function acceptedDurability(durability: IDBTransactionDurability | undefined): Durability {
+  if (durability === undefined) return 'unknown';
+  return durability === 'strict' ? 'strict' : 'relaxed';
+}

@@ -1,0 +1,264 @@
+/**
+ * A host's database in IndexedDB: its key, its group records, and a store for each group. Opened by
+ * `browser/browser-host.ts`.
+ *
+ * Every transaction issues all of its requests synchronously and is committed explicitly, so that a frozen page cannot
+ * block other tabs (see `indexeddb-records.ts`). That rules out read-modify-write, so an updated field of a group's
+ * record is stored under its own key.
+ */
+import { unwrap } from 'idb';
+import { RaftError } from '../../errors.ts';
+import { type HostIdentity, hostIdOfKey, type HostKeys, isKeyPair, makeIdentity } from '../../identity/host-keys.ts';
+import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
+import type { GroupChange, GroupRecord } from '../database.ts';
+import { orderedTables, singleTables } from '../record-tables.ts';
+import {
+  IndexedDbConnection,
+  isDuplicateKey,
+  type OpenDatabase,
+  readAtOnce,
+  writeAtOnce,
+} from './indexeddb-connection.ts';
+import { acceptedDurability, IndexedDbRecords } from './indexeddb-records.ts';
+import { encodeFencingRecord } from '../record-format.ts';
+import { corruptGroupError, RecordDatabase } from '../record-storage.ts';
+import { outboxNumbers, type SharedDatabase } from '../cross-tab-database.ts';
+import type { Durability } from '../storage.ts';
+
+export interface IndexedDbOptions {
+  /**
+   * With `strict` (the default), a completed write survives a power failure. `relaxed` is faster, but survives only a
+   * crash of the tab or the browser.
+   */
+  readonly durability?: 'strict' | 'relaxed';
+  /** Whether to fail, instead of creating the database, if it does not exist. Default: false. */
+  readonly mustExist?: boolean;
+}
+
+/**
+ * The most recent `close` of each database in this page, by name. `open` waits for it, so that it sees the final
+ * writes.
+ */
+const closing = new Map<string, Promise<unknown>>();
+
+export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase {
+  override readonly host: HostId;
+  override readonly keys: HostKeys;
+  /** The durability level that the browser accepts for this database's writes. See `acceptedDurability`. */
+  readonly durability: Durability;
+  readonly #name: string;
+  readonly #connection: IndexedDbConnection;
+  readonly #requestedDurability: 'strict' | 'relaxed';
+
+  private constructor(
+    name: string,
+    connection: IndexedDbConnection,
+    { host, keys }: HostIdentity,
+    requested: 'strict' | 'relaxed',
+    durability: Durability,
+  ) {
+    super();
+    this.#name = name;
+    this.#connection = connection;
+    this.host = host;
+    this.keys = keys;
+    this.#requestedDurability = requested;
+    this.durability = durability;
+  }
+
+  /**
+   * Opens a database, creating it and a new host identity if necessary.
+   * @throws RaftError STORAGE_LOST if `mustExist` is set and the database is missing, STORAGE_IN_USE if a tab with
+   *   older code keeps it open, NOT_SUPPORTED if keys cannot be generated or stored, STORAGE_FAILED, STORAGE_CORRUPT,
+   *   QUOTA_EXCEEDED
+   */
+  static async open(
+    name: string,
+    { durability = 'strict', mustExist = false }: IndexedDbOptions = {},
+  ): Promise<IndexedDbDatabase> {
+    await closing.get(name);
+    const connection = await IndexedDbConnection.open(name, { mayCreate: !mustExist });
+    try {
+      const what = `opening the database ${name}`;
+      const identity = (await readIdentity(connection, what)) ?? (await storeIdentity(connection, what));
+      const given = await connection.use(what, (database) => Promise.resolve(durabilityOf(database, durability)));
+      return new IndexedDbDatabase(name, connection, identity, durability, given);
+    } catch (cause) {
+      await connection.close();
+      throw cause;
+    }
+  }
+
+  override async listed(): Promise<ReadonlyMap<GroupId, GroupRecord | RaftError>> {
+    const [keys, values] = await this.#connection.use('reading the list of groups', (database) =>
+      readAtOnce(database, 'groups', (store) => Promise.all([store.getAllKeys(), store.getAll()])),
+    );
+    const records = new Map<GroupId, unknown>();
+    keys.forEach((key, i) => {
+      if (!Array.isArray(key)) {
+        records.set(key, values[i]);
+        return;
+      }
+      // IndexedDB sorts strings before arrays, so all records precede their updated fields. Ignore an update that was
+      // written after its group was deleted.
+      const [group, field] = key;
+      const record = records.get(group);
+      if (record !== undefined) records.set(group, { ...(record as GroupRecord), [field]: values[i] });
+    });
+    return new Map([...records].map(([group, record]) => [group, readListed(group, record)]));
+  }
+
+  override async addGroup(record: GroupRecord): Promise<void> {
+    const { group, member } = record;
+    let attempts = 0;
+    await this.#connection.use(`storing the group ${group}`, async (database) => {
+      attempts++;
+      try {
+        await writeAtOnce(database, ['groups'], (transaction) => {
+          const groups = transaction.objectStore('groups');
+          groups.add(record, group);
+          groups.delete(changesOf(group));
+        });
+      } catch (error) {
+        if (!isDuplicateKey(error)) throw error;
+        // The record may be our own: an earlier attempt may have committed just before the connection was lost.
+        const known = attempts === 1 ? undefined : (await this.listed()).get(group);
+        if (known === undefined || known instanceof RaftError || known.member !== member) {
+          throw new RaftError('STORAGE_FAILED', `group ${group} is already stored`);
+        }
+      }
+    });
+  }
+
+  override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
+    await this.#connection.use(`updating the record of group ${group}`, (database) =>
+      writeAtOnce(database, ['groups'], (transaction) => {
+        const groups = transaction.objectStore('groups');
+        for (const [field, value] of Object.entries(change)) groups.put(value, [group, field]);
+      }),
+    );
+  }
+
+  override removeGroup(group: GroupId): Promise<void> {
+    return this.#connection.use(`deleting group ${group}`, async (database) => {
+      while (!(await removeAll(database, group)));
+    });
+  }
+
+  override async waiting(group: GroupId, store: GroupId): Promise<number> {
+    const own = IDBKeyRange.bound([store], [store, []]);
+    const counts = await this.#connection.use('counting commands', (database) =>
+      readAtOnce(database, 'commands', (commands) =>
+        Promise.all([commands.count(own), commands.count(outboxesOf(group))]),
+      ),
+    );
+    return counts[0] + counts[1];
+  }
+
+  async outboxes(group: GroupId): Promise<readonly number[]> {
+    const keys = await this.#connection.use('listing outboxes', (database) =>
+      readAtOnce(database, 'commands', (commands) => commands.getAllKeys(outboxesOf(group))),
+    );
+    return outboxNumbers(group, [...new Set(keys.map(([store]) => store))]);
+  }
+
+  override records(group: GroupId): IndexedDbRecords {
+    return new IndexedDbRecords(this.#connection, group, this.#requestedDurability);
+  }
+
+  override close(): Promise<void> {
+    const closed = this.flush().then(() => this.#connection.close());
+    closing.set(this.#name, closed);
+    return closed;
+  }
+}
+
+/** Returns the durability level that the browser accepts for the requested one, by committing an empty transaction. */
+function durabilityOf(database: OpenDatabase, durability: 'strict' | 'relaxed'): Durability {
+  const transaction = unwrap(database).transaction(['host'], 'readwrite', { durability });
+  transaction.commit();
+  return acceptedDurability(transaction.durability);
+}
+
+/** Returns the key range of all commands in the group's per-tab outboxes. See `outboxStore`. */
+const outboxesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([`${group}.`], [`${group}/`]);
+
+/** Validates a stored group record. Returns the record, or a STORAGE_CORRUPT error. */
+function readListed(group: GroupId, stored: unknown): GroupRecord | RaftError {
+  const record = stored as GroupRecord | undefined;
+  const isValid = isGroupId(group) && record?.group === group && isMemberId(record.member);
+  return isValid ? record : corruptGroupError(group);
+}
+
+/** Returns the key range of all updated fields of a group's record. */
+const changesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([group], [group, []]);
+
+/**
+ * Deletes a group's record and store. Leaves fencing records in the journal, so that the next write of any previous
+ * owner fails. Returns false and changes nothing if an owner wrote concurrently; the caller then retries.
+ */
+async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolean> {
+  const all = IDBKeyRange.bound([group], [group, []]);
+  const taken = await readAtOnce(database, 'hardStates', (store) => store.getAllKeys(all));
+  const next: [GroupId, number] = [group, (taken.at(-1)?.[1] ?? 0) + 1];
+  const single = ['groups', ...singleTables] as const;
+  try {
+    await writeAtOnce(database, [...single, ...orderedTables], (transaction) => {
+      const hardStates = transaction.objectStore('hardStates');
+      hardStates.add(encodeFencingRecord(), next);
+      // A store that never had an owner needs no fencing record.
+      if (taken.length === 0) hardStates.delete(next);
+      for (const key of taken) hardStates.put(encodeFencingRecord(), key);
+      transaction.objectStore('groups').delete(changesOf(group));
+      for (const table of single) transaction.objectStore(table).delete(group);
+      for (const table of orderedTables) if (table !== 'hardStates') transaction.objectStore(table).delete(all);
+    });
+    return true;
+  } catch (error) {
+    if (isDuplicateKey(error)) return false;
+    throw error;
+  }
+}
+
+/**
+ * Creates the error for browsers that generate `CryptoKey`s but cannot store them: Firefox 129 to 135, and Safari in
+ * private windows or Lockdown Mode.
+ */
+const cannotStoreKeysError = (cause?: unknown): RaftError =>
+  new RaftError(
+    'NOT_SUPPORTED',
+    'this browser cannot store keys, so the group is lost when the page closes: update it, or leave private mode',
+    { cause },
+  );
+
+/** Reads and verifies the host's identity; null if the database is new. */
+async function readIdentity(connection: IndexedDbConnection, what: string): Promise<HostIdentity | null> {
+  const [host, keys] = await connection.use(what, (database) =>
+    readAtOnce(database, 'host', (store) => Promise.all([store.get('id'), store.get('keys')])),
+  );
+  if (keys === undefined) return null;
+  // Null means that the browser stored the keys but cannot deserialize them.
+  if (keys === null) throw cannotStoreKeysError();
+  if (!isKeyPair(keys) || host !== (await hostIdOfKey(keys.publicKey))) {
+    throw new RaftError('STORAGE_CORRUPT', 'the stored host keys do not match the host id; delete the database');
+  }
+  return { host: host as HostId, keys };
+}
+
+/** Generates and stores a host identity. If another tab stored one first, returns that identity instead. */
+async function storeIdentity(connection: IndexedDbConnection, what: string): Promise<HostIdentity> {
+  const made = await makeIdentity();
+  await connection.use(what, async (database) => {
+    try {
+      await writeAtOnce(database, ['host'], (transaction) => {
+        const host = transaction.objectStore('host');
+        host.add(made.host, 'id');
+        host.add(made.keys, 'keys');
+      });
+    } catch (error) {
+      if (error instanceof DOMException && error.name === 'DataCloneError') throw cannotStoreKeysError(error);
+      if (!isDuplicateKey(error)) throw error;
+    }
+  });
+  return (await readIdentity(connection, what)) ?? made;
+}

@@ -1,0 +1,144 @@
+/** The encoding of a `GroupRecord` in LevelDB. New fields are appended, and are optional when a record is read. */
+import { orInvalid } from '../../arguments.ts';
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { generationFields, readGeneration } from '../../identity/group-generation.ts';
+import { type GroupKeys, isGroupSecret, maxSecrets, isInviteKey, isInvite } from '../../identity/stored-keys.ts';
+import { readRooms, roomFields } from '../../identity/group-room.ts';
+import { isAccessSecret } from '../../identity/derived-keys.ts';
+import { incarnationFields, readIncarnations } from '../../identity/cloned-store.ts';
+import { isGroupId, isMemberId, type PersonId } from '../../ids.ts';
+import type { GroupRecord, Sighting } from '../database.ts';
+import { groupTimesFields, readGroupTimes } from '../group-times.ts';
+import { encodeRecord } from '../record-format.ts';
+import { readRetainedLog, retainedLogFields } from '../retained-log.ts';
+
+const maxTextLength = 4096;
+
+const isText = (text: string): text is string => text.length <= maxTextLength;
+
+/**
+ * Encodes a group's record.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function encodeGroup(record: GroupRecord): Uint8Array {
+  const { group, member, signaling, access, machine, room, seen = {}, store, generation = [], rooms = [] } = record;
+  const { openings = [], isCopy = false, keys, times, name = null, usedAt, isRelaxed = false } = record;
+  const sightings = Object.entries(seen).map(([id, { point, ...sighting }]) => [
+    ...[id, sighting.name, sighting.at, sighting.isSameBrowser],
+    ...incarnationFields(point === undefined ? [] : [point]),
+  ]);
+  const fields: unknown[] = [group, member, signaling, machine, access, room ?? null, sightings, store ?? null];
+  fields.push(generationFields(generation), roomFields(rooms), incarnationFields(openings), isCopy);
+  fields.push(keys === undefined ? null : groupKeysFields(keys), times === undefined ? null : groupTimesFields(times));
+  fields.push(name, usedAt === undefined ? null : Math.floor(usedAt), isRelaxed);
+  // `kept` has a list of its own, because a sighting ends with a variable number of fields.
+  fields.push(Object.values(seen).map(({ kept = null }) => kept));
+  fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
+  fields.push((record.retainedLogs ?? []).map(retainedLogFields));
+  fields.push(record.formerAddresses ?? []);
+  const { account = null, staleLog } = record;
+  if (staleLog !== undefined) fields.push(account, [staleLog.member, staleLog.recoveries]);
+  else if (account !== null) fields.push(account);
+  // Reject a record that could not be read back, as it would later be reported as corrupt.
+  orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
+  return encodeRecord(fields);
+}
+
+/**
+ * Decodes a group's record, as written by any release.
+ * @throws RangeError for malformed fields
+ */
+export function readGroup(fields: FieldReader): GroupRecord {
+  const record = {
+    group: fields.text(isGroupId),
+    member: fields.text(isMemberId),
+    signaling: fields.textOrNull(isText),
+    machine: fields.text(isText),
+    access: fields.text(isAccessSecret),
+  };
+  const room = fields.textOrNull(isGroupId);
+  const sightings = fields.list((list) => list.record(readSighting));
+  const store = fields.textOrNull(isGroupId);
+  const generation = fields.record(readGeneration);
+  // Records written by version 0.1 end here.
+  const rooms = fields.remaining === 0 ? [] : fields.record(readRooms);
+  const openings = fields.remaining === 0 ? [] : fields.record(readIncarnations);
+  const isCopy = fields.remaining > 0 && fields.boolean();
+  const isAbsent = (): boolean => fields.remaining === 0 || fields.takeNull();
+  const keys = isAbsent() ? undefined : fields.record(readGroupKeys);
+  const times = isAbsent() ? undefined : fields.record(readGroupTimes);
+  const name = isAbsent() ? undefined : fields.text(isText);
+  const usedAt = isAbsent() ? undefined : fields.integer();
+  const isRelaxed = fields.remaining > 0 && fields.boolean();
+  const keptIndexes = isAbsent() ? [] : fields.list((list) => (list.takeNull() ? undefined : list.integer(-1)));
+  const areServers = isAbsent() ? [] : fields.list((list) => list.boolean());
+  const retainedLogs = isAbsent() ? [] : fields.list((list) => list.record(readRetainedLog));
+  const formerAddresses = isAbsent() ? [] : fields.list((list) => list.integer());
+  const account = isAbsent() ? undefined : (fields.text(isText) as PersonId);
+  const staleLog = isAbsent()
+    ? undefined
+    : fields.record((log) => ({ member: log.text(isMemberId), recoveries: log.integer() }));
+  const seen = Object.fromEntries(
+    sightings.map(([id, sighting], place) => {
+      const [kept, isServer] = [keptIndexes[place], areServers[place]];
+      return [id, { ...sighting, ...(kept !== undefined && { kept }), ...(isServer === true && { isServer }) }];
+    }),
+  );
+  return {
+    ...record,
+    ...(room !== null && { room }),
+    ...(Object.keys(seen).length > 0 && { seen }),
+    ...(store !== null && { store }),
+    ...(generation.length > 0 && { generation }),
+    ...(rooms.length > 0 && { rooms }),
+    ...(openings.length > 0 && { openings }),
+    ...(isCopy && { isCopy }),
+    ...(keys && { keys }),
+    ...(times && { times }),
+    ...(name !== undefined && { name }),
+    ...(usedAt !== undefined && { usedAt }),
+    ...(isRelaxed && { isRelaxed }),
+    ...(retainedLogs.length > 0 && { retainedLogs }),
+    ...(formerAddresses.length > 0 && { formerAddresses }),
+    ...(account !== undefined && { account }),
+    ...(staleLog && { staleLog }),
+  };
+}
+
+function readSighting(fields: FieldReader): [string, Sighting] {
+  const id = fields.text(isText);
+  const sighting = { name: fields.textOrNull(isText), at: fields.integer(), isSameBrowser: fields.boolean() };
+  const [point] = readIncarnations(fields);
+  return [id, point === undefined ? sighting : { ...sighting, point }];
+}
+
+/**
+ * The number of most recently created invites whose keys are stored. Older invites stay valid, but their links can no
+ * longer be shown.
+ */
+const maxStoredInvites = 100;
+
+const groupKeysFields = ({ cameBy, made, secrets, isOut = false, isSpare = false, lost }: GroupKeys): unknown[] => [
+  cameBy,
+  made.slice(-maxStoredInvites).flatMap(({ id, key }) => [id, key]),
+  secrets.slice(-maxSecrets),
+  isOut,
+  isSpare,
+  ...(lost === undefined ? [] : [lost.recoveredAt, lost.operations]),
+];
+
+function readGroupKeys(fields: FieldReader): GroupKeys {
+  const cameBy = fields.textOrNull(isInviteKey);
+  const made = fields.record((list) => {
+    const all: GroupKeys['made'][number][] = [];
+    while (list.remaining > 0) all.push({ id: list.text(isInvite), key: list.text(isInviteKey) });
+    return all;
+  });
+  const secrets = fields.list((list) => list.text(isGroupSecret));
+  const [isOut, isSpare] = [fields.boolean(), fields.remaining > 0 && fields.boolean()];
+  const lost = fields.remaining > 0 && {
+    recoveredAt: fields.integer(),
+    operations: fields.list((list) => list.bytes().slice()),
+  };
+  return { cameBy, made, secrets, ...(isOut && { isOut }), ...(isSpare && { isSpare }), ...(lost && { lost }) };
+}
