@@ -18,7 +18,7 @@ const { paths } = (
 const inDemo = (path: string): string => at(`demo/${path}`);
 
 /** Pages beside the first one, each in a folder of its own. */
-const applications = ['harbour', 'lab', 'lecture', 'live', 'remote', 'board', 'booking', 'chat'];
+const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'board', 'booking', 'chat'];
 
 const config: ViteUserConfig = defineConfig({
   root: at('demo'),

@@ -1,5 +1,5 @@
 /** The landing page: closes and reopens its two live tabs, and describes each event in a status line. */
-import type { Harbour, TabEvent } from '../harbour/view.ts';
+import type { Places, TabEvent } from '../live-example/view.ts';
 import './home.css';
 
 /** A live tab. It is an iframe, which Flotilla treats like any other tab of the browser. */
@@ -7,7 +7,7 @@ interface Tab {
   readonly colour: string;
   readonly frame: HTMLIFrameElement;
   /** What it shows; null before its group is open. */
-  shows: Harbour | null;
+  shows: Places | null;
   wasClosed: boolean;
 }
 
@@ -37,7 +37,7 @@ function tabOf(colour: string): Tab {
     wasClosed: false,
   };
   // Set here, not in the HTML, so that no message from the frame arrives before this script listens.
-  tab.frame.src = `harbour/?boat=${colour}`;
+  tab.frame.src = `live-example/?boat=${colour}`;
   const show = (isOpen: boolean): void => {
     place.classList.toggle('closed', !isOpen);
     find(isOpen ? '.close' : '.open', place).focus();

@@ -10,7 +10,7 @@ export interface Move {
   readonly boat: string;
 }
 
-export interface Harbour {
+export interface Places {
   /** The number of places with a boat. */
   readonly taken: number;
   /** The other places. */
@@ -19,7 +19,7 @@ export interface Harbour {
 
 /** A message from a tab to the landing page. */
 export type TabEvent =
-  | ({ readonly kind: 'rendered' } & Harbour)
+  | ({ readonly kind: 'rendered' } & Places)
   | { readonly kind: 'elected' }
   /** A click had this outcome. */
   | { readonly kind: 'added' | 'removed' | 'refused'; readonly place: number };
