@@ -7,8 +7,8 @@ import { middleOf } from '../scripts/shared/figures.ts';
 import type { Group } from '../src/group/group.ts';
 import { signalingOf } from '../src/identity/invite.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
-import { countingPage, type CountingPage } from '../test/edge/counting-page.ts';
-import { Workerd } from '../test/edge/workerd.ts';
+import { countingPage, type CountingPage } from '../test/server/edge/counting-page.ts';
+import { Workerd } from '../test/server/edge/workerd.ts';
 import type { Measure } from './measure.ts';
 
 const minuteMs = 60_000;

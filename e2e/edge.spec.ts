@@ -8,7 +8,7 @@ import type { Page } from 'playwright/test';
 import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
 import type { Group } from '../src/index.ts';
-import { edgeTools } from '../test/edge/runtime.ts';
+import { edgeTools } from '../test/server/edge/runtime.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
 

@@ -5,7 +5,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as flotilla from '../../src/index.ts';
 import * as node from '../../src/node/index.ts';
 import { list, type List } from '../host/tabs.ts';
-import { temporaryFolder } from '../node/serve/fixture.ts';
+import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { openPage } from './page.ts';
 
 beforeEach(openPage);

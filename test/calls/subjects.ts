@@ -1,7 +1,7 @@
 /** Objects that an application has for an open group, with valid arguments for each of their calls. */
 import type { Host } from '../../src/host/host.ts';
 import { definePresence } from '../../src/group/presence.ts';
-import type { Sayings } from '../host/people.ts';
+import type { Sayings } from '../features/access-control/people.ts';
 import { signalingUrl, list, type List } from '../host/tabs.ts';
 import { asyncDispose, type Call } from './hostile.ts';
 

@@ -3,7 +3,7 @@ import { createHash, randomInt } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes, sha256 } from '../../src/identity/crypto.ts';
-import { play } from './people-life.ts';
+import { play } from '../features/access-control/people-life.ts';
 import { Tabs } from './tabs.ts';
 
 /** Plays the access-control scenario, and returns the time, receiver and hash of every frame. */

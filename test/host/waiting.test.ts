@@ -9,7 +9,7 @@ import type { Host } from '../../src/host/host.ts';
 import { type InviteOptions, joinByInvite } from '../../src/host/public-api.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { TestBrowser } from './browser.ts';
-import { Browsers, type Sayings, sayings } from './people.ts';
+import { Browsers, type Sayings, sayings } from '../features/access-control/people.ts';
 import { list, listCalled, type List, signalingUrl, Tabs } from './tabs.ts';
 
 type Options = Partial<InviteOptions<string[], string, number, unknown>>;

@@ -5,9 +5,9 @@ import { createMemoryStore, type KeyValueStore, openDatabase } from '../../src/s
 import { createTransport, type CustomTransport } from '../../src/transport/custom/index.ts';
 import { bytes, LedgerFile, ledgerOn, text } from '../features/persistent-machine/ledger.ts';
 import { numbered } from '../features/persistent-machine/members.ts';
-import { guarded } from '../server/backend-machines.ts';
+import { guarded } from '../server/backend/backend-machines.ts';
 import { mount, polling } from '../server/mounted.ts';
-import { temporaryFolder } from './serve/fixture.ts';
+import { temporaryFolder } from '../server/hosting/fixture.ts';
 
 const patient = { timeoutMs: 60_000 };
 const controls = {

@@ -7,7 +7,7 @@ import { createGroup, joinGroup, LevelDatabase, openNodeHost, openRoom } from '.
 import { startServer } from '../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { defaultSettings, temporaryFolder } from './serve/fixture.ts';
+import { defaultSettings, temporaryFolder } from '../server/hosting/fixture.ts';
 
 vi.mock('node-datachannel', () => Promise.reject(new Error('not installed')));
 

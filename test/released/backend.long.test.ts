@@ -11,9 +11,9 @@ import { hasPostgres, TemporaryPostgres } from '../../scripts/shared/postgres.ts
 import { defineMachine } from '../../src/index.ts';
 import * as node from '../../src/node/index.ts';
 import * as server from '../../src/server/index.ts';
-import { temporaryFolder } from '../node/serve/fixture.ts';
+import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { portOf } from '../server/mounted.ts';
-import { poolFor } from '../server/postgres/fixture.ts';
+import { poolFor } from '../server/stores/postgres/fixture.ts';
 import { decompress, extract } from './archives.ts';
 import {
   consumedNotes,

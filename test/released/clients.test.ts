@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine, definePersistentMachine, type GroupId, type MachineDefinition } from '../../src/index.ts';
 import { importStore, LevelDatabase, openNodeHost } from '../../src/node/index.ts';
 import { createMemoryStore, type Database, openDatabase } from '../../src/storage/key-value/index.ts';
-import { temporaryFolder } from '../node/serve/fixture.ts';
+import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract } from './archives.ts';
 import { clientNotes, made } from './backend-groups.ts';
 import { Journal } from './journal.ts';

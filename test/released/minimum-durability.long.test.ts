@@ -14,7 +14,7 @@ import * as node from '../../src/node/index.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { restoreMember } from '../../src/host/public-api.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { temporaryFolder } from '../node/serve/fixture.ts';
+import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { list, type List, Tabs } from '../host/tabs.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { type Build, importReleased, released } from './released-code.ts';

@@ -1,8 +1,8 @@
 /** Today's `flotilla/edge` opens the Durable Objects of release c185246a, in workerd. */
 import { expect, onTestFinished, test } from 'vitest';
 import { openRoom } from '../../src/node/index.ts';
-import { signedList } from '../edge/machines.ts';
-import { Workerd } from '../edge/workerd.ts';
+import { signedList } from '../server/edge/machines.ts';
+import { Workerd } from '../server/edge/workerd.ts';
 import { extract } from './archives.ts';
 import { made } from './backend-groups.ts';
 

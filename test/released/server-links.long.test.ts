@@ -6,7 +6,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { freshDirectory, ServerProcess } from '../node/server-process.ts';
+import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released, releasedCli } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
 

@@ -17,7 +17,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { freshDirectory, runToEnd, ServerProcess } from '../node/server-process.ts';
+import { freshDirectory, runToEnd, ServerProcess } from '../cli/server-process.ts';
 import { extract } from './archives.ts';
 import { type Build, released, releasedCli } from './released-code.ts';
 import { made, notesBy, type SignedNote, signedNotesBy, teamNotes } from './server-groups.ts';

@@ -12,7 +12,7 @@ import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { SignalingProcess } from '../../scripts/shared/signaling-process.ts';
 import { compileCommand } from '../compiled-command.ts';
-import { freshDirectory, ServerProcess } from '../node/server-process.ts';
+import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
 

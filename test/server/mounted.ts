@@ -5,8 +5,8 @@ import { onTestFinished } from 'vitest';
 import { signalingOf } from '../../src/identity/invite.ts';
 import { createServer, type FlotillaServer, type ServerLogEvent, type ServerOptions } from '../../src/server/index.ts';
 import { list, type List } from '../host/tabs.ts';
-import { temporaryFolder } from '../node/serve/fixture.ts';
-import { until, visitor } from '../node/server-process.ts';
+import { temporaryFolder } from './hosting/fixture.ts';
+import { until, visitor } from '../cli/server-process.ts';
 
 export const polling = { interval: 20, timeout: 30_000 } as const;
 

@@ -13,7 +13,7 @@ import { encodePayload } from '../../../src/machine/log-command.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { newMemberId } from '../../../src/storage/new-member.ts';
-import { Browsers } from '../../host/people.ts';
+import { Browsers } from './people.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const apply = (state: number, by: number) => ({ state: state + by, result: null });

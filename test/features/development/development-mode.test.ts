@@ -9,7 +9,7 @@ import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
-import { until, visitor } from '../../node/server-process.ts';
+import { until, visitor } from '../../cli/server-process.ts';
 import { mount } from '../../server/mounted.ts';
 import { collectWarnings } from '../../warnings.ts';
 

@@ -5,7 +5,7 @@ import { createSignalingServer } from '../../../signaling-server/index.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine, type LogFields } from '../../../src/index.ts';
 import { createGroup, joinGroup, openNodeHost, openRoom } from '../../../src/node/index.ts';
-import { freshDirectory, ServerProcess } from '../../node/server-process.ts';
+import { freshDirectory, ServerProcess } from '../../cli/server-process.ts';
 import { mount, polling } from '../../server/mounted.ts';
 
 const machine = defineMachine({

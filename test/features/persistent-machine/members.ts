@@ -4,7 +4,7 @@ import type { OpeningOptions } from '../../../src/host/opening-options.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import type { Group } from '../../../src/index.ts';
 import { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
-import { cloneDisk } from '../../host/copies.ts';
+import { cloneDisk } from '../recovery/copies.ts';
 import { hostId, keys, signalingUrl, type Tabs } from '../../host/tabs.ts';
 import { bytes, LedgerFile, type LedgerMachine, ledgerOn, text } from './ledger.ts';
 

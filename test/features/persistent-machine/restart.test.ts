@@ -6,7 +6,7 @@ import { definePersistentMachine } from '../../../src/index.ts';
 import { inspectDatabase } from '../../../src/storage/inspection.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { exportGroup } from '../../../src/storage/write-backup.ts';
-import { cloneDisk } from '../../host/copies.ts';
+import { cloneDisk } from '../recovery/copies.ts';
 import { hostId, keys, Tabs } from '../../host/tabs.ts';
 import { bytes, Ledger, ledgerOn, ledgerOptions, text } from './ledger.ts';
 import { gather, LedgerHost, type LedgerGroup, numbered, shortLog } from './members.ts';

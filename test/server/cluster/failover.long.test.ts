@@ -5,9 +5,9 @@ import { WebSocket } from 'ws';
 import { hasPostgres } from '../../../scripts/shared/postgres.ts';
 import type { Group } from '../../../src/group/group.ts';
 import { joinByInvite } from '../../../src/host/public-api.ts';
-import { visitor } from '../../node/server-process.ts';
-import { Table, upTo } from '../feed-fixture.ts';
-import { usePostgres } from '../postgres/fixture.ts';
+import { visitor } from '../../cli/server-process.ts';
+import { Table, upTo } from '../backend/feed/feed-fixture.ts';
+import { usePostgres } from '../stores/postgres/fixture.ts';
 import { counter, mirror, name } from './application.ts';
 import { Deployment, type LocalProcess, metricOf, Relay } from './fixture.ts';
 

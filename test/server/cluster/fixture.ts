@@ -11,7 +11,7 @@ import { createServer, type FlotillaServer, postgres, type ServerOptions } from 
 import { describeEvent } from '../../../src/server/names/problem-log.ts';
 import { compileCommand } from '../../compiled-command.ts';
 import { portOf } from '../mounted.ts';
-import { newSchema, poolFor } from '../postgres/fixture.ts';
+import { newSchema, poolFor } from '../stores/postgres/fixture.ts';
 
 export interface Reachable {
   readonly port: number;

@@ -14,13 +14,13 @@ import { openRoom } from '../../../src/node/index.ts';
 import { backupFolderOf } from '../../../src/server/names/backup-layout.ts';
 import { postgres, type ServerOptions } from '../../../src/server/index.ts';
 import { NodeServer } from '../../../src/server/node/node-server.ts';
-import { temporaryFolder } from '../../node/serve/fixture.ts';
-import { visitor } from '../../node/server-process.ts';
+import { temporaryFolder } from '../hosting/fixture.ts';
+import { visitor } from '../../cli/server-process.ts';
 import { released } from '../../released/released-code.ts';
 import { notesBy } from '../../released/server-groups.ts';
 import { certificateOfOne } from '../../signaling-server/certificates.ts';
-import { board, newBrowser, withAccounts } from '../account-fixture.ts';
-import { poolFor, usePostgres } from '../postgres/fixture.ts';
+import { board, newBrowser, withAccounts } from '../names/account-fixture.ts';
+import { poolFor, usePostgres } from '../stores/postgres/fixture.ts';
 import { counter, name } from './application.ts';
 import { Deployment, type LocalProcess, metricOf, type Reachable, Relay } from './fixture.ts';
 

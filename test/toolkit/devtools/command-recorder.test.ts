@@ -5,9 +5,9 @@ import { defineMachine } from '../../../src/machine/reducer.ts';
 import { CommandRecorder } from '../../../toolkit/devtools/command-recorder.ts';
 import type { AnyGroup } from '../../../toolkit/devtools/earlier-commands.ts';
 import { TestBrowser } from '../../host/browser.ts';
-import { Browsers } from '../../host/people.ts';
+import { Browsers } from '../../features/access-control/people.ts';
 import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
-import { guarded } from '../../server/backend-machines.ts';
+import { guarded } from '../../server/backend/backend-machines.ts';
 
 /** Returns a function that waits for `count` rows, and returns each as one line, oldest first. */
 function record(tabs: Tabs, group: object): (count: number) => Promise<string[]> {

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type BrowserOptions, BrowserPool } from '../../../toolkit/playwright/browser.ts';
-import { temporaryFolder } from '../../node/serve/fixture.ts';
+import { temporaryFolder } from '../../server/hosting/fixture.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -1,0 +1,98 @@
+/** P14, P15: both sides of a forced recovery enable access control before they meet, so neither admits the other. */
+import { expect, test } from 'vitest';
+import type { RaftError } from '../../../src/errors.ts';
+import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
+import { randomBytes } from '../../../src/identity/crypto.ts';
+import { decodeInvite } from '../../../src/identity/invite.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { Browsers, isRunning, type Said, type Sayings, stopReasonOf } from './people.ts';
+import { signalingUrl } from '../../host/tabs.ts';
+
+const rules = {
+  name: 'sayings',
+  initial: [] as readonly Said[],
+  apply: (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: state.length + 1 }),
+};
+const before = defineMachine(rules);
+const after = defineMachine({ ...rules, version: 2, may: 'editor', previous: before });
+const fixed = { autopilot: false };
+const [oldVoter, recoverer, guest] = [0, 1, 2];
+
+/** Returns a group with two generations, each with its own access control. All tabs are closed. */
+async function split() {
+  const browsers = new Browsers();
+  const [first, second] = [await browsers.browser(oldVoter), await browsers.browser(recoverer)];
+  const created = await browsers.opened(first.create(before, signalingUrl, fixed));
+  const { id, invite } = created;
+  const joined = await browsers.opened(second.join(before, invite, fixed));
+  await browsers.outcome(joined.propose('before'));
+  first.close();
+  second.close();
+  const database = browsers.databases[recoverer] ?? expect.fail();
+  await browsers.outcome(forceNewGeneration(database, (await database.group(id)) ?? expect.fail(), randomBytes));
+
+  const conflicts = new Map<number, RaftError>();
+  const join = async (number: number, link = invite): Promise<Sayings> => {
+    const group = await browsers.opened((await browsers.browser(number)).join(after, decodeInvite(link), fixed));
+    group.on('conflict', (error) => conflicts.set(number, error));
+    return group;
+  };
+  for (const number of [recoverer, oldVoter]) {
+    const group = await join(number);
+    await browsers.outcome(group.upgrade({ timeoutMs: 60_000 }));
+    await browsers.until(() => browsers.sharePrivateTopic(number), 'access control to begin');
+    await browsers.outcome(group.propose(`only in ${number}`));
+    group.close();
+  }
+  const forget = async (number: number): Promise<void> => browsers.outcome((await browsers.browser(number)).forget(id));
+  return { browsers, join, forget, conflicts };
+}
+
+const textsOf = ({ state }: Sayings): readonly string[] => state.map(({ text }) => text);
+
+test.each([false, true])(
+  'P14 the old voter reports the recovery, keeps its data, and rejoins only by a valid invite (old link revoked: %s)',
+  async (isRevoked) => {
+    const { browsers, join, forget, conflicts } = await split();
+    const recovered = await join(recoverer);
+    await browsers.outcome(recovered.propose('alone'));
+    if (isRevoked) for (const { id } of recovered.invites.list) await browsers.outcome(recovered.invites.revoke(id));
+    const outdated = await join(oldVoter);
+    await browsers.until(() => conflicts.has(oldVoter), 'the report');
+    expect(conflicts.get(oldVoter)).toMatchObject({ code: 'RECOVERED_TWICE' });
+    expect(conflicts.get(oldVoter)?.message).toMatch(/force-recovered elsewhere.*forgetGroup/);
+    expect(textsOf(outdated)).toEqual(['before', 'only in 0']);
+    expect(recovered.people.list).toHaveLength(1);
+
+    outdated.close();
+    await forget(oldVoter);
+    let back = await join(oldVoter);
+    if (isRevoked) {
+      await browsers.until(() => stopReasonOf(back) !== null, 'the refusal');
+      expect(stopReasonOf(back)).toMatchObject({ code: 'INVITE_ENDED' });
+      const link = await browsers.outcome(recovered.invites.create({ role: 'editor' }));
+      back = await join(oldVoter, link);
+    }
+    await browsers.until(() => isRunning(back), 'the browser to rejoin');
+    await browsers.outcome(back.propose('after'));
+    expect(textsOf(back)).toEqual(['before', 'only in 1', 'alone', 'after']);
+    expect(back.me?.role).toBe(isRevoked ? 'editor' : 'owner');
+    expect([stopReasonOf(recovered), conflicts.get(recoverer)]).toEqual([null, undefined]);
+  },
+);
+
+test('P14 an old voter that knows of the recovery does not refuse an invite of the recovered group', async () => {
+  const { browsers, join, conflicts } = await split();
+  const recovered = await join(recoverer);
+  await browsers.outcome(recovered.propose('alone'));
+  const link = await browsers.outcome(recovered.invites.create({ role: 'editor' }));
+  const outdated = await join(oldVoter);
+  await browsers.until(() => conflicts.has(oldVoter), 'the report');
+  recovered.close();
+  const newcomer = await join(guest, link);
+  for (let count = 0; count < 20; count++) await browsers.outcome(outdated.propose('still alone'));
+  await join(recoverer);
+  await browsers.until(() => isRunning(newcomer) || stopReasonOf(newcomer) !== null, 'the decision');
+  expect(stopReasonOf(newcomer)).toBeNull();
+  expect(textsOf(newcomer)).not.toContain('still alone');
+});

@@ -1,0 +1,177 @@
+/** Cloned and rolled-back stores: the state that members show, and what happens to their acknowledged commands. */
+import { describe, expect, test } from 'vitest';
+import { cloneRules } from '../../../src/identity/cloned-store.ts';
+import { cloneDisk, Laptops } from './copies.ts';
+import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';
+
+const commandsOf = (laptops: Laptops['all']): unknown[] => laptops.map(({ group }) => group?.state);
+const isRunning = ({ group }: Laptops['all'][number]): boolean => group?.status().phase === 'running';
+
+describe('a cloned or rolled-back store', () => {
+  test('I1 I3 I4 rejoins automatically under a new member id, and reports no conflict if no command is lost', async () => {
+    const world = new Laptops();
+    const [a, b, c] = await world.gather(3);
+    if (!a || !b || !c) return expect.fail();
+    const old = c.copy();
+    for (const command of ['x', 'y']) expect(await world.propose(a, command)).toBe(true);
+    await world.pass(1000);
+    await old.open();
+    await world.tabs.until(() => isRunning(old) && old.group?.state.length === 2, 'the copy to follow');
+    expect(await world.propose(old, 'z')).toBe(true);
+    expect(await world.propose(c, 'zz')).toBe(true);
+    await world.tabs.until(() => old.group?.state.length === 4, 'all');
+    expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['x', 'y', 'z', 'zz']));
+    expect(old.group?.memberId).not.toBe(c.group?.memberId);
+    expect([...old.lostCommands, ...c.lostCommands]).toEqual([]);
+  });
+
+  test('I5 when two clones diverge, the one with fewer commands rejoins, and retains and reports its lost commands', async () => {
+    const world = new Laptops();
+    const [a] = await world.gather(1);
+    if (!a) return expect.fail();
+    await world.propose(a, 'old');
+    a.close();
+    const b = a.copy();
+    await a.open();
+    for (const command of ['a1', 'a2', 'a3']) await world.propose(a, command);
+    a.close();
+    await b.open();
+    await world.propose(b, 'b1');
+    await a.open();
+    await world.tabs.until(() => b.lostCommands.length > 0 && isRunning(b), 'the one with less to yield');
+    expect(b.lostCommands).toEqual(['b1']);
+    await world.tabs.until(() => b.group?.state.length === 4, 'the state');
+    expect(commandsOf([a, b])).toEqual(Array.from({ length: 2 }, () => ['old', 'a1', 'a2', 'a3']));
+    const kept = await b.openRetainedGroup();
+    expect(kept.state).toEqual(['old', 'b1']);
+    expect(kept.status().phase).toBe('running');
+    expect(await world.propose(b, 'b1')).toBe(true);
+    await world.tabs.until(() => a.group?.state.length === 5, 'what was proposed again');
+  });
+
+  test('I6 when a rolled-back voter and a lagging voter lose commits, the third voter retains and reports them', async () => {
+    const world = new Laptops();
+    const [a, b, c] = await world.gather(3);
+    if (!a || !b || !c) return expect.fail();
+    await world.propose(a, 'old');
+    await world.pass(1000);
+    const [backup, asleep] = [cloneDisk(c.disk), cloneDisk(b.disk)];
+    b.close();
+    for (const command of ['x', 'y', 'z']) expect(await world.propose(a, command)).toBe(true);
+    for (const laptop of [a, c]) laptop.close();
+    [b.disk, c.disk] = [asleep, backup];
+    for (const laptop of [b, c]) await laptop.open();
+    expect(await world.propose(b, 'after')).toBe(true);
+    await a.open();
+    await world.tabs.until(
+      () => a.lostCommands.length > 0 && a.group?.state.length === 2,
+      'the one who remembers to follow',
+    );
+    expect(a.lostCommands).toEqual(['x', 'y', 'z']);
+    expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['old', 'after']));
+    expect((await a.openRetainedGroup()).state).toEqual(['old', 'x', 'y', 'z']);
+  });
+
+  test('I4 I7 when a cloned voter enables two leaders, every acknowledged command survives or is reported as lost', async () => {
+    const world = new Laptops();
+    const [a, b, c] = await world.gather(3);
+    if (!a || !b || !c) return expect.fail();
+    await world.propose(a, 'old');
+    await world.pass(1000);
+    // Simulate a power loss, so that no member gives up its vote in a graceful shutdown.
+    const disks = [a, b, c].map(({ disk }) => cloneDisk(disk));
+    const twin = c.copy();
+    for (const laptop of [a, b, c]) laptop.close();
+    [a, b, c].forEach((laptop, i) => (laptop.disk = disks[i] ?? laptop.disk));
+    const sides = [
+      [a, c],
+      [b, twin],
+    ] as const;
+    for (const [one, other] of sides) {
+      for (const laptop of [one, other]) await laptop.open();
+      for (const command of [1, 2]) expect(await world.propose(one, `${one.name}: ${command}`)).toBe(true);
+      await world.pass(1000);
+      for (const laptop of [one, other]) laptop.close();
+    }
+    for (const laptop of world.all) await laptop.open();
+    await world.pass(5000);
+    // Both clones of the third member have stopped voting, so a forced recovery is needed. The leader of the later term
+    // survives.
+    const [[leader], outdated] = isRunning(a) ? sides : ([sides[1], sides[0]] as const);
+    expect(world.all.filter(isRunning)).toEqual([leader]);
+    expect(await world.recover(leader.group)).toBe(true);
+    const isOne = async (): Promise<boolean> => {
+      for (const laptop of world.all) if (laptop.group?.status().phase === 'stopped') await laptop.open();
+      return world.all.every((laptop) => isRunning(laptop) && laptop.group?.state.length === 3);
+    };
+    await world.tabs.until(isOne, 'all to be in one group');
+    const saidBy = ({ name }: { readonly name: string }): readonly string[] =>
+      [1, 2].map((command) => `${name}: ${command}`);
+    expect(commandsOf(world.all)).toEqual(world.all.map(() => ['old', ...saidBy(leader)]));
+    for (const laptop of outdated) {
+      expect(laptop.lostCommands).toEqual(saidBy(outdated[0]));
+      expect((await laptop.openRetainedGroup()).state).toEqual(['old', ...saidBy(outdated[0])]);
+    }
+  });
+
+  test('I3 a rolled-back leader reports stale data as soon as a peer connects, without any new command', async () => {
+    const world = new Laptops();
+    const [a] = await world.gather(1);
+    if (!a) return expect.fail();
+    const backup = cloneDisk(a.disk);
+    const b = await world.join(a);
+    await world.propose(a, 'later');
+    await world.pass(3000);
+    for (const laptop of [b, a]) laptop.close();
+    a.disk = backup;
+    await a.open();
+    await world.pass(1000);
+    expect(isRunning(a)).toBe(true);
+    await b.open();
+    await world.tabs.until(() => !isRunning(a), 'it to know better');
+    expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
+    expect(a.group?.status().cause).toEqual({ kind: 'stale-data' });
+  });
+
+  test('I3 a rolled-back store that no member can admit stays in the joining phase until it is force-recovered', async () => {
+    const world = new Laptops({ autopilot: false });
+    const [a] = await world.gather(1);
+    if (!a) return expect.fail();
+    const b = await world.join(a);
+    await world.propose(a, 'old');
+    const backup = cloneDisk(a.disk);
+    await world.propose(a, 'later');
+    await world.pass(3000);
+    a.close();
+    a.disk = backup;
+    await a.open();
+    await world.tabs.until(() => a.group?.status().phase === 'joining', 'the copy to be found');
+    expect(a.group?.status()).toMatchObject({ quorum: { reached: false } });
+    expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
+    expect(a.group?.status().cause).toEqual({ kind: 'stale-data' });
+    expect(a.group?.state).toEqual(['old']);
+    a.close();
+    b.close();
+    await a.open();
+    expect(a.group?.status().phase).toBe('joining');
+    expect(a.group?.state).toEqual(['old']);
+    await world.tabs.outcome(a.group?.recover({ acceptDataLoss: true }) ?? expect.fail());
+    await a.open();
+    expect(await world.propose(a, 'recovered')).toBe(true);
+  });
+});
+
+test('I2 isPast accepts watermarks from the history of a store, and rejects those that only a clone can have reached', () => {
+  const first = cloneRules.withOpening([], 0, 1, 7);
+  const second = cloneRules.withOpening(first, 5, 1, 3);
+  const [{ mark } = expect.fail(), { mark: later } = expect.fail()] = second;
+  expect(later).toBeGreaterThan(mark);
+  const isPast = (point: { mark: number; commit: number }): boolean => watermarkRules.isPast(second, 9, point);
+  expect(isPast({ mark, commit: 5 })).toBe(true);
+  expect(isPast({ mark, commit: 6 })).toBe(false);
+  expect(isPast({ mark: later, commit: 9 })).toBe(true);
+  expect(isPast({ mark: later, commit: 10 })).toBe(false);
+  expect(isPast({ mark: later + 1, commit: 0 })).toBe(false);
+  // This incarnation is older than all retained incarnations.
+  expect(isPast({ mark: mark - 1, commit: 1 })).toBe(true);
+});

@@ -1,0 +1,97 @@
+/** The tabs of a reader's browser. Other browsers disconnect a reader that proposes or requests a snapshot. */
+import { expect, test } from 'vitest';
+import { decodeInvite } from '../../../src/identity/invite.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { TestBrowser } from '../../host/browser.ts';
+import { hostId, list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
+
+/** Has the name and version of `list`, but computes another state. */
+const changed: typeof list = defineMachine({
+  name: 'list',
+  initial: [] as string[],
+  apply: (state: string[], command: string) => ({ state: [command, ...state], result: state.length + 1 }),
+});
+
+interface Scene {
+  readonly tabs: Tabs;
+  readonly browser: TestBrowser;
+  readonly writer: List;
+  readonly primary: List;
+  readonly secondary: List;
+}
+
+type InviteName = 'invite' | 'readOnlyInvite';
+
+/** Opens two tabs in a group whose state is x, y. The second syncs from the first before it reaches the writer. */
+async function open(
+  machine: typeof list,
+  invite: InviteName,
+  primaryInvite: InviteName = 'readOnlyInvite',
+): Promise<Scene> {
+  const tabs = new Tabs();
+  const writer = await tabs.opened(tabs.open(5).create(list, signalingUrl));
+  await tabs.outcome(writer.propose('x'));
+  const browser = new TestBrowser(tabs, 0);
+  const primary = await tabs.outcome(browser.open(0).join(machine, decodeInvite(writer[primaryInvite])));
+  await tabs.until(() => primary.state.length === 1, 'the primary tab to catch up');
+  // The primary tab's first comparison succeeds, so it halts at the later difference.
+  tabs.clock.pass(1000);
+  await tabs.outcome(writer.propose('y'));
+  await tabs.until(() => primary.state.length === 2, 'the primary tab to follow');
+  tabs.clock.pass(1000);
+  const joining = browser.open(1).join(machine, decodeInvite(writer[invite]));
+  let hasOpened = false;
+  void joining.then(() => (hasOpened = true));
+  await tabs.until(
+    () => {
+      tabs.network.disconnect(hostId(5), browser.linkId(1));
+      return hasOpened;
+    },
+    'the secondary tab to open',
+    1,
+  );
+  const secondary = await joining;
+  await tabs.until(() => secondary.state.length === 2, 'the secondary tab to catch up');
+  tabs.network.connect(hostId(5), browser.linkId(1));
+  return { tabs, browser, writer, primary, secondary };
+}
+
+const isConnected = (group: List, to: List): boolean => group.status().link.connected.includes(to.memberId);
+const problemOf = (group: List): string => group.status().member.outgrown?.message ?? '';
+
+test('F4 a secondary tab with full access writes without going through its read-only primary tab', async () => {
+  const { tabs, writer, primary, secondary } = await open(list, 'invite');
+  tabs.clock.pass(1000);
+  expect(await tabs.outcome(secondary.propose('z'))).toBe(3);
+  expect(isConnected(primary, writer)).toBe(true);
+  await tabs.until(() => primary.state.length === 3, 'the primary tab to follow');
+});
+
+test('F4 a secondary tab with full access returns to its read-only primary tab if it has no other link', async () => {
+  const { tabs, browser, writer, secondary } = await open(list, 'invite');
+  tabs.clock.pass(1000);
+  tabs.network.disconnect(hostId(5), browser.linkId(1));
+  await tabs.outcome(writer.propose('z'));
+  await tabs.until(() => secondary.state.length === 3, 'the secondary tab to follow');
+});
+
+test("C7 a diverged secondary tab with full access loads the group's state although its primary tab cannot", async () => {
+  const { tabs, writer, primary, secondary } = await open(changed, 'invite');
+  await tabs.until(() => problemOf(primary) !== '', 'the primary tab to report the divergence');
+  await tabs.until(() => secondary.state.join() === 'x,y' && problemOf(secondary) === '', 'the repair');
+  expect(isConnected(primary, writer)).toBe(true);
+});
+
+test('C7 diverged read-only tabs report the divergence and stay connected', async () => {
+  const { tabs, writer, primary, secondary } = await open(changed, 'readOnlyInvite');
+  await tabs.until(() => problemOf(secondary).includes('has supplied'), 'the report');
+  expect(primary.status().member.outgrown).toMatchObject({ code: 'DIVERGED' });
+  tabs.clock.pass(30_000);
+  expect([isConnected(primary, writer), isConnected(secondary, writer)]).toEqual([true, true]);
+});
+
+test("C7 a diverged secondary tab loads the leader's state if its primary tab has full access but has halted", async () => {
+  const { tabs, primary, secondary } = await open(changed, 'invite', 'invite');
+  await tabs.until(() => secondary.state.join() === 'x,y' && problemOf(secondary) === '', 'the repair');
+  expect(problemOf(primary)).toContain('reload the page');
+});

@@ -1,0 +1,105 @@
+/**
+ * When the optimistic state reapplies pending commands, and when it reuses its result. `test/group/optimistic.test.ts`
+ * tests what applications see.
+ */
+import { expect, test } from 'vitest';
+import type { Index, NodeId } from '../../../src/core/types.ts';
+import { encodeCommand } from '../../../src/machine/log-command.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
+import { OptimisticState } from '../../../src/member/commands/optimistic-state.ts';
+import type { ProposalHandle } from '../../../src/member/commands/proposal.ts';
+import { commandEntry } from '../../machine/log.ts';
+
+let applied = 0;
+const machine = defineMachine({
+  name: 'list',
+  initial: [] as readonly string[],
+  apply(state, command: string, context) {
+    applied++;
+    const item = command === 'time' || command === 'term' ? `at ${context[command]}` : command;
+    return { state: [...state, item], result: state.length };
+  },
+});
+
+/** A member whose commands are committed one by one, and may be overtaken by those of others. */
+class Proposer {
+  readonly #replica = new ReplicatedMachine(machine);
+  #index = 0;
+  readonly #pending: { -readonly [Field in keyof ProposalHandle]: ProposalHandle[Field] }[] = [];
+  readonly #optimistic = new OptimisticState({
+    id: 'me' as NodeId,
+    machine: this.#replica,
+    proposals: { list: this.#pending },
+    position: () => ({ index: this.#index, term: 1 }),
+  });
+
+  propose(command: string): void {
+    const payload = encodeCommand(machine, command);
+    const rest = { time: 5, wallTime: 5, sequence: null, outboxState: 'not-kept' as const, withdraw: () => false };
+    this.#pending.push({ payload, appliedAt: null, ...rest });
+    this.look();
+  }
+
+  #commit(command: string): Index {
+    this.#replica.apply(commandEntry(machine, command, { index: ++this.#index }));
+    return this.#index;
+  }
+
+  commitNext(command: string): void {
+    const next = this.#pending[0];
+    if (next !== undefined) next.appliedAt = this.#commit(command);
+    this.#pending.shift();
+  }
+
+  commitOther(command: string): void {
+    this.#commit(command);
+  }
+
+  /** Returns the optimistic state, and how many commands were applied to compute it. */
+  look(): { readonly state: readonly string[]; readonly tries: number } {
+    const before = applied;
+    const { state } = this.#optimistic;
+    return { state, tries: applied - before };
+  }
+}
+
+test('later pending commands are not reapplied when the first one commits as predicted', () => {
+  const proposer = new Proposer();
+  for (const command of ['a', 'b', 'c']) proposer.propose(command);
+  const { state } = proposer.look();
+  expect(state).toEqual(['a', 'b', 'c']);
+  proposer.commitNext('a');
+  expect(proposer.look()).toEqual({ state, tries: 0 });
+  expect(proposer.look().state).toBe(state);
+  proposer.propose('d');
+  proposer.commitNext('b');
+  expect(proposer.look()).toEqual({ state: ['a', 'b', 'c', 'd'], tries: 0 });
+});
+
+test('all pending commands are reapplied after a command of another member commits', () => {
+  const proposer = new Proposer();
+  for (const command of ['a', 'b']) proposer.propose(command);
+  proposer.commitOther('x');
+  expect(proposer.look()).toEqual({ state: ['x', 'a', 'b'], tries: 2 });
+  proposer.commitNext('a');
+  proposer.commitOther('y');
+  expect(proposer.look()).toEqual({ state: ['x', 'a', 'y', 'b'], tries: 1 });
+});
+
+test('committing a command that reads context.time recomputes the optimistic state with the committed time', () => {
+  const proposer = new Proposer();
+  for (const command of ['time', 'b']) proposer.propose(command);
+  const { state } = proposer.look();
+  proposer.commitNext('time');
+  const shown = proposer.look();
+  expect(shown.tries).toBe(1);
+  expect(shown.state[0]).not.toBe(state[0]);
+});
+
+test('committing a command that reads context.term reapplies the later pending commands', () => {
+  const proposer = new Proposer();
+  for (const command of ['term', 'b']) proposer.propose(command);
+  proposer.commitNext('term');
+  expect(proposer.look()).toEqual({ state: ['at 1', 'b'], tries: 1 });
+});

@@ -1,0 +1,317 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { neededToCommit } from '../../../src/core/two-voters.ts';
+import type { NodeId } from '../../../src/core/types.ts';
+import { defaultVoterPolicy, type VoterPolicy } from '../../../src/member/member-options.ts';
+import {
+  explainDecision,
+  type KnownMember,
+  nextVoterChange,
+  type VoterDecision,
+  votersToSpare,
+} from '../../../src/member/membership/voter-policy.ts';
+
+const policy: VoterPolicy = { ...defaultVoterPolicy, votersOfTwo: 2, vanishedMs: 10_000 };
+
+const here = { kind: 'here', forMs: 60_000 } as const;
+const left = { kind: 'left', forMs: 0 } as const;
+const vanished = (forMs: number): KnownMember['liveness'] => ({ kind: 'vanished', forMs });
+
+type Facts = Partial<Omit<KnownMember, 'id'>>;
+
+/** Creates a member that is online, visible, caught up and alone in its browser. */
+function member(name: string, facts: Facts = {}): KnownMember {
+  return {
+    id: name as NodeId,
+    browser: name,
+    isVoter: false,
+    isLeader: false,
+    mayVote: true,
+    liveness: here,
+    hiddenMs: 0,
+    isPhone: false,
+    isAlwaysOn: false,
+    isCaughtUp: true,
+    isRestoring: false,
+    ...facts,
+  };
+}
+
+const leader = member('a', { isVoter: true, isLeader: true });
+const voter = (name: string, facts: Facts = {}): KnownMember => member(name, { isVoter: true, ...facts });
+
+/** Formats a decision, such as `promote d: free-seat`. */
+function told(decision: VoterDecision): string {
+  const { kind, reason } = decision;
+  return kind === 'none' ? reason : `${kind} ${decision.id}: ${reason}`;
+}
+
+const decide = (members: readonly KnownMember[], changes: Partial<VoterPolicy> = {}): string =>
+  told(nextVoterChange(members, { ...policy, ...changes }));
+
+function after(members: readonly KnownMember[], decision: VoterDecision): KnownMember[] {
+  if (decision.kind === 'none') return [...members];
+  const isVoter = decision.kind === 'promote';
+  return members.map((one) => (one.id === decision.id ? { ...one, isVoter } : one));
+}
+
+/** Applies decisions until no further change is needed, and returns the members. */
+function settled(members: readonly KnownMember[], given: VoterPolicy): KnownMember[] {
+  let current = [...members];
+  for (let steps = 0; steps <= 3 * members.length; steps++) {
+    const decision = nextVoterChange(current, given);
+    if (decision.kind === 'none') return current;
+    current = after(current, decision);
+  }
+  throw new Error(`no end to the changes of ${JSON.stringify(members)}`);
+}
+
+const votersOf = (members: readonly KnownMember[]): KnownMember[] => members.filter(({ isVoter }) => isVoter);
+
+const livenesses = fc.record({
+  kind: fc.constantFrom<KnownMember['liveness']['kind']>('here', 'here', 'here', 'left', 'vanished'),
+  forMs: fc.constantFrom(0, 1000, 5000, 20_000, Number.POSITIVE_INFINITY),
+});
+
+/** Generates groups of one to nine members in up to five browsers. The first member is the leader. */
+const groups = fc
+  .array(
+    fc.record({
+      browser: fc.constantFrom('p', 'q', 'r', 's', 't'),
+      isVoter: fc.boolean(),
+      mayVote: fc.constantFrom(true, true, true, false),
+      liveness: livenesses,
+      hiddenMs: fc.constantFrom(0, 0, 5000, 100_000),
+      isPhone: fc.constantFrom(false, false, true),
+      isAlwaysOn: fc.constantFrom(false, false, true),
+      isCaughtUp: fc.constantFrom(true, true, false),
+      isRestoring: fc.constantFrom(false, false, false, true),
+    }),
+    { minLength: 1, maxLength: 9 },
+  )
+  .map((list) =>
+    list.map((facts, i) => {
+      const isLeader = i === 0;
+      const isVoter = isLeader || (facts.isVoter && facts.mayVote);
+      return member(`m${i}`, {
+        ...facts,
+        isLeader,
+        isVoter,
+        mayVote: isLeader || facts.mayVote,
+        ...(isLeader && { liveness: here }),
+      });
+    }),
+  );
+
+const policies = fc.record({
+  voters: fc.constantFrom(1, 3, 5, 7),
+  votersOfTwo: fc.constantFrom<1 | 2>(1, 2),
+  stableMs: fc.constant(policy.stableMs),
+  vanishedMs: fc.constant(policy.vanishedMs),
+  hiddenMs: fc.constant(policy.hiddenMs),
+});
+
+test('V1 the order in which members are listed does not matter', () => {
+  const shuffled = groups.chain((members) =>
+    fc.tuple(fc.constant(members), fc.shuffledSubarray(members, { minLength: members.length })),
+  );
+  fc.assert(
+    fc.property(shuffled, policies, ([members, inAnyOrder], given) => {
+      expect(nextVoterChange(inAnyOrder, given)).toEqual(nextVoterChange(members, given));
+    }),
+  );
+});
+
+test('V1 voter changes terminate under constant conditions, and the leader stays a voter (scylladb#23888)', () => {
+  fc.assert(
+    fc.property(groups, policies, (members, given) => {
+      const end = settled(members, given);
+      expect(end.find(({ isLeader }) => isLeader)?.isVoter).toBe(true);
+      expect(votersOf(end).every(({ mayVote }) => mayVote)).toBe(true);
+    }),
+  );
+});
+
+test('V1 a voter is replaced only by a strictly better candidate', () => {
+  const voters = [leader, voter('b'), voter('c')];
+  expect(decide([...voters, member('d', { liveness: { kind: 'here', forMs: 1e9 } })])).toBe('settled');
+  expect(decide([leader, voter('b', { isPhone: true }), voter('c'), member('d')])).toBe('promote d: better');
+  expect(decide([leader, voter('b', { isPhone: true }), voter('c'), voter('d')])).toBe('demote b: surplus');
+});
+
+test('V2 every change leaves a live majority, also when the new voter fails at once (raft-autopilot#55)', () => {
+  fc.assert(
+    fc.property(groups, policies, (members, given) => {
+      const decision = nextVoterChange(members, given);
+      if (decision.kind === 'none') return;
+      const next = after(members, decision);
+      expect(votersToSpare(next)).toBeGreaterThanOrEqual(0);
+      // Growing from one voter to two cannot tolerate that failure.
+      if (decision.kind === 'demote' || votersOf(members).length === 1) return;
+      const failed = next.map((one) => (one.id === decision.id ? { ...one, liveness: vanished(0) } : one));
+      expect(votersToSpare(failed)).toBeGreaterThanOrEqual(0);
+    }),
+  );
+});
+
+test('V2 with an odd number of voters and one of them gone, the group demotes before it promotes', () => {
+  const away = [leader, voter('b'), voter('c', { liveness: vanished(5000) }), member('d')];
+  expect(decide(away)).toBe('awaiting-return');
+  const gone = [leader, voter('b'), voter('c', { liveness: vanished(10_000) }), member('d')];
+  expect(decide(gone)).toBe('demote c: vanished');
+  const demoted = [leader, voter('b'), member('c', { liveness: vanished(10_000) }), member('d')];
+  expect(decide(demoted)).toBe('promote d: free-seat');
+});
+
+test('V3 every online browser gets one voter before any browser gets two', () => {
+  fc.assert(
+    fc.property(groups, policies, (members, given) => {
+      // Make all members eligible, so that only their browsers decide.
+      const able = members.map((one) => ({
+        ...one,
+        mayVote: true,
+        liveness: here,
+        isCaughtUp: true,
+        isRestoring: false,
+      }));
+      const end = votersOf(settled(able, given));
+      const browsers = (list: readonly KnownMember[]): number => new Set(list.map(({ browser }) => browser)).size;
+      expect(browsers(end)).toBe(Math.min(end.length, browsers(able)));
+    }),
+  );
+});
+
+test('V3 promotion prefers visible pages, then hidden pages, then phones', () => {
+  const some = [leader, voter('b')];
+  const phone = member('c', { isPhone: true });
+  const hidden = member('d', { hiddenMs: 90_000 });
+  expect(decide([...some, phone, hidden])).toBe('promote d: free-seat');
+  expect(decide([...some, phone, hidden, member('e')])).toBe('promote e: free-seat');
+  expect(decide([...some, phone])).toBe('promote c: free-seat');
+  expect(decide([...some, member('c', { liveness: { kind: 'here', forMs: 100 } })])).toBe('awaiting-candidate');
+});
+
+test('V1 a hidden voter is replaced by a visible page, but not by another hidden page', () => {
+  const voters = [leader, voter('b'), voter('c', { hiddenMs: 100_000 })];
+  expect(decide([...voters, member('d', { hiddenMs: 1 })])).toBe('settled');
+  expect(decide([...voters, member('d')])).toBe('promote d: better');
+});
+
+test('V4 a voter that is restoring a snapshot keeps its vote, however long it is silent', () => {
+  const silent = voter('c', { liveness: vanished(100_000) });
+  expect(decide([leader, voter('b'), { ...silent, isRestoring: true }])).toBe('awaiting-return');
+  expect(decide([leader, voter('b'), silent])).toBe('demote c: vanished');
+});
+
+test('V5 a voter is demoted immediately after a graceful shutdown, and after vanishedMs if it is unreachable', () => {
+  expect(decide([leader, voter('b'), voter('c', { liveness: left })])).toBe('demote c: left');
+  expect(decide([leader, voter('b'), voter('c', { liveness: vanished(9999) })])).toBe('awaiting-return');
+  expect(decide([leader, voter('b'), voter('c', { liveness: vanished(10_000) })])).toBe('demote c: vanished');
+});
+
+test('V5 nothing changes without a live majority', () => {
+  fc.assert(
+    fc.property(groups, policies, (members, given) => {
+      const { kind, reason } = nextVoterChange(members, given);
+      if (votersToSpare(members) < 0) expect([kind, reason]).toEqual(['none', 'no-majority']);
+      else expect(reason).not.toBe('no-majority');
+    }),
+  );
+});
+
+test('V5 with a live majority, every voter that has left or timed out is eventually demoted', () => {
+  fc.assert(
+    fc.property(groups, policies, (members, given) => {
+      const end = settled(members, given);
+      if (votersToSpare(end) < 0) return;
+      const isGone = ({ liveness, isRestoring }: KnownMember): boolean =>
+        liveness.kind === 'left' ||
+        (liveness.kind === 'vanished' && liveness.forMs >= policy.vanishedMs && !isRestoring);
+      expect(votersOf(end).filter(isGone)).toEqual([]);
+    }),
+  );
+});
+
+test('V6 votersToSpare is the number of live voters beyond those needed to commit', () => {
+  fc.assert(
+    fc.property(groups, (members) => {
+      const voters = votersOf(members);
+      const live = voters.filter(
+        ({ liveness, isRestoring, isLeader }) => isLeader || (liveness.kind === 'here' && !isRestoring),
+      );
+      const spare = votersToSpare(members);
+      expect(live.length - spare).toBe(neededToCommit(voters.length));
+    }),
+  );
+  expect(votersToSpare([leader])).toBe(0);
+  expect(votersToSpare([leader, voter('b')])).toBe(1);
+  expect(votersToSpare([leader, voter('b'), voter('c')])).toBe(1);
+  expect(votersToSpare([leader, voter('b', { liveness: left })])).toBe(0);
+});
+
+test('V7 always-on members hold a majority of the votes, so the group survives all pages closing at once', () => {
+  fc.assert(
+    fc.property(groups, policies, (members, given) => {
+      // Each always-on member has its own store. All members are eligible.
+      const able = members.map((one) => ({
+        ...one,
+        mayVote: true,
+        liveness: here,
+        isCaughtUp: true,
+        isRestoring: false,
+      }));
+      const apart = able.map((one) =>
+        one.isAlwaysOn ? { ...one, browser: one.id, isPhone: false, hiddenMs: 0 } : one,
+      );
+      if (!apart.some(({ isAlwaysOn }) => isAlwaysOn)) return;
+      const end = votersOf(settled(apart, given));
+      const staying = end.filter(({ isAlwaysOn }) => isAlwaysOn).length;
+      // With two voters, the always-on member is the leader and can commit alone.
+      if (end.length > 2) expect(2 * staying).toBeGreaterThan(end.length);
+    }),
+  );
+  const server = member('s', { isAlwaysOn: true });
+  expect(decide([leader, voter('b'), voter('c'), server])).toBe('demote c: surplus');
+  expect(decide([leader, voter('b'), server])).toBe('promote s: better');
+  expect(decide([leader, voter('b'), { ...server, isVoter: true }])).toBe('demote b: surplus');
+  expect(decide([{ ...server, isVoter: true, isLeader: true }, voter('b'), member('c')])).toBe('settled');
+});
+
+test.each([
+  [1, '1'],
+  [2, '2'],
+  [3, '3'],
+  [4, '3'],
+  [5, '5'],
+  [6, '5'],
+  [9, '5'],
+])('a group of %i browsers has %s voters', (count, expected) => {
+  const others = Array.from({ length: count - 1 }, (_, i) => member(`m${i}`));
+  expect(String(votersOf(settled([leader, ...others], policy)).length)).toBe(expected);
+});
+
+test('the votersOfTwo option sets how many of two members vote', () => {
+  expect(decide([leader, member('b')])).toBe('promote b: free-seat');
+  expect(decide([leader, member('b')], { votersOfTwo: 1 })).toBe('settled');
+  expect(decide([leader, voter('b')], { votersOfTwo: 1 })).toBe('demote b: surplus');
+  expect(decide([leader, voter('b')], { voters: 1 })).toBe('demote b: surplus');
+});
+
+test('an even number of voters is reduced only after a departed member has stayed offline for vanishedMs', () => {
+  const others = ['b', 'c', 'd'].map((name) => voter(name));
+  const reloaded = (liveness: KnownMember['liveness']): KnownMember => member('e', { liveness });
+  expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 9000 })])).toBe('awaiting-candidate');
+  expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 10_000 })])).toBe('demote d: surplus');
+});
+
+test('a decision is explained in a sentence', () => {
+  const decision = nextVoterChange([leader, voter('b'), voter('c', { liveness: left })], policy);
+  expect(explainDecision(decision)).toBe('c demoted: its page was closed');
+  expect(explainDecision(nextVoterChange([leader], policy))).toBe('no change of voters is needed');
+});
+
+test('a second voter is promoted immediately, but later candidates must first stay connected for stableMs', () => {
+  const arrived = { liveness: { kind: 'here', forMs: 0 } } as const;
+  expect(decide([leader, member('b', arrived)])).toBe('promote b: free-seat');
+  expect(decide([leader, voter('b'), member('c', arrived)])).toBe('awaiting-candidate');
+});

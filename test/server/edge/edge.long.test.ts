@@ -1,0 +1,208 @@
+/** Runs `flotilla/edge` in workerd: pages, backends, change feeds and crashes. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { decode } from '@msgpack/msgpack';
+import { expect, onTestFinished, test } from 'vitest';
+import { sealForServer } from '../../../src/features/server-client/server-public-key.ts';
+import { makeIdentity } from '../../../src/identity/host-keys.ts';
+import { decodeInvite, encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
+import { openRoom } from '../../../src/node/index.ts';
+import { MemoryDatabase } from '../../../src/storage/memory.ts';
+import { temporaryFolder } from '../hosting/fixture.ts';
+import { released } from '../../released/released-code.ts';
+import { requestOverSocket } from '../node/http/socket-requests.ts';
+import { list, listBy, signedList } from './machines.ts';
+import { browser, createHosted, type List, open } from './pages.ts';
+import type { Mirrored } from './test-worker.ts';
+import { Workerd } from './workerd.ts';
+
+interface Rendered {
+  readonly id: string;
+  readonly state: readonly string[];
+  readonly invite: string;
+  readonly address: string;
+}
+
+const example = 'examples/edge/worker.ts';
+
+test('loses no acknowledged command when workerd is killed under writes', async () => {
+  const workerd = await Workerd.start({ entry: example });
+  const ann = await createHosted(await workerd.address('/g/board'));
+  const ben = await (await browser()).join(list, ann.invite);
+  const acknowledged: string[] = [];
+  const write = async (group: List, writer: number): Promise<void> => {
+    for (let i = 0; ; i++) {
+      await group.propose(`${writer}.${i}`, { timeoutMs: 50_000 });
+      acknowledged.push(`${writer}.${i}`);
+    }
+  };
+  const { invite } = ann;
+  const writing = Promise.allSettled([ann, ann, ben, ben].map(write));
+  for (const isLast of [false, false, true]) {
+    const enough = acknowledged.length + 100;
+    await expect.poll(() => acknowledged.length).toBeGreaterThan(enough);
+    await workerd.kill();
+    // Without the pages, only the object's storage has the commands.
+    if (isLast) for (const group of [ann, ben]) group.close();
+    await workerd.run();
+  }
+  for (const ended of await writing) expect(ended).toMatchObject({ reason: { code: 'CLOSED' } });
+
+  const newcomer = await (await browser()).join(list, invite);
+  await newcomer.propose('last');
+  expect(acknowledged.filter((item) => !newcomer.state.includes(item))).toEqual([]);
+  expect(new Set(newcomer.state).size).toBe(newcomer.state.length);
+});
+
+test('a Worker creates, renders, feeds from and deletes a group', async () => {
+  const workerd = await Workerd.start();
+  expect(await workerd.act('find', 'board')).toMatchObject({ code: 'NO_SUCH_GROUP' });
+  expect(await workerd.act('open', '')).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  const opened = await Promise.all(['a', 'b', 'c'].map((item) => workerd.act<Rendered>('propose', 'board', item)));
+  const { id, invite, address } = await workerd.act<Rendered>('open', 'board');
+  expect(opened).toMatchObject([{ id }, { id }, { id }]);
+  expect(address).toBe(await workerd.address('/sync/g/board'));
+
+  const page = await (await browser()).join(list, invite);
+  const changes = workerd.act('changes', 'board', '4');
+  expect(await page.propose('by a page')).toBe(4);
+  expect(await workerd.act('open', 'board')).toMatchObject({ state: page.state });
+  expect(await changes).toEqual(page.state);
+  expect(await workerd.act('remove-feed', 'board')).toBe(true);
+  expect(await workerd.act('recover', 'board', 'x')).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  expect(await workerd.act('recover', 'board', id)).toMatchObject({ code: 'NOT_RECOVERABLE' });
+
+  expect(await workerd.act('delete', 'board')).toEqual([id]);
+  expect(await workerd.act('delete', 'board')).toMatchObject({ code: 'NO_SUCH_GROUP' });
+});
+
+test('admits accounts with their roles, until the backend removes them', async () => {
+  const workerd = await Workerd.start();
+  const { address: server } = await workerd.act<Rendered>('open', 'signed');
+  const signIn = async (token: string): Promise<List> => {
+    const database = new MemoryDatabase(await makeIdentity());
+    const group = await openRoom({ name: 'signed', machine: signedList, server, database, token: () => token });
+    onTestFinished(() => group.close());
+    return group;
+  };
+  await expect(signIn('nobody')).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+  const ann = await signIn('editor.ann');
+  await ann.propose('hello');
+  await expect((await signIn('reader.ben')).propose('refused')).rejects.toMatchObject({ outcome: 'not-done' });
+  expect(await workerd.act('remove', 'signed', 'ann')).toMatchObject({ state: ['ann: hello'] });
+  await expect.poll(() => ann.status().stopped?.code).toBe('REMOVED');
+});
+
+test('onOpen resumes after a crash without a visitor, and an idle object keeps no timer', async () => {
+  const workerd = await Workerd.start();
+  const mirrored = (): Promise<Mirrored> => workerd.act('mirror');
+  const address = await workerd.address('/sync/g/fed');
+  const page = await createHosted(address);
+  await page.propose('before');
+  await expect.poll(mirrored).toMatchObject({ commands: ['before'] });
+  await workerd.act('mirror', 'pause');
+  await page.propose('pending');
+  page.close();
+  await workerd.kill();
+
+  await workerd.run();
+  await workerd.act('mirror', 'continue');
+  await expect.poll(mirrored).toMatchObject({ commands: ['before', 'pending'], address });
+  await expect.poll(() => workerd.act('timers')).toBe(0);
+  expect(await workerd.act('propose', 'fed', 'after')).toMatchObject({ state: ['before', 'pending', 'after'] });
+  await expect.poll(mirrored).toMatchObject({ commands: ['before', 'pending', 'after'] });
+});
+
+test('stores the largest commands, and a snapshot above the size limit of a value', async () => {
+  const workerd = await Workerd.start();
+  const page = await createHosted(await workerd.address('/sync/g/large'));
+  const items = Array.from({ length: 10 }, (_, i) => String(i).repeat(1_040_000));
+  for (const item of items) await page.propose(item);
+  const { invite } = page;
+  /** Joins in a new browser, which reaches only the server, and returns how many snapshots it has needed. */
+  const snapshotsOfNewcomer = async (): Promise<number> => {
+    const host = await browser();
+    const newcomer = await host.join(list, invite);
+    await newcomer.barrier({ timeoutMs: 30_000 });
+    expect(newcomer.state.join() === items.join()).toBe(true);
+    const { snapshotsInstalled } = newcomer.metrics().counters;
+    host.close();
+    return snapshotsInstalled;
+  };
+  // A newcomer that downloads the log meanwhile would slow the copy of the snapshot down, and delay compaction (S8).
+  await expect.poll(() => workerd.act('logged')).toContain('info storage.snapshot-taken');
+  expect(await snapshotsOfNewcomer()).toBe(1);
+  await workerd.kill();
+  page.close();
+  await workerd.run();
+  expect(await snapshotsOfNewcomer()).toBe(1);
+  expect(workerd.log).toBe('');
+});
+
+test('a page of release 3c4d2b2 creates a group, and shares it with a current page', async () => {
+  const workerd = await Workerd.start();
+  const urls: string[] = [];
+  const record = (url: string): WebSocket => (urls.push(url), open(url));
+  const database = await released.LevelDatabase.open(temporaryFolder());
+  const connect = released.socketConnect({ open: record, webRtc: null });
+  const host = await released.openHostWith(database, { openWebSocket: record, connect, configuration: {} });
+  onTestFinished(() => {
+    host.close();
+    return database.close();
+  });
+  const old = await host.create(listBy(released.defineMachine), signalingOf(await workerd.address('/sync/g/board')));
+  await old.propose('old');
+  await (await (await browser()).join(list, old.invite)).propose('new');
+  await expect.poll(() => old.state).toEqual(['old', 'new']);
+  expect(urls).toContainEqual(expect.stringContaining('/sync/g/board/link/'));
+});
+
+/** The data directory of workerd after it has run the example of a commit, and what its clients have kept. */
+interface OldObjects {
+  readonly files: Readonly<Record<string, Uint8Array>>;
+  /** The addresses of a name with a group, and of a name without one. */
+  readonly board: string;
+  readonly unused: string;
+  readonly invite: string;
+}
+
+test.each(['3c4d2b2', 'c04ba8e1'])('objects of the example of %s keep their data and their keys', async (commit) => {
+  const old = decode(brotliDecompressSync(readFileSync(`test/server/edge/old-objects/${commit}.br`))) as OldObjects;
+  const prepare = (data: string): void => {
+    for (const [path, bytes] of Object.entries(old.files)) {
+      mkdirSync(dirname(join(data, path)), { recursive: true });
+      writeFileSync(join(data, path), bytes);
+    }
+  };
+  const workerd = await Workerd.start({ prepare });
+  const moved = (address: string): string => address.replace(/:\d+\//, `:${workerd.port}/sync/`);
+  const register = async (address: string, invite: string): Promise<number> => {
+    const [url = '', key = ''] = address.replace(/^ws/, 'http').split('#');
+    const body = await sealForServer(key, new TextEncoder().encode(invite));
+    return (await fetch(`${url}/keep`, { method: 'POST', body })).status;
+  };
+  // A visit that stores no group must not delete the object's key.
+  expect(await workerd.act('find', 'unused')).toMatchObject({ code: 'NO_SUCH_GROUP' });
+  await expect.poll(() => workerd.act('timers')).toBe(0);
+  expect(await register(moved(old.unused), old.invite)).toBe(204);
+
+  const invite = encodeInvite({ ...decodeInvite(old.invite), signaling: signalingOf(moved(old.board)) });
+  const page = await (await browser()).join(list, invite);
+  expect(await page.propose('wednesday')).toBe(3);
+  const { state, address } = await workerd.act<Rendered>('open', 'board');
+  expect(state).toEqual(['monday', 'tuesday', 'wednesday']);
+  const foreign = moved(old.unused).replace('unused', 'board');
+  const statuses = await Promise.all([moved(old.board), address, foreign].map((each) => register(each, invite)));
+  expect(statuses).toEqual([204, 204, 400]);
+});
+
+test('hosts a group that a page registers over a WebSocket', async () => {
+  const workerd = await Workerd.start({ entry: example });
+  const address = await workerd.address('/g/board');
+  const [url = '', key = ''] = address.split('#');
+  const { invite } = await createHosted(address);
+  const body = await sealForServer(key, new TextEncoder().encode(invite));
+  expect((await requestOverSocket(`${url}/keep`, body))?.status).toBe(204);
+  expect((await requestOverSocket(`${url}/keep`, body.slice(1)))?.status).toBe(400);
+});

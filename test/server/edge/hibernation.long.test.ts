@@ -1,0 +1,180 @@
+/** Hibernation of `flotilla/edge` in workerd. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket as NodeSocket } from 'ws';
+import { fromPage, fromServer } from '../../../src/features/server-client/hibernation-messages.ts';
+import { signalingOf } from '../../../src/identity/invite.ts';
+import { type List, list } from '../../host/tabs.ts';
+import { freshDirectory, until } from '../../cli/server-process.ts';
+import { released } from '../../released/released-code.ts';
+import { countingPage, type CountingPage } from './counting-page.ts';
+import { Workerd } from './workerd.ts';
+
+const patiently = { timeout: 40_000 };
+
+async function page(): Promise<CountingPage> {
+  const opened = await countingPage();
+  onTestFinished(() => opened.host.close());
+  return opened;
+}
+
+const count = (messages: readonly string[], message: string): number =>
+  messages.filter((each) => each === message).length;
+
+/** Resolves when the server has told all groups that it hibernates, and none has asked it to wake up. */
+async function hibernated(...pages: readonly CountingPage[]): Promise<void> {
+  const isTold = ({ sent, received }: CountingPage): boolean =>
+    received.findLast((text) => text !== fromServer.pong) === fromServer.hibernating &&
+    sent.findLastIndex((text) => text === fromPage.wake) < sent.lastIndexOf(fromPage.canWake);
+  await expect.poll(() => pages.every(isTold), patiently).toBe(true);
+}
+
+async function twoPages() {
+  const workerd = await Workerd.start({ entry: 'test/server/edge/hibernating-worker.ts' });
+  const [ann, ben] = [await page(), await page()];
+  const ofAnn: List = await ann.host.create(list, signalingOf(await workerd.address('/g/board')));
+  await until(ofAnn, ({ server }) => server?.isKept === true);
+  const ofBen: List = await ben.host.join(list, ofAnn.invite);
+  await ofBen.propose('first');
+  return { workerd, ann, ben, ofAnn, ofBen };
+}
+
+test('Z3 Z5 an idle object is evicted, answers probes without waking, and wakes for a command', async () => {
+  const { workerd, ann, ben, ofAnn, ofBen } = await twoPages();
+  await hibernated(ann, ben);
+  const requests = vi.spyOn(globalThis, 'fetch');
+  onTestFinished(() => requests.mockRestore());
+  const sent = ann.sent.length;
+  const causes: unknown[] = [];
+  ofAnn.on('status', ({ cause }) => cause && causes.push(cause));
+  // The runtime evicts an object after 10 s without events or timers, and the first probe takes longer.
+  await expect.poll(() => ann.received.at(-1), patiently).toBe(fromServer.pong);
+
+  expect(ann.sent.slice(sent)).toEqual([fromPage.ping]);
+  expect(requests).not.toHaveBeenCalled();
+  expect(causes).toEqual([]);
+  expect(ofAnn.status()).toMatchObject({
+    noLeader: null,
+    quorum: { reached: true, missing: [] },
+    server: { isKept: true, problem: null, isHibernating: true },
+  });
+  const silentMs = ofBen.sinceLeaderContact() ?? 0;
+  expect(workerd.log).toContain('board: onOpen ends');
+  const instances = count(workerd.log.split('\n'), 'new instance');
+  const time = ofBen.time();
+
+  expect(await ofBen.propose('second')).toBe(2);
+  expect(ofBen.sinceLeaderContact()).toBeLessThan(silentMs);
+  await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'second']);
+  await expect.poll(() => workerd.log, patiently).toContain('board: change second');
+  expect(count(workerd.log.split('\n'), 'new instance')).toBe(instances + 1);
+  expect([ann.sockets.length, ann.sent.includes(fromPage.wake)]).toEqual([1, false]);
+  // C6: the group time includes the hibernation.
+  expect(ofBen.changedAt).toBeGreaterThan(time - 5000);
+});
+
+test('Z4 Z5 every kind of use wakes the object, and the other pages follow', async () => {
+  const { workerd, ann, ben, ofAnn, ofBen } = await twoPages();
+  const welcomes = (): number => ann.received.filter((text) => text.includes('"welcome"')).length;
+  const uses: Readonly<Record<string, () => Promise<unknown>>> = {
+    read: () => ofBen.read(),
+    membership: () => ofBen.members.promote(ofAnn.memberId).catch(() => undefined),
+    backend: async () => expect(await (await fetch(workerd.at('/propose/board'))).json()).toBe(2),
+    newcomer: async () => {
+      const { host } = await page();
+      await (await host.join(list, ofAnn.invite)).barrier();
+      host.close();
+    },
+    async job() {
+      let hasRun = false;
+      const removals = [ofAnn, ofBen].map((group) => group.runInOneTab(() => void (hasRun = true)));
+      await expect.poll(() => hasRun, patiently).toBe(true);
+      // A job runs only while there is a leader.
+      const [asked, consents] = [count(ann.received, fromServer.idle), count(ann.sent, fromPage.canWake)];
+      await expect.poll(() => count(ann.received, fromServer.idle), patiently).toBeGreaterThan(asked + 4);
+      expect(count(ann.sent, fromPage.canWake)).toBe(consents);
+      for (const remove of removals) remove();
+    },
+    'another group': async () => ben.host.create(list, signalingOf(await workerd.address('/g/board'))),
+  };
+  for (const [name, use] of Object.entries(uses)) {
+    await hibernated(ann, ben);
+    const before = welcomes();
+    await use();
+    await expect.poll(welcomes, { ...patiently, message: name }).toBeGreaterThan(before);
+    if (name === 'backend') await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'backend']);
+  }
+});
+
+test('Z2 Z4 a lagging feed delays hibernation, and a command that crosses it is applied once', async () => {
+  const { workerd, ann, ben, ofAnn, ofBen } = await twoPages();
+  await ofAnn.propose('slow');
+  const from = workerd.log.length;
+  await hibernated(ann, ben);
+  await expect.poll(() => workerd.log.slice(from), patiently).toMatch(/change slow[^]*onOpen ends/);
+  expect(workerd.log.slice(from)).not.toMatch(/onOpen ends[^]*change slow/);
+
+  await ofBen.read();
+  // The command leaves on the link that the server has just ended.
+  const crossing = new Promise((resolve) => {
+    const onMessage = (data: Buffer): void => {
+      if (data.toString() !== fromServer.hibernating) return;
+      ben.sockets.at(-1)?.off('message', onMessage);
+      resolve(ofBen.propose('crossing'));
+    };
+    ben.sockets.at(-1)?.prependListener('message', onMessage);
+  });
+  expect(await crossing).toBe(3);
+  await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'slow', 'crossing']);
+});
+
+test('Z1 a released page keeps the object awake', async () => {
+  const { ann, ben, ofAnn } = await twoPages();
+  let received = 0;
+  const open = (url: string): WebSocket => new NodeSocket(url).on('message', () => received++) as unknown as WebSocket;
+  const database = await released.LevelDatabase.open(freshDirectory());
+  const connect = released.socketConnect({ open, webRtc: null });
+  const host = await released.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
+  onTestFinished(() => {
+    host.close();
+    return database.close();
+  });
+  const machine = released.defineMachine({
+    name: 'list',
+    initial: [] as string[],
+    apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
+  });
+  const old = await host.join(machine, ofAnn.invite);
+  await old.barrier();
+  const before = count(ann.received, fromServer.hibernating);
+  // This number of heartbeats takes several times as long as the object needs to hibernate.
+  received = 0;
+  await expect.poll(() => received, patiently).toBeGreaterThan(25);
+  expect(count(ann.received, fromServer.hibernating)).toBe(before);
+  expect(await old.propose('old')).toBe(2);
+  host.close();
+  await hibernated(ann, ben);
+});
+
+test('Z3 pages report a server that is killed while it hibernates, and it leads again without them', async () => {
+  const { workerd, ann, ben, ofAnn } = await twoPages();
+  await hibernated(ann, ben);
+  await workerd.kill();
+  await until(ofAnn, ({ cause }) => cause?.kind === 'server-unreachable');
+  expect(ofAnn.status().server?.isHibernating).toBeUndefined();
+  const { invite } = ofAnn;
+  ann.host.close();
+  ben.host.close();
+  await workerd.run();
+  const ofCy = await (await page()).host.join(list, invite);
+  expect(await ofCy.propose('second')).toBe(2);
+});
+
+test('Z4 a command gets through although the socket has died silently during hibernation', async () => {
+  const { ann, ben, ofAnn } = await twoPages();
+  await hibernated(ann, ben);
+  for (const socket of ann.sockets) {
+    socket.send = (): void => undefined;
+    socket.pause();
+  }
+  expect(await ofAnn.propose('second')).toBe(2);
+});

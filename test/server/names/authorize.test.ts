@@ -1,0 +1,90 @@
+/** The results of `authorize`, what is logged about them, and which cookies it gets. */
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
+import { WebSocket } from 'ws';
+import type { Authorize, ServerOptions } from '../../../src/server/index.ts';
+import { VisitorAccess } from '../../../src/server/names/visitor-access.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
+import { mount } from '../mounted.ts';
+
+function accessWith(authorize: (request: Request) => unknown) {
+  const [clock, log] = [new VirtualClock(), [] as string[]];
+  const warn = (_: string, problem: string): void => void log.push(problem);
+  const access = new VisitorAccess({ clock, authorize: authorize as Authorize, allowedOrigins: null, warn });
+  const identify = (token = 'secret', cookie = '') =>
+    access.identify(() => new Request(`http://sync.test/?access_token=${token}`, { headers: { cookie } }), '');
+  return { clock, log, identify };
+}
+
+test('an account has one quota for all its tokens, which no anonymous token shares', async () => {
+  const { identify } = accessWith(({ url }) => url.endsWith('=ann') || { user: 'ann', role: 'editor', email: 'a@b' });
+  const [one, two, anonymous] = [await identify('one'), await identify('two'), await identify('ann')];
+  expect(one?.account).toEqual({ user: 'ann', role: 'editor' });
+  expect(one?.owner).toBe(two?.owner);
+  expect(anonymous).toEqual({ owner: expect.not.stringContaining(one?.owner ?? '') as unknown });
+});
+
+test.each([false, null, undefined])('the result %s refuses without a log entry', async (result) => {
+  const { identify, log } = accessWith(() => result);
+  expect([await identify(), log]).toEqual([null, []]);
+});
+
+test.each([
+  ['secret', 'of type string'],
+  [{ user: 7, role: 'editor' }, '`user` must be'],
+  [{ user: '', role: 'editor' }, '`user` must be'],
+  [{ user: 'ann' }, '`role` must be'],
+  [{ user: 'ann', role: 'server' }, '`server` is reserved'],
+  [{ user: 'ann', role: 'editor', name: 7 }, '`name` must be'],
+])('the result %j refuses, and the log explains it', async (result, explanation) => {
+  const { identify, log } = accessWith(() => result);
+  expect([await identify(), log]).toEqual([null, [expect.stringContaining(explanation)]]);
+});
+
+test('errors of authorize are logged twice a minute at most, without tokens or cookies', async () => {
+  const { identify, log, clock } = accessWith(({ url, headers }) => {
+    throw new Error(`no user for ${url}, ${headers.get('cookie')}, "${url.slice(-10)}"`);
+  });
+  for (let i = 0; i < 20; i++) expect(await identify(`secret-secret-${i}`, 'sid=secret-cookie')).toBeNull();
+  expect(log).toEqual([expect.stringContaining('threw "Error: no user for')]);
+  clock.pass(30_000);
+  await identify();
+  expect(log).toHaveLength(2);
+  expect(log.join()).not.toMatch(/ecret/);
+});
+
+test('a hanging authorize refuses, and is logged', async () => {
+  const { identify, log, clock } = accessWith(() => new Promise(() => undefined));
+  const visitor = identify();
+  clock.pass(8000);
+  expect([await visitor, log]).toEqual([null, [expect.stringContaining('took longer')]]);
+});
+
+const other = 'http://localhost:5173';
+
+test.each<[string, ServerOptions, string | undefined, boolean]>([
+  ['no browser', {}, undefined, true],
+  ['the own origin', {}, 'own', true],
+  ['the own origin under a host name that `url` does not have', { url: 'ws://app.test/sync' }, 'own', true],
+  ['the insecure variant of the own origin', { url: 'wss://app.test/sync' }, 'own', false],
+  ['an allowed origin', { allowedOrigins: [other] }, other, true],
+  ['another origin', {}, other, false],
+  ['the origin null, even if it is allowed', { allowedOrigins: ['null'] }, 'null', false],
+])('cookies from %s', async (_, options, from, isSeen) => {
+  const seen: boolean[] = [];
+  const server = await mount({
+    ...options,
+    authorize(request, _name, incoming) {
+      const views = [[...request.headers], incoming?.headers, incoming?.rawHeaders, incoming?.headersDistinct];
+      seen.push(...views.flatMap((view) => ['sid=ann', 'Basic'].map((text) => JSON.stringify(view).includes(text))));
+      return false;
+    },
+  });
+  const origin = from === 'own' ? server.at('') : from;
+  const headers = { cookie: 'sid=ann', authorization: 'Basic YTpi', ...(origin && { origin }) };
+  await once(new WebSocket(server.at('/sync'), { headers }), 'close');
+  const response = await fetch(server.at('/sync/keep'), { method: 'POST', headers, body: 'x' });
+  expect(seen).toEqual(Array.from({ length: 16 }, () => isSeen));
+  expect(response.headers.has('access-control-allow-credentials')).toBe(isSeen);
+  expect(server.log.map(({ problem }) => problem)).toEqual(isSeen ? [] : [expect.stringContaining('allowedOrigins')]);
+});

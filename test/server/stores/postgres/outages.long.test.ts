@@ -1,0 +1,149 @@
+/** The PostgreSQL store while the database restarts, fails over or cannot be reached, and behind a pooler. */
+import { spawn, spawnSync } from 'node:child_process';
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../../../scripts/shared/free-port.ts';
+import { hasPostgres, postgresPassword, postgresUser, TemporaryPostgres } from '../../../../scripts/shared/postgres.ts';
+import { cutOffMs } from '../../../../src/server/stores/leases/fenced-tables.ts';
+import { temporaryFolder } from '../../hosting/fixture.ts';
+import { group, record } from '../../../storage/fixtures.ts';
+import {
+  checkFence,
+  newSchema,
+  openStore,
+  own,
+  poolFor,
+  Relay,
+  SuspendableClock,
+  usePostgres,
+  writeNote,
+} from './fixture.ts';
+
+const cluster = usePostgres();
+const hasPooler = spawnSync('pgbouncer', ['--version']).status === 0;
+
+describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
+  test('waits through a crash of the database, which renews the leases', async () => {
+    const [schema, pool, clock] = [newSchema(), poolFor(cluster().url()), new SuspendableClock()];
+    // The pool has an idle connection, and no listener for its error.
+    await pool.query('SELECT 1');
+    const store = await openStore(pool, schema, { clock });
+    const claim = await own(store, 'board');
+    clock.isBeating = false;
+    await cluster().query(`UPDATE ${schema}.flotilla_processes SET beat_at = now() - interval '1 hour'`);
+    await cluster().stop('immediate');
+    const written = writeNote(claim, 'waited');
+    await expect.poll(() => claim.database.problem).toContain('unavailable');
+    await cluster().start();
+    const other = await openStore(cluster().url(), schema);
+    expect(await other.claim('board', { isOwnerUnreachable: false })).toHaveProperty('process');
+    await written;
+    expect([claim.database.problem, claim.lost.aborted]).toEqual([null, false]);
+  });
+
+  test('replaces connections that have died silently', async () => {
+    const relay = await Relay.open(cluster());
+    const store = await openStore(relay.url, newSchema());
+    const claims = await Promise.all(['a', 'b', 'c'].map((name) => own(store, name)));
+    relay.silence();
+    await Promise.all(claims.map((claim) => writeNote(claim, 'after')));
+    await Promise.all(claims.map(checkFence));
+  });
+
+  test('loses all claims after 10 s without a heartbeat, and reports a restore that happened meanwhile', async () => {
+    const [relay, schema, clock, log] = [
+      await Relay.open(cluster()),
+      newSchema(),
+      new SuspendableClock(),
+      [] as string[],
+    ];
+    const store = await openStore(relay.url, schema, { clock, log });
+    const claim = await own(store, 'board');
+    await claim.database.addGroup(record(group));
+    relay.target = await freePort();
+    relay.silence();
+    const written = expect(writeNote(claim, 'never')).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+    await expect.poll(() => log).toContainEqual(expect.stringContaining('database: writes wait'));
+    clock.skippedMs += cutOffMs;
+    await written;
+    expect(store.cluster.problem).toContain('10 s');
+    await expect(own(store, 'other')).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+    await claim.release('keep');
+
+    await cluster().query(`UPDATE ${schema}.flotilla_names SET writes = writes - 1`);
+    relay.target = cluster().port;
+    await expect.poll(() => store.cluster.problem).toBeNull();
+    await expect(checkFence(claim)).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+    await writeNote(await own(store, 'board'), 'again');
+    expect(log).toContainEqual(expect.stringContaining('the database has lost 1 writes'));
+  });
+
+  test('warns of fsync off and asynchronous standbys, waits for a synchronous one, and follows its promotion', async () => {
+    const primary = await TemporaryPostgres.create({ fsync: 'off' });
+    onTestFinished(() => primary.remove());
+    const standby = await primary.createStandby();
+    onTestFinished(() => standby.remove());
+    await expect.poll(() => primary.query('SELECT FROM pg_stat_replication')).toHaveLength(1);
+    await expect(openStore(standby.url(), 'app')).rejects.toThrow('read-only standby');
+    await primary.query(`CREATE ROLE app LOGIN PASSWORD '${postgresPassword}'; CREATE SCHEMA app AUTHORIZATION app`);
+    const relay = await Relay.open(primary);
+    const open = async (log: string[]) => openStore(relay.url.replace('//postgres', '//app'), 'app', { log });
+    const [before, after]: [string[], string[]] = [[], []];
+    await (await open(before)).close();
+    expect(before).toEqual([expect.stringContaining('fsync off'), expect.stringContaining('asynchronous')]);
+
+    await primary.query(`ALTER SYSTEM SET synchronous_standby_names = '*'`);
+    await primary.query('SELECT pg_reload_conf()');
+    await expect.poll(() => primary.query(`SELECT FROM pg_stat_replication WHERE sync_state = 'sync'`)).toHaveLength(1);
+    const claim = await own(await open(after), 'board');
+    expect(after).toEqual([expect.stringContaining('fsync off')]);
+
+    // A cancelled wait for the standby commits locally and reports success. The write must be repeated.
+    await standby.stop();
+    let isWritten = false;
+    const written = writeNote(claim, 'replicated').then(() => (isWritten = true));
+    const waiting = `FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%flotilla_write%'`;
+    await expect.poll(() => primary.query(`SELECT pg_cancel_backend(pid) ${waiting}`)).toHaveLength(1);
+    await expect.poll(() => isWritten || after.some((line) => line.includes('canceling wait'))).toBe(true);
+    expect(isWritten).toBe(false);
+    await standby.start();
+    await written;
+
+    // A standby does not confirm reads.
+    await primary.stop('immediate');
+    relay.target = standby.port;
+    const checked = checkFence(claim).then(() => standby.query('SELECT pg_is_in_recovery() AS standby'));
+    const waited = writeNote(claim, 'promoted');
+    await expect.poll(() => after).toContainEqual(expect.stringContaining('read-only transaction'));
+    await standby.query(`ALTER SYSTEM RESET synchronous_standby_names`);
+    await standby.query('SELECT pg_reload_conf()');
+    await standby.promote();
+    await waited;
+    expect(await checked).toEqual([{ standby: false }]);
+  });
+
+  test.skipIf(!hasPooler)('works through a transaction pooler with one server connection', async () => {
+    const [folder, port] = [temporaryFolder(), await freePort()];
+    chmodSync(folder, 0o755);
+    writeFileSync(join(folder, 'users'), `"postgres" "${postgresPassword}"\n`);
+    const settings = [
+      ...['[databases]', `postgres = host=127.0.0.1 port=${cluster().port}`, '[pgbouncer]'],
+      ...['listen_addr = 127.0.0.1', `listen_port = ${port}`, 'unix_socket_dir =', 'auth_file = users'],
+      ...['auth_type = scram-sha-256', 'pool_mode = transaction', 'default_pool_size = 1'],
+      ...['server_reset_query = DISCARD ALL', 'server_reset_query_always = 1'],
+    ];
+    writeFileSync(join(folder, 'pooler.ini'), settings.join('\n'));
+    const pooler = spawn('pgbouncer', ['pooler.ini'], { ...postgresUser(), cwd: folder, stdio: 'ignore' });
+    onTestFinished(() => void pooler.kill('SIGKILL'));
+    const [url, schema] = [cluster().url().replace(`:${cluster().port}`, `:${port}`), newSchema()];
+    await expect.poll(() => cluster().query('SELECT 1', url)).toHaveLength(1);
+    const [first, second] = await Promise.all([openStore(url, schema), openStore(url, schema)]);
+    const names = ['a', 'b', 'c', 'd'];
+    await Promise.all(names.map(async (name) => writeNote(await own(first, name), name)));
+    await first.close();
+    expect(await Promise.all(names.map(async (name) => (await own(second, name)).database.note('note')))).toEqual(
+      names,
+    );
+  });
+});
