@@ -56,6 +56,12 @@ const transportMayImport = {
   mesh: ['signaling', 'wire', 'network', 'tabs'],
 };
 
+/** The folders of `server`. Each may import only those before it. */
+const serverOrder = ['hosting', 'names', 'stores', 'cluster', 'backend', 'assembly'];
+
+/** The runtimes of the server, which may import all of those folders, but not each other. */
+const serverRuntimes = ['node', 'edge'];
+
 /** Contracts and pure helpers: what the layers above may know of storage and transport. Hosts choose the concrete adapters. */
 const contracts = ['storage/storage', 'transport/transport', 'transport/messages', 'transport/rate-limit'];
 
@@ -150,11 +156,32 @@ const transportFolders = Object.entries(transportMayImport).map(([folder, others
   to: { path: '^src/transport/[^/]+/', pathNot: `^src/transport/(${[folder, ...others].join('|')})/` },
 }));
 
+const serverFolders = [...serverOrder, ...serverRuntimes].map((folder, index) => {
+  const allowed = [folder, ...serverOrder.slice(0, index)];
+  // The public types at the top are those of the server in Node.
+  const types = folder === 'node' ? ['^src/server/(flotilla-server|server-options)\\.ts$'] : [];
+  return {
+    name: `server-${folder}-arrows`,
+    comment: `src/server/${folder} may import only ${allowed.join(', ')}`,
+    severity: 'error',
+    from: { path: `^src/server/${folder}/` },
+    to: { path: '^src/server/', pathNot: [`^src/server/(${allowed.join('|')})/`, ...types] },
+  };
+});
+
 module.exports = {
   forbidden: [
     ...layers,
     ...transportFolders,
+    ...serverFolders,
     ...lowerFeatureFiles,
+    {
+      name: 'server-takes-files-and-sockets-as-parameters',
+      comment: 'the same code runs at the edge and in the simulation',
+      severity: 'error',
+      from: { path: '^src/server/', pathNot: '^src/server/(node|stores)/' },
+      to: { path: ['^(node:)?(fs|https?|net)(/|$)', 'node_modules/ws/'], dependencyTypesNot: ['type-only'] },
+    },
     {
       name: 'base-knows-no-feature',
       comment: 'not even its types: only the entry points and the platforms import features',
