@@ -2,13 +2,11 @@
 import type { WebSocket } from 'ws';
 import { closeWith, Connection } from '../../signaling-server/connection.ts';
 import { defaultSignalingServerOptions } from '../../signaling-server/options.ts';
+import type { ServerRouting, SocketAdapter } from '../../src/server/assembly/assemble-server.ts';
 import { acceptBackend, type SocketPair } from '../../src/server/backend/local-socket.ts';
 import type { Attempt } from '../../src/server/names/attempt.ts';
-import type { OwnerRouter } from '../../src/server/cluster/owner-router.ts';
 import type { Target } from '../../src/server/cluster/peer-client.ts';
 import type { SocketRequest } from '../../src/server/cluster/peer-messages.ts';
-import { PeerServer } from '../../src/server/cluster/peer-server.ts';
-import type { NameRegistry } from '../../src/server/names/name-registry.ts';
 import type { NamedServer } from '../../src/server/names/named-server.ts';
 import { routeOf } from '../../src/server/names/names.ts';
 import { type PageResponse, refusal } from '../../src/server/names/page-requests.ts';
@@ -25,10 +23,8 @@ export interface AccountHooks {
   readonly signedIn: (user: string, askedAt: number) => void;
 }
 
-export interface SimRouterInit {
+export interface SimRouterInit extends ServerRouting {
   readonly process: SimProcess;
-  readonly names: NameRegistry;
-  readonly owners: OwnerRouter;
   readonly peers: PeerNetwork;
   readonly report: Report;
   readonly accounts: AccountHooks | undefined;
@@ -39,20 +35,16 @@ type Upgrade = (take: TakeSocket | null) => void;
 
 const done = { kind: 'done', value: null } as const;
 
-export class SimRouter {
+export class SimRouter implements SocketAdapter {
   readonly #init: SimRouterInit;
   readonly #access: VisitorAccess;
-  /** Null unless the store is shared. */
-  readonly #peerServer: PeerServer | null;
   readonly #connections = new Set<Connection>();
   readonly #hibernating = new Map<string, HibernatingSockets>();
 
   constructor(init: SimRouterInit) {
-    const { process, names, accounts } = init;
-    const { cluster } = names.store;
+    const { process, accounts } = init;
     this.#init = init;
     this.#access = new VisitorAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null });
-    this.#peerServer = cluster === undefined ? null : new PeerServer(names, process, cluster.process);
     process.every(1000, () => {
       for (const connection of this.#connections) connection.check(process.now());
     });
@@ -82,7 +74,7 @@ export class SimRouter {
     }
     const { name, ticket } = route;
     const server = owners.find(name);
-    if (server !== null || this.#peerServer === null) {
+    if (server !== null || this.#init.peerServer === null) {
       acceptLink(server, ticket, upgrade);
       return;
     }
@@ -134,15 +126,15 @@ export class SimRouter {
 
   /** See `PeerRoutes.request`. */
   async answerPeer(sealed: string, body: Uint8Array): Promise<Uint8Array | null> {
-    const head = (await this.#peerServer?.verify(sealed)) ?? null;
+    const head = (await this.#init.peerServer?.verify(sealed)) ?? null;
     if (head?.kind === 'call') this.#init.report.count('call forwarded');
-    return head && ((await this.#peerServer?.answer(head, body)) ?? null);
+    return head && ((await this.#init.peerServer?.answer(head, body)) ?? null);
   }
 
   /** See `PeerRoutes.upgrade`. */
   async acceptPeer(sealed: string, upgrade: Upgrade): Promise<void> {
     const { names, process } = this.#init;
-    const head = (await this.#peerServer?.verify(sealed)) ?? null;
+    const head = (await this.#init.peerServer?.verify(sealed)) ?? null;
     if (head === null || head.kind === 'hello' || head.kind === 'call') upgrade(null);
     else if (head.kind === 'link') acceptLink(names.find(head.name), head.ticket, upgrade);
     else {

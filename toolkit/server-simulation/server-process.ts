@@ -1,17 +1,15 @@
-/** One server process: the real `NameRegistry` on a directory or a shared store, with a simulated router for HTTP. */
+/** One server process: the real assembly on a directory or a shared store, with simulated sockets. */
 import type { AnyGroup } from '../../src/server/hosting/leadership.ts';
 import type { RestoreResult } from '../../src/server/hosting/backup/restore.ts';
 import type { Readiness, ServerCore } from '../../src/server/hosting/server-core.ts';
 import type { ServerSettings } from '../../src/server/hosting/server-settings.ts';
-import { Backend, type OpenScope, type ScopeStorage } from '../../src/server/backend/backend.ts';
-import { connectLocally, connectToOwner } from '../../src/server/backend/local-socket.ts';
-import { OwnerRouter } from '../../src/server/cluster/owner-router.ts';
+import { assembleServer, type ServerAssembly } from '../../src/server/assembly/assemble-server.ts';
+import type { Backend, OpenScope, ScopeStorage } from '../../src/server/backend/backend.ts';
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
-import { ChangeFeeds } from '../../src/server/backend/feed/change-feeds.ts';
+import type { ChangeFeeds } from '../../src/server/backend/feed/change-feeds.ts';
 import { LeasedStore } from '../../src/server/stores/leases/leased-store.ts';
 import { NameRegistry, type NameRegistryInit } from '../../src/server/names/name-registry.ts';
 import type { NameStore } from '../../src/server/names/name-store.ts';
-import { NameSweep } from '../../src/server/names/name-sweep.ts';
 import { pathOfName } from '../../src/server/names/names.ts';
 import { Operations } from '../../src/server/names/operations.ts';
 import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/names/problem-log.ts';
@@ -31,8 +29,6 @@ const url = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */
 const gracePeriodMs = 10_000;
 
-const lingerMs = 10_000;
-
 /** The result of a call during which the process has ended. */
 export const exited: Error = new Error('the server has exited');
 
@@ -43,13 +39,7 @@ export interface ServerApi {
   readonly feeds: Pick<ChangeFeeds, 'changes'>;
 }
 
-interface ServerParts {
-  readonly owners: OwnerRouter;
-  readonly backend: Backend;
-  readonly feeds: ChangeFeeds;
-  readonly sweep: NameSweep;
-  readonly operations: Operations;
-}
+type Assembly = ServerAssembly<SimRouter>;
 
 export type OnOpen = (api: ServerApi, name: string, signal: AbortSignal) => unknown;
 
@@ -112,13 +102,11 @@ export class ServerProcess {
   readonly process: SimProcess;
   /** The lines of its log that are not resolved, by subject. */
   readonly advice: Map<string, string> = new Map();
-  /** Null while it starts. */
-  names: NameRegistry | null = null;
-  router: SimRouter | null = null;
   servingSince: number = Number.POSITIVE_INFINITY;
   isClosing = false;
   readonly #init: ServerProcessInit;
-  #parts: ServerParts | null = null;
+  /** Null while the process starts. */
+  #assembly: Assembly | null = null;
 
   constructor(init: ServerProcessInit) {
     const { process, report } = init;
@@ -132,40 +120,34 @@ export class ServerProcess {
     });
   }
 
-  /** Assembles the server as `NodeServer.open` does. */
   async #start(): Promise<void> {
     const { process, report, plan, onOpen, peers, accounts, address } = this.#init;
     const log: ServerLog = (event) => this.#log(event);
     const platform = await platformOf(this.#init, log);
     const scopes = new SynchronousScopes();
     const runOnOpen = (name: string, signal: AbortSignal): unknown => {
-      const scope = { name, signal };
+      const { backend, feeds } = assembly;
+      const { scope } = backend;
       const changes: ChangeFeeds['changes'] = (options) => scopes.run(scope, () => feeds.changes(options));
-      return backend.runInScope(scope, () => onOpen?.({ process, backend, feeds: { changes } }, name, signal));
+      return onOpen?.({ process, backend, feeds: { changes } }, name, signal);
     };
     const opened: NameRegistryInit['opened'] = (server) => {
       if (plan.hibernateAfterMs !== undefined) this.router?.watchName(server, plan.hibernateAfterMs);
     };
-    const names = await NameRegistry.open({ ...platform, log, opened, onOpen: onOpen && runOnOpen });
-    const owners = new OwnerRouter({ names, clock: process, transport: peers, warn: problemLog(log, '') });
-    const router = new SimRouter({ process, names, owners, peers, report, accounts });
-    const backend: Backend = new Backend({
-      ...{ clock: process, owner: owners, scopes, lingerMs: Math.min(lingerMs, plan.closeAfterMs) },
-      connect: (name, isPassive) =>
-        isPassive
-          ? connectLocally(names, process, name, true)
-          : connectToOwner(owners, process, name, (target, pair) => router.forwardBackend(target, pair)),
+    const assembly = await assembleServer({
+      ...platform,
+      log,
+      opened,
+      scopes,
+      onOpen: onOpen && runOnOpen,
+      transport: peers,
+      warn: problemLog(log, ''),
       address: (name) => this.address(name),
+      createAdapter: (routing) => new SimRouter({ ...routing, process, peers, report, accounts }),
     });
-    const feeds: ChangeFeeds = new ChangeFeeds({ names: owners, backend, clock: process });
-    const sweep = new NameSweep({ ...platform, owners, advise: problemLog(log, '') });
-    const operations = new Operations({ ...platform, owners }, () => sweep.recount());
-    this.names = names;
-    this.#parts = { owners, backend, feeds, sweep, operations };
-    this.router = router;
-    names.setAddress(address);
+    this.#assembly = assembly;
+    assembly.names.setAddress(address);
     this.servingSince = process.trueNow;
-    if (onOpen !== undefined) process.later(() => void names.resume());
   }
 
   #log(event: ServerLogEvent): void {
@@ -175,6 +157,14 @@ export class ServerProcess {
     if (problem === null) this.advice.delete(key);
     else this.advice.set(key, problem);
     this.#init.report.tell(`${this.#init.database === null ? 'server' : this.#init.name} log: ${describeEvent(event)}`);
+  }
+
+  get names(): NameRegistry | null {
+    return this.#assembly?.names ?? null;
+  }
+
+  get router(): SimRouter | null {
+    return this.#assembly?.adapter ?? null;
   }
 
   get isServing(): boolean {
@@ -223,24 +213,15 @@ export class ServerProcess {
     else this.router.accept(target, upgrade);
   }
 
-  /** SIGTERM. Closes in the order of `NodeServer.close`. */
+  /** SIGTERM. */
   terminate(): void {
-    const { process, names, router } = this;
+    const { process } = this;
+    const assembly = this.#assembly;
     if (this.isClosing) return;
     this.isClosing = true;
-    process.after(names === null ? 0 : gracePeriodMs, () => process.exit());
-    const close = async (): Promise<void> => {
-      this.#parts?.sweep.stop();
-      this.#parts?.feeds.close();
-      const closingGroups = names?.closeGroups();
-      this.#parts?.backend.close();
-      this.#parts?.owners.close();
-      await closingGroups;
-      router?.close();
-      await names?.close();
-      process.later(() => process.exit());
-    };
-    if (names !== null) process.later(() => void close());
+    const exit = (): void => process.exit();
+    process.after(assembly === null ? 0 : gracePeriodMs, exit);
+    if (assembly !== null) process.later(() => void assembly.close().then(() => process.later(exit)));
   }
 
   /** Runs a command of the operator. Resolves with its error if it fails, or with `exited`. */
@@ -253,12 +234,13 @@ export class ServerProcess {
     return this.#call(({ backend }) => action(backend));
   }
 
-  #call<Result>(action: (parts: ServerParts) => Promise<Result>): Promise<Result | Error> {
+  #call<Result>(action: (assembly: Assembly) => Promise<Result>): Promise<Result | Error> {
     return new Promise((resolve) => {
-      const [parts, { process }] = [this.#parts, this];
-      if (parts === null) throw new Error('the server has not started');
+      const { process } = this;
+      const assembly = this.#assembly;
+      if (assembly === null) throw new Error('the server has not started');
       process.atExit(() => resolve(exited));
-      process.later(() => void action(parts).then(resolve, resolve));
+      process.later(() => void action(assembly).then(resolve, resolve));
     });
   }
 }

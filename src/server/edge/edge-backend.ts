@@ -4,11 +4,12 @@ import { callOptions, invalid } from '../../arguments.ts';
 import { RaftError } from '../../errors.ts';
 import type { Group } from '../../group/group.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
-import { Backend, type OpenScope } from '../backend/backend.ts';
+import { assembleBackend } from '../backend/assemble-backend.ts';
+import type { Backend, OpenScope } from '../backend/backend.ts';
 import { connectLocally } from '../backend/local-socket.ts';
 import type { BackendOpenOptions } from '../backend/open-options.ts';
 import type { DeleteResult } from '../names/delete-call.ts';
-import { ChangeFeeds } from '../backend/feed/change-feeds.ts';
+import type { ChangeFeeds } from '../backend/feed/change-feeds.ts';
 import type { Change, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
 import type { NameRegistry } from '../names/name-registry.ts';
 import { pathOfName, validateName } from '../names/names.ts';
@@ -43,14 +44,17 @@ export class WorkerBackend implements EdgeBackend {
     const call: OwnerCaller['call'] = (name, ...rest) => (name === own?.name ? own.names : client).call(name, ...rest);
     this.#init = init;
     this.#owner = { call };
-    this.#backend = new Backend({
-      ...{ clock, scopes, owner: this.#owner, lingerMs: 0 },
+    const { backend, feeds } = assembleBackend({
+      clock,
+      scopes,
+      owner: { call, find: (name) => own?.names.find(name) ?? null },
+      lingerMs: 0,
       connect: (name, isPassive) =>
         name === own?.name ? connectLocally(own.names, clock, name, isPassive) : client.connect(name),
       address: (name) => this.address(name),
     });
-    const names = { call, find: (name: string) => own?.names.find(name) ?? null };
-    this.#feeds = new ChangeFeeds({ names, clock, backend: this.#backend });
+    this.#backend = backend;
+    this.#feeds = feeds;
   }
 
   /** The backend of the object whose `onOpen` the calling code belongs to, if any. */

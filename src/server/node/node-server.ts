@@ -1,44 +1,33 @@
-/** Assembles a server in Node from its names, its HTTP routes and its monitoring pages. */
+/** The server in Node: connects the assembly to an HTTP server, and adds the monitoring pages. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { completeOptions, type SignalingServerOptions } from '../../../signaling-server/options.ts';
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { orInvalid, validator } from '../../arguments.ts';
 import type { RestoreResult } from '../hosting/backup/restore.ts';
-import type { ServerFiles } from '../hosting/backup/server-files.ts';
 import type { Group } from '../../group/group.ts';
 import { type Advise, messageOf, type ServerSettings } from '../hosting/server-settings.ts';
 import type { DeleteResult } from '../names/delete-call.ts';
-import { ChangeFeeds } from '../backend/feed/change-feeds.ts';
 import type { Change, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
-import { Backend, type OpenScope } from '../backend/backend.ts';
-import { connectLocally, connectToOwner } from '../backend/local-socket.ts';
+import { assembleServer, type ServerAssembly } from '../assembly/assemble-server.ts';
+import type { Backend, OpenScope } from '../backend/backend.ts';
 import type { BackendOpenOptions } from '../backend/open-options.ts';
-import { OwnerRouter } from '../cluster/owner-router.ts';
-import { PeerServer } from '../cluster/peer-server.ts';
 import type { FlotillaServer } from '../flotilla-server.ts';
+import { ExpiringWarnings } from './expiring-warnings.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
 import { type Monitored, monitoringPages } from './http/monitoring.ts';
 import { PeerRoutes } from './http/peer-routes.ts';
 import { HttpPeerTransport, peerPath } from './http/peer-transport.ts';
 import { processAddressOf } from './http/process-address.ts';
-import { SocketForwarder } from './http/socket-forwarder.ts';
 import { targetOf, withHeaders } from './http/web-request.ts';
-import { NameRegistry } from '../names/name-registry.ts';
+import type { NameRegistry } from '../names/name-registry.ts';
 import type { NameStore } from '../names/name-store.ts';
-import { NameSweep } from '../names/name-sweep.ts';
 import { pathOfName, routeOf, validateName } from '../names/names.ts';
 import { nodePlatform } from './node-platform.ts';
-import {
-  type DeleteOptions,
-  type ListedGroup,
-  Operations,
-  type RecoverOptions,
-  type RestoreOptions,
-} from '../names/operations.ts';
+import type { DeleteOptions, ListedGroup, Operations, RecoverOptions, RestoreOptions } from '../names/operations.ts';
 import { problemLog, type ServerLog } from '../names/problem-log.ts';
 import { ProcessorLoad } from './processor-load.ts';
 import type { ServerOptions } from '../server-options.ts';
@@ -58,10 +47,6 @@ export interface NodeServerInit {
 }
 
 const loadSampleMs = 1000;
-/** A warning about connections or requests is logged as resolved after this long without another one. */
-const settledMs = 60_000;
-/** How long the backend's replica of a group stays open without handles, unless `closeAfterMs` is shorter. */
-const lingerMs = 10_000;
 
 const validateHttp = validator('an HTTP server, such as the result of `app.listen()`', (given) => {
   const http = given as Server;
@@ -72,17 +57,14 @@ export class NodeServer implements FlotillaServer {
   readonly names: NameRegistry;
   readonly backend: Backend;
   readonly operations: Operations;
-  /** Logs a warning for `settledMs`, unless another about the same subject replaces it. */
+  /** Logs a warning for a minute, unless another about the same subject replaces it. */
   readonly warn: Advise;
   readonly #url: ServerUrl;
-  readonly #feeds: ChangeFeeds;
-  readonly #owners: OwnerRouter;
-  readonly #transport: HttpPeerTransport;
+  readonly #assembly: ServerAssembly<HttpRouter>;
   readonly #router: HttpRouter;
   /** Null unless the store is shared. */
   readonly #peerRoutes: PeerRoutes | null;
   readonly #monitored: Monitored;
-  readonly #timers = new Map<string, () => void>();
   readonly #cleanups: (() => void)[] = [];
   /** The HTTP server whose address the other processes have, or get when it listens. */
   #published: Server | null = null;
@@ -90,86 +72,58 @@ export class NodeServer implements FlotillaServer {
 
   private constructor(
     init: NodeServerInit,
-    names: NameRegistry,
-    access: VisitorAccess,
+    assembly: ServerAssembly<HttpRouter>,
     clock: Clock,
-    files: ServerFiles,
+    warnings: ExpiringWarnings,
   ) {
-    const advise = problemLog(init.log, '');
+    const { names, peerServer, sweep, adapter: router } = assembly;
     this.names = names;
-    const transport = (this.#transport = new HttpPeerTransport(() => init.url.provisionalHref));
-    const owners = (this.#owners = new OwnerRouter({ names, clock, transport, warn: (...of) => this.warn(...of) }));
-    const forwarder = new SocketForwarder(owners, transport);
-    this.backend = new Backend({
-      clock,
-      owner: owners,
-      connect: (name, isPassive) =>
-        isPassive
-          ? connectLocally(names, clock, name, true)
-          : connectToOwner(owners, clock, name, (target, pair) => forwarder.backend(target, pair)),
-      address: (name) => this.address(name),
-      scopes: new AsyncLocalStorage<OpenScope | undefined>(),
-      lingerMs: Math.min(lingerMs, init.settings.closeAfterMs),
-    });
+    this.backend = assembly.backend;
+    this.operations = assembly.operations;
+    this.warn = warnings.warn;
     this.#url = init.url;
-    this.#feeds = new ChangeFeeds({ names: owners, clock, backend: this.backend });
-    this.warn = (subject, problem) => {
-      if (this.#closing !== null) return;
-      advise(subject, problem);
-      this.#timers.get(subject)?.();
-      const settle = (): void => advise(subject, null);
-      this.#timers.set(subject, after(clock, settledMs, settle));
-    };
-    const signaling = completeOptions({
-      ...init.signaling,
-      report: (event) => (event.type === 'notice' ? this.warn('connections', event.text) : undefined),
-    });
-    const router = new HttpRouter({
-      owners,
-      forwarder,
-      access,
-      signaling,
-      url: () => init.url.href,
-      advise: this.warn,
-    });
-    const peers = names.store.cluster && new PeerServer(names, clock, names.store.cluster.process);
+    this.#assembly = assembly;
     this.#router = router;
-    this.#peerRoutes = peers === undefined ? null : new PeerRoutes({ names, clock, peers, router });
+    this.#peerRoutes = peerServer && new PeerRoutes({ names, clock, peers: peerServer, router });
     const load = new ProcessorLoad();
-    const sample = (): void => advise('processor', load.sample(clock.now()));
-    this.#timers.set('processor', clock.every(loadSampleMs, sample));
-    const shared = { clock, files, store: names.store, owners, settings: init.settings };
-    const sweep = new NameSweep({ ...shared, advise });
-    this.onClose(() => sweep.stop());
-    this.operations = new Operations(shared, () => sweep.recount());
-    this.#monitored = {
-      names,
-      sweep,
-      forwarder,
-      load,
-      signaling: this.#router.signaling,
-      isClosing: () => this.#closing !== null,
-    };
+    const advise = problemLog(init.log, '');
+    this.onClose(clock.every(loadSampleMs, () => advise('processor', load.sample(clock.now()))));
+    this.onClose(() => warnings.close());
+    const { forwarder, signaling } = router;
+    this.#monitored = { names, sweep, forwarder, load, signaling, isClosing: () => this.#closing !== null };
   }
 
   /** @throws RaftError INVALID_ARGUMENT, and any error of opening the store */
   static async open(init: NodeServerInit): Promise<NodeServer> {
     const { url, settings, authorize, onOpen, log, logger } = init;
     const { clock, files } = nodePlatform();
-    const { allowedOrigins } = orInvalid(() => completeOptions(init.signaling));
-    const warn: Advise = (subject, problem) => server.warn(subject, problem);
+    const warnings = new ExpiringWarnings(clock, problemLog(log, ''));
+    const { warn } = warnings;
+    const report: SignalingServerOptions['report'] = (event) => {
+      if (event.type === 'notice') warn('connections', event.text);
+    };
+    const signaling = orInvalid(() => completeOptions({ ...init.signaling, report }));
+    const { allowedOrigins } = signaling;
     const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins, warn, withHeaders }));
-    const store = await init.openStore();
-    const names = await NameRegistry.open({
-      ...{ clock, files, store, settings, log, logger },
+    const transport = new HttpPeerTransport(() => url.provisionalHref);
+    const assembly = await assembleServer({
+      clock,
+      files,
+      settings,
+      log,
+      logger,
+      warn,
+      onOpen,
+      transport,
+      store: await init.openStore(),
+      scopes: new AsyncLocalStorage<OpenScope | undefined>(),
       url: () => url.provisionalHref,
-      onOpen:
-        onOpen && ((name, signal): unknown => server.backend.runInScope({ name, signal }, () => onOpen(name, signal))),
+      address: (name): string => server.address(name),
+      createAdapter: (routing) =>
+        new HttpRouter({ ...routing, transport, access, signaling, url: () => url.href, advise: warn }),
     });
-    const server = new NodeServer(init, names, access, clock, files);
+    const server = new NodeServer(init, assembly, clock, warnings);
     if (url.http !== null) server.#follow(url.http);
-    // Resume in a later task, when the caller has the server that `onOpen` refers to.
-    if (onOpen !== undefined) clock.later(() => void names.resume());
     return server;
   }
 
@@ -186,11 +140,11 @@ export class NodeServer implements FlotillaServer {
   changes<State, Command, Result>(
     options: ChangesOptions<State, Command, Result>,
   ): AsyncIterableIterator<Change<Command, Result>> {
-    return this.#feeds.changes(options);
+    return this.#assembly.feeds.changes(options);
   }
 
   removeFeed(options: FeedOptions): Promise<boolean> {
-    return this.#feeds.remove(options);
+    return this.#assembly.feeds.remove(options);
   }
 
   attach(http: Server): void {
@@ -297,16 +251,8 @@ export class NodeServer implements FlotillaServer {
   }
 
   async #close(): Promise<void> {
-    for (const stop of [...this.#timers.values(), ...this.#cleanups]) stop();
-    this.#feeds.close();
-    // Leadership must be transferred before the connections close.
-    const closingGroups = this.names.closeGroups();
-    this.backend.close();
-    this.#owners.close();
-    await closingGroups;
-    await this.#router.close();
-    this.#transport.close();
-    await this.names.close();
+    for (const cleanup of this.#cleanups) cleanup();
+    await this.#assembly.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -8,19 +8,22 @@ import type { Topics } from '../../../../signaling-server/topics.ts';
 import { RaftError } from '../../../errors.ts';
 import { requestIn } from '../../../features/server-client/socket-request.ts';
 import { type Advise, messageOf } from '../../hosting/server-settings.ts';
-import type { OwnerRouter } from '../../cluster/owner-router.ts';
+import type { ServerRouting, SocketAdapter } from '../../assembly/assemble-server.ts';
+import type { SocketPair } from '../../backend/local-socket.ts';
+import type { Target } from '../../cluster/peer-client.ts';
+import type { Attempt } from '../../names/attempt.ts';
 import type { NamedServer } from '../../names/named-server.ts';
 import type { Route } from '../../names/names.ts';
 import { handlePageRequest, type PageResponse, refusal } from '../../names/page-requests.ts';
 import type { VisitorAccess } from '../../names/visitor-access.ts';
 import { LinkSockets } from './link-sockets.ts';
+import type { HttpPeerTransport } from './peer-transport.ts';
 import { respondOverSocket } from './request-sockets.ts';
-import type { SocketForwarder } from './socket-forwarder.ts';
+import { SocketForwarder } from './socket-forwarder.ts';
 import { refuseUpgrade, sendResponse, webRequestOf } from './web-request.ts';
 
-export interface HttpRouterInit {
-  readonly owners: OwnerRouter;
-  readonly forwarder: SocketForwarder;
+export interface HttpRouterInit extends ServerRouting {
+  readonly transport: HttpPeerTransport;
   readonly access: VisitorAccess;
   readonly signaling: SignalingServerOptions;
   readonly url: () => string;
@@ -31,7 +34,8 @@ export interface HttpRouterInit {
 const closeLinksMs = 2500;
 const unavailableMessage = 'this server cannot open its data at the moment';
 
-export class HttpRouter {
+export class HttpRouter implements SocketAdapter {
+  readonly forwarder: SocketForwarder;
   readonly signaling: SignalingEndpoint;
   readonly #init: HttpRouterInit;
   readonly #links = new LinkSockets();
@@ -42,6 +46,7 @@ export class HttpRouter {
 
   constructor(init: HttpRouterInit) {
     this.#init = init;
+    this.forwarder = new SocketForwarder(init.owners, init.transport);
     this.signaling = new SignalingEndpoint({
       ...init.signaling,
       addressOf: (incoming) => this.#forwardedFor.get(incoming) ?? init.signaling.addressOf(incoming),
@@ -87,7 +92,7 @@ export class HttpRouter {
 
   upgrade(route: Route, incoming: IncomingMessage, head: Buffer): void {
     const { socket } = incoming;
-    const { owners, forwarder } = this.#init;
+    const { owners } = this.#init;
     if (route.kind !== 'link') {
       void this.#upgradeSignaling(incoming, head, () => this.#topicsFor(route.name, incoming, head));
       return;
@@ -101,7 +106,7 @@ export class HttpRouter {
     }
     socket.on('error', () => undefined);
     owners
-      .forward(name, (target) => forwarder.page(target, { kind: 'link', ticket }, incoming, head))
+      .forward(name, (target) => this.forwarder.page(target, { kind: 'link', ticket }, incoming, head))
       .then(
         ({ kind }) => (kind === 'done' ? undefined : refuseUpgrade(socket)),
         () => refuseUpgrade(socket),
@@ -132,7 +137,7 @@ export class HttpRouter {
   }
 
   async #topicsFor(name: string, incoming: IncomingMessage, head: Buffer): ReturnType<ChooseTopics> {
-    const { owners, forwarder, access, signaling, url } = this.#init;
+    const { owners, access, signaling, url } = this.#init;
     const address = signaling.addressOf(incoming);
     if ((await access.identify(() => webRequestOf(incoming, url()), name, incoming)) === null) return unauthorized;
     try {
@@ -142,12 +147,16 @@ export class HttpRouter {
           this.#hold(server, incoming.socket);
           return { kind: 'done', value: server.core.topics };
         },
-        remote: (target) => forwarder.page(target, { kind: 'signaling', address }, incoming, head),
+        remote: (target) => this.forwarder.page(target, { kind: 'signaling', address }, incoming, head),
       });
     } catch (error) {
       this.#report(name, error);
       return { code: 'draining', message: isClosed(error) ? 'the server is closing' : unavailableMessage };
     }
+  }
+
+  forwardBackend(target: Target, pair: SocketPair): Promise<Attempt<null>> {
+    return this.forwarder.backend(target, pair);
   }
 
   /** Keeps a name open while a socket is, and destroys the socket if the name closes. */
@@ -172,6 +181,7 @@ export class HttpRouter {
     await this.signaling.close();
     await Promise.all([...this.#sockets].map((socket) => new Promise((closed) => socket.once('close', closed))));
     clearTimeout(cut);
+    this.#init.transport.close();
   }
 }
 

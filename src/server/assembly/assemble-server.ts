@@ -1,0 +1,92 @@
+/** Assembles and shuts down one server process. Node and the server simulation add only their sockets. */
+import { assembleBackend, type BackendParts } from '../backend/assemble-backend.ts';
+import type { BackendInit } from '../backend/backend.ts';
+import { connectLocally, connectToOwner, type SocketPair } from '../backend/local-socket.ts';
+import { OwnerRouter } from '../cluster/owner-router.ts';
+import type { PeerTransport, Target } from '../cluster/peer-client.ts';
+import { PeerServer } from '../cluster/peer-server.ts';
+import type { Advise } from '../hosting/server-settings.ts';
+import type { Attempt } from '../names/attempt.ts';
+import { NameRegistry, type NameRegistryInit } from '../names/name-registry.ts';
+import { NameSweep } from '../names/name-sweep.ts';
+import { Operations } from '../names/operations.ts';
+import { problemLog } from '../names/problem-log.ts';
+
+/** The parts of a server that a runtime passes its requests and sockets to. */
+export interface ServerRouting {
+  readonly names: NameRegistry;
+  readonly owners: OwnerRouter;
+  /** Null unless the store is shared. */
+  readonly peerServer: PeerServer | null;
+}
+
+/** The sockets of a runtime. */
+export interface SocketAdapter {
+  /** Connects the server's end of a backend's socket to the other process that owns its name. */
+  forwardBackend(target: Target, pair: SocketPair): Promise<Attempt<null>>;
+  /** Closes the connections of pages. */
+  close(): void | Promise<void>;
+}
+
+export interface AssemblyInit<Adapter> extends NameRegistryInit, Pick<BackendInit, 'address' | 'scopes'> {
+  readonly transport: PeerTransport;
+  /** Logs a problem with requests or connections. */
+  readonly warn: Advise;
+  readonly createAdapter: (routing: ServerRouting) => Adapter;
+}
+
+export interface ServerAssembly<Adapter> extends ServerRouting, BackendParts {
+  readonly adapter: Adapter;
+  readonly sweep: NameSweep;
+  readonly operations: Operations;
+  /** Shuts down gracefully, and closes the store. */
+  close(): Promise<void>;
+}
+
+/** How long the backend's replica of a group stays open without handles, unless `closeAfterMs` is shorter. */
+const lingerMs = 10_000;
+
+/** @throws any error of opening the registry, which then closes the store */
+export async function assembleServer<Adapter extends SocketAdapter>(
+  init: AssemblyInit<Adapter>,
+): Promise<ServerAssembly<Adapter>> {
+  const { address, scopes, transport, warn, createAdapter, onOpen, ...registry } = init;
+  const { clock, files, store, settings, log } = registry;
+  const names = await NameRegistry.open({
+    ...registry,
+    onOpen: onOpen && ((name, signal): unknown => backend.runInScope({ name, signal }, () => onOpen(name, signal))),
+  });
+  const owners = new OwnerRouter({ names, clock, transport, warn });
+  const peerServer = store.cluster === undefined ? null : new PeerServer(names, clock, store.cluster.process);
+  const routing = { names, owners, peerServer };
+  const adapter = createAdapter(routing);
+  const { backend, feeds } = assembleBackend({
+    clock,
+    address,
+    scopes,
+    owner: owners,
+    lingerMs: Math.min(lingerMs, settings.closeAfterMs),
+    connect: (name, isPassive) =>
+      isPassive
+        ? connectLocally(names, clock, name, true)
+        : connectToOwner(owners, clock, name, (target, pair) => adapter.forwardBackend(target, pair)),
+  });
+  const upkeep = { clock, files, store, owners, settings };
+  const sweep = new NameSweep({ ...upkeep, advise: problemLog(log, '') });
+  const operations = new Operations(upkeep, () => sweep.recount());
+  // Resume in a later task, when the application has the server that `onOpen` refers to.
+  if (onOpen !== undefined) clock.later(() => void names.resume());
+
+  async function close(): Promise<void> {
+    sweep.stop();
+    feeds.close();
+    // Leadership must be transferred before the connections close.
+    const closingGroups = names.closeGroups();
+    backend.close();
+    owners.close();
+    await closingGroups;
+    await adapter.close();
+    await names.close();
+  }
+  return { ...routing, adapter, backend, feeds, sweep, operations, close };
+}

@@ -1,0 +1,32 @@
+/** Warnings about requests and connections. No event resolves one, so it is resolved when it has not recurred. */
+import { after, type Clock } from '../../clock.ts';
+import type { Advise } from '../hosting/server-settings.ts';
+
+/** A warning is logged as resolved after this long without another one about its subject. */
+const settledMs = 60_000;
+
+export class ExpiringWarnings {
+  readonly #clock: Clock;
+  readonly #advise: Advise;
+  readonly #timers = new Map<string, () => void>();
+  #isClosed = false;
+
+  constructor(clock: Clock, advise: Advise) {
+    this.#clock = clock;
+    this.#advise = advise;
+  }
+
+  readonly warn: Advise = (subject, problem) => {
+    if (this.#isClosed) return;
+    this.#advise(subject, problem);
+    this.#timers.get(subject)?.();
+    const settle = (): void => this.#advise(subject, null);
+    this.#timers.set(subject, after(this.#clock, settledMs, settle));
+  };
+
+  /** Stops the timers, and ignores further warnings. */
+  close(): void {
+    this.#isClosed = true;
+    for (const stop of this.#timers.values()) stop();
+  }
+}
