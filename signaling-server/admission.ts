@@ -17,6 +17,11 @@ export const unauthorized: Refusal = {
   message: 'the access token is missing or invalid, or could not be verified',
 };
 
+export const originRefused: Refusal = {
+  code: 'origin-refused',
+  message: 'this origin is not allowed to use this server',
+};
+
 export class ConnectionAdmission {
   readonly #options: SignalingServerOptions;
   readonly #allowsOrigin: (origin: string | undefined) => boolean;
@@ -41,9 +46,7 @@ export class ConnectionAdmission {
    */
   async admit(request: IncomingMessage, network: string): Promise<Refusal | null> {
     const { maxConnections, maxConnectionsPerAddress, authorize } = this.#options;
-    if (!this.#allowsOrigin(request.headers.origin)) {
-      return { code: 'origin-refused', message: 'this origin is not allowed to use this server' };
-    }
+    if (!this.#allowsOrigin(request.headers.origin)) return originRefused;
     if ((this.#countByNetwork.get(network) ?? 0) >= maxConnectionsPerAddress) {
       const message = `the limit of ${maxConnectionsPerAddress} connections per IP address is reached`;
       const full: Refusal = { code: 'address-full', message };

@@ -13,6 +13,7 @@ import type { NameStore } from '../../src/server/names/name-store.ts';
 import { pathOfName } from '../../src/server/names/names.ts';
 import { Operations } from '../../src/server/names/operations.ts';
 import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/names/problem-log.ts';
+import { VisitorAccess } from '../../src/server/names/visitor-access.ts';
 import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { watchClaims } from './claims.ts';
 import type { SimDatabase } from './cluster/database.ts';
@@ -140,6 +141,7 @@ export class ServerProcess {
       opened,
       scopes,
       onOpen: onOpen && runOnOpen,
+      access: new VisitorAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null }),
       transport: peers,
       warn: problemLog(log, ''),
       address: (name) => this.address(name),

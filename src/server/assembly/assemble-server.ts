@@ -1,21 +1,27 @@
 /** Assembles and shuts down one server process. Node and the server simulation add only their sockets. */
+import { RaftError } from '../../errors.ts';
 import { assembleBackend, type BackendParts } from '../backend/assemble-backend.ts';
 import type { BackendInit } from '../backend/backend.ts';
 import { connectLocally, connectToOwner, type SocketPair } from '../backend/local-socket.ts';
 import { OwnerRouter } from '../cluster/owner-router.ts';
 import type { PeerTransport, Target } from '../cluster/peer-client.ts';
 import { PeerServer } from '../cluster/peer-server.ts';
+import { SocketRouter } from '../cluster/socket-router.ts';
 import type { Advise } from '../hosting/server-settings.ts';
 import type { Attempt } from '../names/attempt.ts';
 import { NameRegistry, type NameRegistryInit } from '../names/name-registry.ts';
 import { NameSweep } from '../names/name-sweep.ts';
 import { Operations } from '../names/operations.ts';
+import { PageRouter } from '../names/page-router.ts';
 import { problemLog } from '../names/problem-log.ts';
+import type { VisitorAccess } from '../names/visitor-access.ts';
 
 /** The parts of a server that a runtime passes its requests and sockets to. */
 export interface ServerRouting {
   readonly names: NameRegistry;
   readonly owners: OwnerRouter;
+  readonly pages: PageRouter;
+  readonly sockets: SocketRouter;
   /** Null unless the store is shared. */
   readonly peerServer: PeerServer | null;
 }
@@ -29,6 +35,7 @@ export interface SocketAdapter {
 }
 
 export interface AssemblyInit<Adapter> extends NameRegistryInit, Pick<BackendInit, 'address' | 'scopes'> {
+  readonly access: VisitorAccess;
   readonly transport: PeerTransport;
   /** Logs a problem with requests or connections. */
   readonly warn: Advise;
@@ -46,11 +53,14 @@ export interface ServerAssembly<Adapter> extends ServerRouting, BackendParts {
 /** How long the backend's replica of a group stays open without handles, unless `closeAfterMs` is shorter. */
 const lingerMs = 10_000;
 
+const explainShutdown = (error: unknown): string | null =>
+  error instanceof RaftError && error.code === 'CLOSED' ? 'the server is closing' : null;
+
 /** @throws any error of opening the registry, which then closes the store */
 export async function assembleServer<Adapter extends SocketAdapter>(
   init: AssemblyInit<Adapter>,
 ): Promise<ServerAssembly<Adapter>> {
-  const { address, scopes, transport, warn, createAdapter, onOpen, ...registry } = init;
+  const { access, address, scopes, transport, warn, createAdapter, onOpen, ...registry } = init;
   const { clock, files, store, settings, log } = registry;
   const names = await NameRegistry.open({
     ...registry,
@@ -58,7 +68,9 @@ export async function assembleServer<Adapter extends SocketAdapter>(
   });
   const owners = new OwnerRouter({ names, clock, transport, warn });
   const peerServer = store.cluster === undefined ? null : new PeerServer(names, clock, store.cluster.process);
-  const routing = { names, owners, peerServer };
+  const pages = new PageRouter({ access, owners, warn, explain: explainShutdown });
+  const sockets = new SocketRouter(names, owners);
+  const routing = { names, owners, pages, sockets, peerServer };
   const adapter = createAdapter(routing);
   const { backend, feeds } = assembleBackend({
     clock,

@@ -1,11 +1,11 @@
 /** The Worker's `fetch`: authorizes the requests of pages, and passes those that it accepts to the object of a name. */
-import { networkOf, type Refusal, unauthorized } from '../../../signaling-server/admission.ts';
+import { networkOf, unauthorized } from '../../../signaling-server/admission.ts';
 import { RaftError } from '../../errors.ts';
 import { encodeResponse, requestIn, requestProtocol } from '../../features/server-client/socket-request.ts';
 import { NodeClock } from '../../node/node-host.ts';
-import { type Advise, messageOf } from '../hosting/server-settings.ts';
-import { pathOfName, type Route, routeOf } from '../names/names.ts';
-import { handlePageRequest, refusal } from '../names/page-requests.ts';
+import type { Advise } from '../hosting/server-settings.ts';
+import { pathOfName, routeOf } from '../names/names.ts';
+import { type PageHandshake, PageRouter } from '../names/page-router.ts';
 import { problemLog } from '../names/problem-log.ts';
 import { VisitorAccess } from '../names/visitor-access.ts';
 import { checkedKeyOf, isSigned, namespaceOf } from './bindings.ts';
@@ -19,11 +19,15 @@ interface Exchange {
   readonly request: Request;
   readonly env: unknown;
   readonly name: string;
-  readonly access: VisitorAccess;
+  readonly pages: PageRouter;
   readonly objects: ObjectClient;
 }
 
-const originRefused: Refusal = { code: 'origin-refused', message: 'this origin is not allowed to use this server' };
+const handshakeOf = ({ name, request }: Exchange): PageHandshake => ({
+  name,
+  origin: request.headers.get('origin') ?? undefined,
+  readRequest: () => request,
+});
 
 const plain = (status: number, text: string): Response =>
   new Response(text, { status, headers: { 'access-control-allow-origin': '*', 'cache-control': 'no-store' } });
@@ -48,12 +52,18 @@ export class WorkerRouter {
     const route = pathname.startsWith(`${prefix}/g/`) ? routeOf(pathname.slice(prefix.length)) : null;
     if (route === null) return notFound();
     const objects = new ObjectClient({ env, binding, clock: this.#clock, url: () => urlOf(this.#config, request) });
-    const exchange = { request, env, name: route.name, access: this.#accessFor(env), objects };
+    const pages = new PageRouter({
+      access: this.#accessFor(env),
+      owners: objects,
+      warn: this.#advise,
+      explain: (error) => this.#explain(error),
+    });
+    const exchange = { request, env, name: route.name, pages, objects };
     const isUpgrade = request.headers.get('upgrade')?.toLowerCase() === 'websocket';
     if (route.kind === 'keep' || route.kind === 'join') {
       const carried = isUpgrade ? requestIn(request) : null;
-      if (carried === null) return this.#pageRequest(exchange, route);
-      return overSocket(await this.#pageRequest({ ...exchange, request: carried }, route));
+      if (carried === null) return pages.answer(route, request);
+      return overSocket(await pages.answer(route, carried));
     }
     if (route.kind === 'link') return isUpgrade ? this.#link(exchange, route.ticket) : notFound();
     return isUpgrade ? this.#signaling(exchange) : this.#address(exchange);
@@ -71,69 +81,45 @@ export class WorkerRouter {
     return access;
   }
 
-  #pageRequest({ request, access, objects }: Exchange, { name, kind }: Route): Promise<Response> {
-    return handlePageRequest(request, {
-      ...{ access, name },
-      deliver: async (given) => {
-        // A visitor without an account opens an ordinary room, which needs no object yet.
-        if (kind === 'join' && !given.visitor.account) return { status: 204 };
-        return objects
-          .call(name, kind === 'join' ? kind : 'keep', given)
-          .catch((error: unknown) => refusal(503, 'unavailable', this.#report(name, error)));
-      },
-    });
-  }
-
-  async #refusalOf({ request, access, name }: Exchange): Promise<Refusal | null> {
-    if (!access.allowsOrigin(request.headers.get('origin') ?? undefined)) return originRefused;
-    return (await access.identify(() => request, name)) === null ? unauthorized : null;
-  }
-
   /** Answers `GET /g/NAME` with the address for pages. */
   async #address(exchange: Exchange): Promise<Response> {
-    const { request, env, name } = exchange;
+    const { request, env, name, pages } = exchange;
     if (!['GET', 'HEAD'].includes(request.method)) return plain(405, 'use GET, or open a WebSocket\n');
-    const refused = await this.#refusalOf(exchange);
+    const refused = await pages.refusalOf(handshakeOf(exchange));
     if (refused !== null) return plain(refused === unauthorized ? 401 : 403, `${refused.message}\n`);
     try {
       namespaceOf(env, this.#config.binding);
       return plain(200, `${urlOf(this.#config, request)}${pathOfName(name)}#${(await checkedKeyOf(env)).publicKey}`);
     } catch (error) {
-      return plain(500, `${this.#report(name, error)}\n`);
+      return plain(500, `${pages.report(name, error)}\n`);
     }
   }
 
   /** A refused page is also upgraded and then closed, because browsers do not expose the status of a failed upgrade. */
   async #signaling(exchange: Exchange): Promise<Response> {
-    const { request, name, objects } = exchange;
-    const refused = await this.#refusalOf(exchange);
-    if (refused !== null) return upgradeTo(refusedSocket(refused), request);
-    try {
+    const { request, name, pages, objects } = exchange;
+    const result = await pages.connect(handshakeOf(exchange), () => {
       const address = networkOf(this.#config.addressOf(request));
-      return upgradeTo(await objects.openSocket(name, { kind: 'signaling', address }), request);
-    } catch (error) {
-      return upgradeTo(refusedSocket({ code: 'draining', message: this.#report(name, error) }), request);
-    }
+      return objects.openSocket(name, { kind: 'signaling', address });
+    });
+    return upgradeTo(result.kind === 'refused' ? refusedSocket(result.refusal) : result.value, request);
   }
 
   /** A link has no token. Its ticket proves that an authorized connection to the name has preceded it. */
-  async #link({ request, env, name, objects }: Exchange, ticket: string): Promise<Response> {
+  async #link({ request, env, name, pages, objects }: Exchange, ticket: string): Promise<Response> {
     try {
       if (!isSigned(ticket, await checkedKeyOf(env), 'ticket', name)) return notFound();
       return upgradeTo(await objects.openSocket(name, { kind: 'link', ticket }), request);
     } catch (error) {
-      return plain(503, `${this.#report(name, error)}\n`);
+      return plain(503, `${pages.report(name, error)}\n`);
     }
   }
 
-  /** Logs a failure, and returns the message for the client. That includes only a mistake in the configuration. */
-  #report(name: string, error: unknown): string {
-    if (error instanceof RaftError && error.code === 'INVALID_ARGUMENT') {
-      this.#advise('configuration', error.message);
-      return error.message;
-    }
-    this.#advise('requests', `the name "${name}" failed a request: ${messageOf(error)}`);
-    return 'this server cannot open its data at the moment';
+  /** Logs a mistake in the configuration, and returns its message for the page. */
+  #explain(error: unknown): string | null {
+    if (!(error instanceof RaftError) || error.code !== 'INVALID_ARGUMENT') return null;
+    this.#advise('configuration', error.message);
+    return error.message;
   }
 }
 

@@ -11,6 +11,9 @@ export type Route = { readonly name: string } & (
   | { readonly kind: 'keep' | 'join' }
 );
 
+/** A route that is an HTTP request, and no WebSocket. */
+export type RequestRoute = Extract<Route, { readonly kind: 'keep' | 'join' }>;
+
 const nameForm = /^[\w-]{0,128}$/;
 const routeForm = /^(?:\/g\/([\w-]{1,128}))?(?:\/(keep|join)|\/link\/([\w-]+)|\/?)$/;
 

@@ -17,7 +17,7 @@ export interface PageResponse {
 export interface PageRequestInit {
   readonly access: VisitorAccess;
   readonly name: string;
-  readonly incoming?: IncomingMessage;
+  readonly incoming: IncomingMessage | undefined;
   /** Passes the request to the owner of the name. */
   readonly deliver: (request: PageRequest) => Promise<PageResponse>;
 }

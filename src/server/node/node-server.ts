@@ -76,7 +76,7 @@ export class NodeServer implements FlotillaServer {
     clock: Clock,
     warnings: ExpiringWarnings,
   ) {
-    const { names, peerServer, sweep, adapter: router } = assembly;
+    const { names, sockets, peerServer, sweep, adapter: router } = assembly;
     this.names = names;
     this.backend = assembly.backend;
     this.operations = assembly.operations;
@@ -84,7 +84,7 @@ export class NodeServer implements FlotillaServer {
     this.#url = init.url;
     this.#assembly = assembly;
     this.#router = router;
-    this.#peerRoutes = peerServer && new PeerRoutes({ names, clock, peers: peerServer, router });
+    this.#peerRoutes = peerServer && new PeerRoutes({ sockets, clock, peers: peerServer, router });
     const load = new ProcessorLoad();
     const advise = problemLog(init.log, '');
     this.onClose(clock.every(loadSampleMs, () => advise('processor', load.sample(clock.now()))));
@@ -115,12 +115,12 @@ export class NodeServer implements FlotillaServer {
       warn,
       onOpen,
       transport,
+      access,
       store: await init.openStore(),
       scopes: new AsyncLocalStorage<OpenScope | undefined>(),
       url: () => url.provisionalHref,
       address: (name): string => server.address(name),
-      createAdapter: (routing) =>
-        new HttpRouter({ ...routing, transport, access, signaling, url: () => url.href, advise: warn }),
+      createAdapter: (routing) => new HttpRouter({ ...routing, transport, signaling, url: () => url.href }),
     });
     const server = new NodeServer(init, assembly, clock, warnings);
     if (url.http !== null) server.#follow(url.http);

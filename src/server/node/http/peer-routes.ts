@@ -6,18 +6,24 @@ import type { Clock } from '../../../clock.ts';
 import { acceptBackend } from '../../backend/local-socket.ts';
 import type { RequestHead } from '../../cluster/peer-messages.ts';
 import type { PeerServer } from '../../cluster/peer-server.ts';
-import type { NameRegistry } from '../../names/name-registry.ts';
+import type { PeerRefusal, SocketRouter } from '../../cluster/socket-router.ts';
 import type { NamedServer } from '../../names/named-server.ts';
 import type { HttpRouter } from './http-router.ts';
 import { keepAliveMs, peerHeader } from './peer-transport.ts';
 import { refuseUpgrade } from './web-request.ts';
 
 export interface PeerRoutesInit {
-  readonly names: NameRegistry;
+  readonly sockets: SocketRouter;
   readonly clock: Clock;
   readonly peers: PeerServer;
   readonly router: HttpRouter;
 }
+
+const statuses: Readonly<Record<PeerRefusal, string>> = {
+  'not-authentic': '403 Forbidden',
+  'unknown-ticket': '404 Not Found',
+  'not-owner': '421 Misdirected Request',
+};
 
 export class PeerRoutes {
   readonly #init: PeerRoutesInit;
@@ -42,25 +48,18 @@ export class PeerRoutes {
   }
 
   async upgrade(incoming: IncomingMessage, first: Buffer): Promise<void> {
-    const { names, router } = this.#init;
+    const { sockets, router } = this.#init;
     const { socket } = incoming;
     socket.on('error', () => undefined);
     const head = await this.#verify(incoming);
-    if (head === null || head.kind === 'hello' || head.kind === 'call') {
-      refuseUpgrade(socket, '403 Forbidden');
-      return;
-    }
-    socket.setKeepAlive(true, keepAliveMs);
-    const { name, isOwnerUnreachable } = head;
-    if (head.kind === 'link') {
-      router.acceptLink(names.find(name), head.ticket, incoming, first);
-      return;
-    }
-    const accept = (server: NamedServer): unknown =>
-      head.kind === 'signaling'
-        ? router.acceptForwarded(server, head.address, incoming, first)
-        : this.#acceptBackend(server, incoming, first);
-    await names.use(name, accept, { isOwnerUnreachable }).catch(() => refuseUpgrade(socket, '421 Misdirected Request'));
+    const refusal = await sockets.fromPeer(head, (server, request) => {
+      socket.setKeepAlive(true, keepAliveMs);
+      if (request.kind === 'signaling') return router.acceptForwarded(server, request.address, incoming, first);
+      if (request.kind === 'link') router.acceptLink(server, request.ticket, incoming, first);
+      else this.#acceptBackend(server, incoming, first);
+      return undefined;
+    });
+    if (refusal !== null) refuseUpgrade(socket, statuses[refusal]);
   }
 
   #acceptBackend(server: NamedServer, incoming: IncomingMessage, first: Buffer): void {
