@@ -12,6 +12,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { Browser } from '../../toolkit/server-simulation/browser.ts';
 import { dayMs, noSizeLimit } from '../../toolkit/server-simulation/plan.ts';
 import { Report } from '../../toolkit/server-simulation/report.ts';
+import type { SimHandshake } from '../../toolkit/server-simulation/router.ts';
 import { SimServer } from '../../toolkit/server-simulation/server.ts';
 import { Dice } from '../../toolkit/server-simulation/world/dice.ts';
 import { useGlobals } from '../../toolkit/server-simulation/world/globals.ts';
@@ -68,12 +69,12 @@ class DistantServer extends SimServer {
     this.computer.latencyMs = roundTripMs / 4;
   }
 
-  override dial(tab: SimProcess, url: URL): SimSocket {
+  override dial(tab: SimProcess, handshake: SimHandshake): SimSocket {
     const socket = new SimSocket(tab);
     this.sockets++;
     tab.after(2 * roundTripMs, () => {
       const { run } = this;
-      if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(url, upgrade));
+      if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(handshake, upgrade));
     });
     return socket;
   }

@@ -2,17 +2,21 @@
 import { acknowledgeInServer } from './backend-requests.ts';
 import type { Stage } from './stage.ts';
 
+const userOf = ({ headers }: Request): string | undefined => headers.get('authorization')?.replace('Bearer ', '');
+
 export function installAuthorize(stage: Stage): void {
   const { server, sites, report } = stage;
   const [site] = sites;
   const accounts = site?.accounts ?? null;
   if (site === undefined || accounts === null) return;
   server.accounts = {
-    authorize({ headers }) {
-      const user = headers.get('authorization')?.replace('Bearer ', '');
+    authorize(request) {
+      const user = userOf(request);
       return user === undefined || { user, role: accounts.authorizedRole(user) };
     },
-    signedIn(user, askedAt) {
+    succeeded(request, askedAt) {
+      const user = userOf(request);
+      if (user === undefined) return;
       report.tell(`the server has signed in ${user}`);
       report.count('sign-in');
       if (accounts.signedIn(user, askedAt, acknowledgeInServer(stage, site))) report.count('role set by authorize');

@@ -72,9 +72,9 @@ export class Browser {
     database.durability = 'strict';
     const [owner, identity] = [await hostSigner(database), await hostSigner(await makeIdentity())];
     const tabLocks = this.#locks.of(tab);
-    const open = (url: string): WebSocket => {
+    const open = (url: string, protocols: readonly string[] = []): WebSocket => {
       this.dials++;
-      return this.#server.dial(tab, new URL(url)) as unknown as WebSocket;
+      return this.#server.dial(tab, { url: new URL(url), protocols }) as unknown as WebSocket;
     };
     return new Host({
       database,

@@ -1,7 +1,8 @@
-/** Routes the simulated sockets and requests of one process to the owners of their names, like `src/server/http`. */
+/** Passes the simulated sockets and requests of one process to the server's routers, as `HttpRouter` does in Node. */
 import type { WebSocket } from 'ws';
 import { closeWith, Connection } from '../../signaling-server/connection.ts';
 import { defaultSignalingServerOptions } from '../../signaling-server/options.ts';
+import { bufferSource } from '../../src/identity/crypto.ts';
 import type { ServerRouting, SocketAdapter } from '../../src/server/assembly/assemble-server.ts';
 import { acceptBackend, type SocketPair } from '../../src/server/backend/local-socket.ts';
 import type { Attempt } from '../../src/server/names/attempt.ts';
@@ -9,8 +10,8 @@ import type { Target } from '../../src/server/cluster/peer-client.ts';
 import type { SocketRequest } from '../../src/server/cluster/peer-messages.ts';
 import type { NamedServer } from '../../src/server/names/named-server.ts';
 import { routeOf } from '../../src/server/names/names.ts';
-import { type PageResponse, refusal } from '../../src/server/names/page-requests.ts';
-import { type Authorize, VisitorAccess } from '../../src/server/names/visitor-access.ts';
+import type { PageResponse } from '../../src/server/names/page-requests.ts';
+import type { Authorize } from '../../src/server/names/visitor-access.ts';
 import type { PeerNetwork } from './cluster/peer-network.ts';
 import { HibernatingSockets } from './hibernating-sockets.ts';
 import type { Report } from './report.ts';
@@ -20,7 +21,7 @@ import type { SimSocket, TakeSocket } from './world/web-socket.ts';
 export interface AccountHooks {
   readonly authorize: Authorize;
   /** Reports a successful `POST /join` to the model. */
-  readonly signedIn: (user: string, askedAt: number) => void;
+  readonly succeeded: (request: Request, askedAt: number) => void;
 }
 
 export interface SimRouterInit extends ServerRouting {
@@ -30,60 +31,59 @@ export interface SimRouterInit extends ServerRouting {
   readonly accounts: AccountHooks | undefined;
 }
 
+/** The arguments with which a page has opened a WebSocket. */
+export interface SimHandshake {
+  readonly url: URL;
+  readonly protocols: readonly string[];
+}
+
 /** Completes the handshake of a WebSocket. Null refuses it. */
 type Upgrade = (take: TakeSocket | null) => void;
 
-const done = { kind: 'done', value: null } as const;
-
 export class SimRouter implements SocketAdapter {
   readonly #init: SimRouterInit;
-  readonly #access: VisitorAccess;
   readonly #connections = new Set<Connection>();
   readonly #hibernating = new Map<string, HibernatingSockets>();
 
   constructor(init: SimRouterInit) {
-    const { process, accounts } = init;
+    const { process } = init;
     this.#init = init;
-    this.#access = new VisitorAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null });
     process.every(1000, () => {
       for (const connection of this.#connections) connection.check(process.now());
     });
   }
 
   /** Accepts a page's WebSocket at the owner of its name, as `HttpRouter.upgrade` does. */
-  accept({ pathname }: URL, upgrade: Upgrade): void {
-    const { owners, report } = this.#init;
-    const route = routeOf(pathname);
-    if (route?.kind === 'signaling') {
-      const local = (server: NamedServer): Attempt<null> => {
-        const sockets = this.#hibernating.get(route.name);
-        upgrade((socket) => (sockets ? sockets.accept(server, socket) : this.#connect(server, socket)));
-        return done;
-      };
-      const remote = (target: Target): Promise<Attempt<null>> =>
-        this.#forwardPage(target, { kind: 'signaling', address: '' }, upgrade);
-      owners.deliver(route.name, { local, remote, isRepeatable: true }).catch((error: unknown) => {
-        report.tell(`the server refuses a connection: ${String(error)}`);
-        upgrade((socket) => closeWith(socket as unknown as WebSocket, 'draining', 'the name is unavailable'));
-      });
+  async accept({ url, protocols }: SimHandshake, upgrade: Upgrade): Promise<void> {
+    const { pages, sockets, report } = this.#init;
+    const route = routeOf(url.pathname);
+    const forward = (target: Target, request: SocketRequest): Promise<Attempt<null>> =>
+      this.#forwardPage(target, request, upgrade);
+    if (route?.kind === 'link') {
+      const accept = (server: NamedServer): void => upgrade((socket) => acceptLink(server, route.ticket, socket));
+      if (!(await sockets.link(route.name, route.ticket, { accept, forward }))) upgrade(null);
       return;
     }
-    if (route?.kind !== 'link') {
+    if (route?.kind !== 'signaling') {
       upgrade(null);
       return;
     }
-    const { name, ticket } = route;
-    const server = owners.find(name);
-    if (server !== null || this.#init.peerServer === null) {
-      acceptLink(server, ticket, upgrade);
-      return;
-    }
-    owners
-      .forward(name, (target) => this.#forwardPage(target, { kind: 'link', ticket }, upgrade))
-      .then(
-        ({ kind }) => (kind === 'done' ? undefined : upgrade(null)),
-        () => upgrade(null),
-      );
+    const { name } = route;
+    const accept = (server: NamedServer): void => upgrade((socket) => this.#acceptPage(server, socket));
+    const readRequest = (): Request => new Request(url, { headers: { 'sec-websocket-protocol': protocols.join() } });
+    const result = await pages.connect({ name, origin: undefined, readRequest }, () =>
+      sockets.signaling(name, '', { accept, forward }),
+    );
+    if (result.kind === 'connected') return;
+    const { code, message } = result.refusal;
+    report.tell(`the server refuses a connection: ${message}`);
+    upgrade((socket) => closeWith(socket as unknown as WebSocket, code, message));
+  }
+
+  #acceptPage(server: NamedServer, socket: SimSocket): void {
+    const hibernating = this.#hibernating.get(server.name);
+    if (hibernating === undefined) this.#connect(server, socket);
+    else hibernating.accept(server, socket);
   }
 
   /** Opens a socket to the owner of a name, which ends with the owner's lease. */
@@ -133,18 +133,16 @@ export class SimRouter implements SocketAdapter {
 
   /** See `PeerRoutes.upgrade`. */
   async acceptPeer(sealed: string, upgrade: Upgrade): Promise<void> {
-    const { names, process } = this.#init;
-    const head = (await this.#init.peerServer?.verify(sealed)) ?? null;
-    if (head === null || head.kind === 'hello' || head.kind === 'call') upgrade(null);
-    else if (head.kind === 'link') acceptLink(names.find(head.name), head.ticket, upgrade);
-    else {
-      const accept = (server: NamedServer): void =>
-        upgrade((socket) => {
-          if (head.kind === 'signaling') this.#connect(server, socket);
-          else acceptBackend(server, socket as unknown as WebSocket, process, false);
-        });
-      await names.use(head.name, accept, { isOwnerUnreachable: head.isOwnerUnreachable }).catch(() => upgrade(null));
-    }
+    const { sockets, peerServer, process } = this.#init;
+    const head = (await peerServer?.verify(sealed)) ?? null;
+    const refused = await sockets.fromPeer(head, (server, request) =>
+      upgrade((socket) => {
+        if (request.kind === 'link') acceptLink(server, request.ticket, socket);
+        else if (request.kind === 'signaling') this.#connect(server, socket);
+        else acceptBackend(server, socket as unknown as WebSocket, process, false);
+      }),
+    );
+    if (refused !== null) upgrade(null);
   }
 
   /** Lets a name that has been opened hibernate after `afterMs`. */
@@ -169,15 +167,14 @@ export class SimRouter implements SocketAdapter {
   async request({ url, headers, body }: SimRequest): Promise<PageResponse> {
     const route = routeOf(url.pathname);
     if (route?.kind !== 'keep' && route?.kind !== 'join') return { status: 404 };
-    const askedAt = this.#init.process.trueNow;
-    const visitor = await this.#access.identify(() => new Request(url, { headers }), route.name);
-    if (visitor === null) return refusal(401, 'token', 'the token is wrong');
-    const response = await this.#init.owners.call(route.name, route.kind, { visitor, body }).catch((error: unknown) => {
-      this.#init.report.tell(`the server fails a request: ${String(error)}`);
-      return refusal(503, 'unavailable', 'this server cannot open its data at the moment');
-    });
-    if (response.status === 200 && visitor.account) this.#init.accounts?.signedIn(visitor.account.user, askedAt);
-    return response;
+    const { pages, process, accounts } = this.#init;
+    const askedAt = process.trueNow;
+    const request = new Request(url, { method: 'POST', headers, body: bufferSource(body) });
+    request.headers.set('content-length', String(body.length));
+    const response = await pages.answer(route, request);
+    const { status } = response;
+    if (status === 200) accounts?.succeeded(request, askedAt);
+    return response.body === null ? { status } : { status, json: (await response.json()) as object };
   }
 
   close(): void {
@@ -185,15 +182,9 @@ export class SimRouter implements SocketAdapter {
   }
 }
 
-function acceptLink(server: NamedServer | null, ticket: string, upgrade: Upgrade): void {
-  if (server?.core.acceptor.isExpected(ticket) !== true) {
-    upgrade(null);
-    return;
-  }
-  upgrade((socket) => {
-    hold(server, socket);
-    server.core.acceptor.accept(ticket, socket);
-  });
+function acceptLink(server: NamedServer, ticket: string, socket: SimSocket): void {
+  hold(server, socket);
+  server.core.acceptor.accept(ticket, socket);
 }
 
 function hold(server: NamedServer, socket: SimSocket): void {

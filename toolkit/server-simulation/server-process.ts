@@ -4,6 +4,7 @@ import type { RestoreResult } from '../../src/server/hosting/backup/restore.ts';
 import type { Readiness, ServerCore } from '../../src/server/hosting/server-core.ts';
 import type { ServerSettings } from '../../src/server/hosting/server-settings.ts';
 import { assembleServer, type ServerAssembly } from '../../src/server/assembly/assemble-server.ts';
+import { ExpiringWarnings } from '../../src/server/assembly/expiring-warnings.ts';
 import type { Backend, OpenScope, ScopeStorage } from '../../src/server/backend/backend.ts';
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
 import type { ChangeFeeds } from '../../src/server/backend/feed/change-feeds.ts';
@@ -20,7 +21,7 @@ import type { SimDatabase } from './cluster/database.ts';
 import type { PeerNetwork } from './cluster/peer-network.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
-import { type AccountHooks, SimRouter } from './router.ts';
+import { type AccountHooks, type SimHandshake, SimRouter } from './router.ts';
 import type { LevelDisk } from './world/level-disk.ts';
 import type { MemoryFiles } from './world/memory-files.ts';
 import type { SimProcess } from './world/scheduler.ts';
@@ -143,7 +144,7 @@ export class ServerProcess {
       onOpen: onOpen && runOnOpen,
       access: new VisitorAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null }),
       transport: peers,
-      warn: problemLog(log, ''),
+      warn: new ExpiringWarnings(process, problemLog(log, '')).warn,
       address: (name) => this.address(name),
       createAdapter: (routing) => new SimRouter({ ...routing, process, peers, report, accounts }),
     });
@@ -210,9 +211,9 @@ export class ServerProcess {
   }
 
   /** See `SimRouter.accept`. A process that is starting refuses the connection. */
-  accept(target: URL, upgrade: (take: TakeSocket | null) => void): void {
+  accept(handshake: SimHandshake, upgrade: (take: TakeSocket | null) => void): void {
     if (this.router === null) upgrade(null);
-    else this.router.accept(target, upgrade);
+    else void this.router.accept(handshake, upgrade);
   }
 
   /** SIGTERM. */

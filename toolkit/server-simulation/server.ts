@@ -9,7 +9,7 @@ import { type FindPeer, PeerNetwork } from './cluster/peer-network.ts';
 import type { ServerPlan } from './plan.ts';
 import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
-import type { AccountHooks } from './router.ts';
+import type { AccountHooks, SimHandshake } from './router.ts';
 import { type OnOpen, restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
 import { LevelDisk } from './world/level-disk.ts';
 import { MemoryFiles } from './world/memory-files.ts';
@@ -245,10 +245,10 @@ export class SimServer {
     if (address !== this.address) this.#report.fail('liveness', 'the address of the server has changed');
   }
 
-  dial(tab: SimProcess, url: URL): SimSocket {
+  dial(tab: SimProcess, handshake: SimHandshake): SimSocket {
     const socket = new SimSocket(tab);
     const run = this.#balancer?.pick() ?? this.run;
-    if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(url, upgrade));
+    if (run !== null) socket.dial(this.#network, run.process, (upgrade) => run.accept(handshake, upgrade));
     return socket;
   }
 

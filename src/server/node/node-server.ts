@@ -15,7 +15,7 @@ import { assembleServer, type ServerAssembly } from '../assembly/assemble-server
 import type { Backend, OpenScope } from '../backend/backend.ts';
 import type { BackendOpenOptions } from '../backend/open-options.ts';
 import type { FlotillaServer } from '../flotilla-server.ts';
-import { ExpiringWarnings } from './expiring-warnings.ts';
+import { ExpiringWarnings } from '../assembly/expiring-warnings.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
 import { type Monitored, monitoringPages } from './http/monitoring.ts';
