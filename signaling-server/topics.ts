@@ -169,7 +169,8 @@ export function findPeerToEvict(
   maxPeers: number,
 ): Peer | null {
   let [idlest, most]: [Peer | null, number] = [null, 0];
-  let [busy, ofAddress] = [0, 0];
+  let busy = 0;
+  let ofAddress = 0;
   for (const peer of members.values()) {
     const idleness = peer?.idlenessIn?.(topic) ?? 0;
     if (idleness === 0) busy++;

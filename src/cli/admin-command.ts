@@ -74,7 +74,12 @@ async function runOnStore(
     ? openDirectory(given.data, mustExist)
     : openPostgres(postgres, { clock, log: warn, mustExist }));
   const names = await NameRegistry.open({
-    ...{ clock, files, store, settings, log: () => undefined, url: () => '' },
+    clock,
+    files,
+    store,
+    settings,
+    log: () => undefined,
+    url: () => '',
     ...(folder !== null && { restoreFrom: locateBackupFolder(folder).root }),
   });
   const transport = new HttpPeerTransport();

@@ -58,7 +58,11 @@ export async function startServer(store: NameStore, init: ServerInit): Promise<R
   };
   try {
     server = await NodeServer.open({
-      ...{ url, settings, signaling, log, logger },
+      url,
+      settings,
+      signaling,
+      log,
+      logger,
       openStore: () => Promise.resolve(store),
       authorize: authorize && ((_request, _name, incoming) => incoming !== undefined && authorize(incoming)),
     });

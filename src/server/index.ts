@@ -51,7 +51,10 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
   const hasAdminSocket = shared === null && canListenForAdmin(given.data);
   const settings = hasAdminSocket ? given : { ...given, suggest: suggestCall };
   const server = await NodeServer.open({
-    ...{ settings, authorize, log, logger },
+    settings,
+    authorize,
+    log,
+    logger,
     onOpen: read.onOpen,
     url: new ServerUrl(url),
     signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },

@@ -45,7 +45,9 @@ export async function openBackendHost({ connect, clock: outer, ...platform }: Ba
   const links = { openWebSocket: connect, connect: socketConnect({ open: connect }), configuration: {} };
   const run = toBase64Url(randomBytes(runBytes));
   return new Host({
-    ...{ ...platform, clock, features },
+    ...platform,
+    clock,
+    features,
     connector: (received) => new Mesh(received, { ...links, owner, identity, run, timers }),
     fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),
     idle: () => undefined,

@@ -14,7 +14,8 @@ import type { Target } from '../cluster/peer-client.ts';
 import type { NameRegistry } from '../names/name-registry.ts';
 import type { NamedServer } from '../names/named-server.ts';
 
-const [open, closed] = [1, 3];
+const open = 1;
+const closed = 3;
 
 /** See `BackendInit.connect`. */
 export function connectLocally(names: NameRegistry, clock: Clock, name: string, isPassive: boolean): WebSocket {

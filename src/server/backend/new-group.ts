@@ -36,7 +36,8 @@ export async function newGroup(
     }
     group.close();
     await database.flush(group.id);
-    const [stored, log] = [await database.group(group.id), await storedIn(database.records(group.id))];
+    const stored = await database.group(group.id);
+    const log = await storedIn(database.records(group.id));
     if (stored === null || log === null) throw new RaftError('INVARIANT_VIOLATED', 'the new group was not stored');
     const { member, access, keys } = stored;
     const record = { group: group.id, member, access, machine: machine.name, signaling: null, ...(keys && { keys }) };

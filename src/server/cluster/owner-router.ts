@@ -48,7 +48,8 @@ type Located<Outcome> = Outcome & { readonly owner?: RemoteOwner };
 
 /** How long a request waits for an owner. A page that is refused backs off for longer than a failover takes. */
 const waitMs = 8000;
-const [firstRetryMs, longestRetryMs] = [20, 150];
+const firstRetryMs = 20;
+const longestRetryMs = 150;
 
 export class OwnerRouter implements OwnerCaller {
   readonly peers: PeerClient;
@@ -208,7 +209,8 @@ export class OwnerRouter implements OwnerCaller {
       const remedy = 'attach a listening HTTP server to at least one process';
       return { kind: 'refused', why: `its owner has no HTTP server, so other processes cannot reach it: ${remedy}` };
     }
-    const [gone, late] = [new AbortController(), new AbortController()];
+    const gone = new AbortController();
+    const late = new AbortController();
     const onDeadline = (): void => late.abort(deadline.reason);
     deadline.addEventListener('abort', onDeadline);
     const unwatch = this.watch(process, (reason) => {

@@ -114,7 +114,8 @@ export class PeerClient {
   }
 
   async #greet(target: Target): Promise<Session | FailedAttempt> {
-    const [cipher, expiresAt] = [new PeerCipher(this.#key, target.process), this.#clock.now() + sessionMs];
+    const cipher = new PeerCipher(this.#key, target.process);
+    const expiresAt = this.#clock.now() + sessionMs;
     const head = { kind: 'hello', id: newId(), bodyBytes: 0 } as const;
     const answer = await this.#exchange({ ...target, signal: target.deadline }, cipher, head, noBytes, true);
     if (answer.kind !== 'done') return { kind: 'unreachable', why: 'why' in answer ? answer.why : answer.message };

@@ -70,7 +70,8 @@ export class PeerCipher {
   }
 
   async seal(purpose: Purpose, value: unknown): Promise<Uint8Array> {
-    const [iv, plain] = [randomBytes(ivBytes), bufferSource(encode(value))];
+    const iv = randomBytes(ivBytes);
+    const plain = bufferSource(encode(value));
     const encrypted = await crypto.subtle.encrypt(parametersOf(iv, purpose), await this.#key, plain);
     const sealed = new Uint8Array(ivBytes + encrypted.byteLength);
     sealed.set(iv);
@@ -80,7 +81,8 @@ export class PeerCipher {
 
   /** Rejects unless a process with the server key has sealed the message, for this target and purpose. */
   async open(purpose: Purpose, sealed: Uint8Array): Promise<unknown> {
-    const [iv, encrypted] = [sealed.subarray(0, ivBytes), bufferSource(sealed.subarray(ivBytes))];
+    const iv = sealed.subarray(0, ivBytes);
+    const encrypted = bufferSource(sealed.subarray(ivBytes));
     return decode(new Uint8Array(await crypto.subtle.decrypt(parametersOf(iv, purpose), await this.#key, encrypted)));
   }
 }

@@ -16,7 +16,8 @@ import { suspendedPage } from './suspended-page.ts';
 import { type ObjectContext, upgraded } from './workers-runtime.ts';
 
 /** The range of the alarm's interval, which otherwise follows `closeAfterMs`. */
-const [minAlarmMs, maxAlarmMs] = [1000, 10_000];
+const minAlarmMs = 1000;
+const maxAlarmMs = 10_000;
 
 export class NameObject implements EdgeObject {
   readonly #config: EdgeConfig;
@@ -38,7 +39,9 @@ export class NameObject implements EdgeObject {
     this.#url = urlOf(config);
     this.#sockets = new ObjectSockets(context, this.#clock, config.signaling);
     this.#hibernation = new Hibernation({
-      ...{ clock: this.#clock, afterMs: config.hibernateAfterMs, sockets: this.#sockets },
+      clock: this.#clock,
+      afterMs: config.hibernateAfterMs,
+      sockets: this.#sockets,
       open: (socket) => this.#wake(socket),
       close: (server) => this.#server?.hibernate(server),
     });
@@ -74,7 +77,10 @@ export class NameObject implements EdgeObject {
 
   #serverOf(name: string): ObjectServer {
     if (this.#server !== null) return this.#server;
-    const [config, env, clock, alarmMs] = [this.#config, this.#env, this.#clock, this.#alarmMs];
+    const config = this.#config;
+    const env = this.#env;
+    const clock = this.#clock;
+    const alarmMs = this.#alarmMs;
     const { storage } = this.#context;
     if (!hasSqlite(this.#context)) throw invalid('GroupObject needs SQLite storage: list it in new_sqlite_classes');
     const url = (): string | null => this.#url;

@@ -62,7 +62,8 @@ export class ObjectClient implements OwnerCaller {
    */
   async #send(name: string, action: ObjectAction, argument?: unknown): Promise<unknown> {
     const { env, binding, clock, url } = this.#init;
-    const [namespace, key] = [namespaceOf(env, binding), await checkedKeyOf(env)];
+    const namespace = namespaceOf(env, binding);
+    const key = await checkedKeyOf(env);
     const id = namespace.idFromName(validateEdgeName(name));
     const isRepeatable = action.kind !== 'call' || repeatableCalls.has(action.call);
     for (let attempt = 0; ; attempt++) {

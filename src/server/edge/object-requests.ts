@@ -20,7 +20,8 @@ export type ObjectHead = ObjectAction & {
 /** The body of the response to a call, and to a WebSocket request that has failed. */
 export type ObjectAnswer = { readonly kind: 'done'; readonly value: unknown } | EncodedError;
 
-const [headHeader, signatureHeader] = ['flotilla-head', 'flotilla-signature'];
+const headHeader = 'flotilla-head';
+const signatureHeader = 'flotilla-signature';
 /** A stub delivers a request whatever its URL is. */
 const objectUrl = 'https://object.invalid/';
 

@@ -104,9 +104,16 @@ export class ObjectServer {
   async #open(): Promise<Assembly> {
     const { config, env, name, url } = this.#init;
     const { settings, log, logger, onOpen, binding } = config;
-    const [clock, store] = [this.#clock, new ObjectStore(this.#init)];
+    const clock = this.#clock;
+    const store = new ObjectStore(this.#init);
     const names = await NameRegistry.open({
-      ...{ clock, store, settings, log, logger, files: noFiles, opened: this.#init.opened },
+      clock,
+      store,
+      settings,
+      log,
+      logger,
+      files: noFiles,
+      opened: this.#init.opened,
       // A backend can load a group before any page has connected.
       url: () => url() ?? `ws://localhost${config.prefix}`,
       onOpen: onOpen && ((_, signal): unknown => backend.runInScope({ name, signal }, () => onOpen(name, signal, env))),

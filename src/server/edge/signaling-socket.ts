@@ -7,7 +7,8 @@ import { closeWith } from '../../../signaling-server/connection.ts';
 import { bufferSource } from '../../identity/crypto.ts';
 import { closeSocket, socketPair, type WorkerSocket } from './workers-runtime.ts';
 
-const [open, closed] = [1, 3];
+const open = 1;
+const closed = 3;
 /** The close status for a message that is too large (RFC 6455, 7.4.1). */
 export const tooLarge = 1009;
 

@@ -74,7 +74,9 @@ export class WorkerRouter {
     const access =
       this.#access.get(Object(env) as object) ??
       new VisitorAccess({
-        ...{ clock: this.#clock, allowedOrigins, warn: this.#advise },
+        clock: this.#clock,
+        allowedOrigins,
+        warn: this.#advise,
         authorize: authorize && ((request, name) => authorize(request, name, env)),
       });
     this.#access.set(Object(env) as object, access);

@@ -194,7 +194,8 @@ export class GroupIndex {
   /** Changes the entry of a group, and refreshes its topics from the record. Returns null for an unknown group. */
   update(group: GroupId, change: EntryChange = {}): Promise<IndexEntry | null> {
     return this.#changes.run(async () => {
-      const [record, before] = [await this.#database.group(group), await this.entry(group)];
+      const record = await this.#database.group(group);
+      const before = await this.entry(group);
       if (record !== null) return this.#put(record, change, false);
       return before && this.#replace(group, { ...before, ...change });
     });
@@ -236,7 +237,8 @@ export class GroupIndex {
   async #replace<Entry extends IndexEntry | null>(group: GroupId, next: Entry): Promise<Entry> {
     const before = await this.entry(group);
     if (JSON.stringify(before) === JSON.stringify(next)) return next;
-    const [had, has] = [before?.topics ?? [], next?.topics ?? []];
+    const had = before?.topics ?? [];
+    const has = next?.topics ?? [];
     const notes: (readonly [string, string | null])[] = [[entryPrefix + group, next && JSON.stringify(next)]];
     if (next === null) notes.push([invitesKey(group), null]);
     const released: string[] = [];

@@ -5,7 +5,8 @@
 
 /** Returns whether a request comes from the server's own origin, or from a client that is not a browser. */
 export function isSameOrigin({ url, headers }: Request): boolean {
-  const [origin, own] = [headers.get('origin'), new URL(url)];
+  const origin = headers.get('origin');
+  const own = new URL(url);
   if (origin === null || origin === own.origin) return true;
   // A server can have several host names. A page cannot forge `Host`, and the cookies belong to that host.
   const host = headers.get('host');

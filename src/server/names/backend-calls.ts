@@ -61,7 +61,13 @@ export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<G
   const firstVoters = configuration.version === 0 ? configuration.voters : [];
   const { member, access, machine, generation = [], rooms = [], keys } = stored;
   const record: GroupRecord = {
-    ...{ group, member, access, machine, generation, rooms, signaling: null },
+    group,
+    member,
+    access,
+    machine,
+    generation,
+    rooms,
+    signaling: null,
     ...(keys && { keys: { cameBy: null, made: await index.inviteKeys(group), secrets: keys.secrets } }),
   };
   return { kind: 'found', hostKey, record, firstVoters, isOwned };

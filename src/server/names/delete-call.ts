@@ -10,7 +10,8 @@ export interface DeleteResult {
 }
 
 export async function deleteGroups(core: ServerCore, only: GroupId | null): Promise<DeleteResult> {
-  const [deleted, lines]: [GroupId[], string[]] = [[], []];
+  const deleted: GroupId[] = [];
+  const lines: string[] = [];
   for (const group of only === null ? (await core.deps.index.all()).map(([id]) => id) : [only]) {
     const report = await core.delete(group);
     if (report === null) continue;

@@ -121,14 +121,18 @@ export class NameSweep {
     });
     if (due.size > 0) await this.#readCatalog();
     for (const name of done) this.#unreserved.delete(name);
-    if (problems.length === 0) [this.#isReconciled, this.#withoutBackup] = [true, withoutBackup];
+    if (problems.length === 0) {
+      this.#isReconciled = true;
+      this.#withoutBackup = withoutBackup;
+    }
     return problems[0] ?? null;
   }
 
   /** Reads the catalog by name, and counts the groups that await a restore. */
   async #readCatalog(): Promise<ReadonlyMap<string, readonly CatalogEntry[]>> {
     const { store, settings } = this.#init;
-    const [catalog, awaited] = [new Map<string, CatalogEntry[]>(), new Map<string, number>()];
+    const catalog = new Map<string, CatalogEntry[]>();
+    const awaited = new Map<string, number>();
     let total = 0;
     for (const entry of await store.listGroups()) {
       const { name } = entry;
@@ -185,7 +189,8 @@ export class NameSweep {
     let isDue = false;
     for (const entry of entries.filter((one) => !isIncomplete(one))) {
       const { group, usedAt } = entry;
-      const [manifest, present] = [await folder.intactManifest(group, () => undefined), stores.get(group) ?? []];
+      const manifest = await folder.intactManifest(group, () => undefined);
+      const present = stores.get(group) ?? [];
       if (manifest === null) isDue = true;
       else if (present.length > 0) isDue ||= needsBackup(entry, manifest, present, { wallTime, ...backups });
       else {

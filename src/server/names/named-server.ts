@@ -104,7 +104,12 @@ export class NamedServer {
     try {
       const core = await ServerCore.open(
         {
-          ...{ clock, files, key, quota, loadLimit, database },
+          clock,
+          files,
+          key,
+          quota,
+          loadLimit,
+          database,
           checkClaim: init.isShared ? () => checkClaim(claim) : undefined,
           openHost: (links) => openHostWith(database, { ...links, logger }),
           url: () => init.url() + pathOfName(name),

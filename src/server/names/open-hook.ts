@@ -21,7 +21,8 @@ type HookState =
   | { readonly kind: 'running'; readonly run: AbortController; readonly stopTimer: () => void }
   | { readonly kind: 'backing-off'; readonly stopTimer: () => void };
 
-const [firstRetryMs, longestRetryMs] = [250, 30_000];
+const firstRetryMs = 250;
+const longestRetryMs = 30_000;
 /** A run that has lasted this long has overcome the last failure. */
 const healthyMs = 10_000;
 /** How long a run gets to return after its signal, before the next run or the shutdown continues. */

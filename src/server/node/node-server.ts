@@ -192,7 +192,8 @@ export class NodeServer implements FlotillaServer {
 
   /** Like `handleRequest`, for a path that is relative to the server's URL. */
   request(path: string, request: IncomingMessage, response: ServerResponse): boolean {
-    const [page, route] = [monitoringPages.get(path), routeOf(path)];
+    const page = monitoringPages.get(path);
+    const route = routeOf(path);
     const peers = path === peerPath ? this.#peerRoutes : null;
     if (page !== undefined) this.answer(response, () => page(this.#monitored, response));
     else if (peers !== null) this.answer(response, () => peers.request(request, response));

@@ -57,7 +57,9 @@ export class FeedConsumer<State, Command, Result> {
   }
 
   async *changes(): AsyncGenerator<Change<Command, Result>, never> {
-    const [source, group, { feed }] = [this.#source, this.#group, this.#options];
+    const source = this.#source;
+    const group = this.#group;
+    const { feed } = this.#options;
     for (;;) {
       const applied = this.#replay?.applied ?? null;
       const request = { group, feed, applied, cursor: this.#cursor, through: this.#through };
@@ -91,7 +93,8 @@ export class FeedConsumer<State, Command, Result> {
     this.#replay = null;
     const machine = new ReplicatedMachine(definition, undefined, definition.hasPeople && new PeopleTable());
     if (snapshot !== null) {
-      const [reader, restorer] = [new SectionReader(), machine.restorer(snapshot.index)];
+      const reader = new SectionReader();
+      const restorer = machine.restorer(snapshot.index);
       for (let offset = 0; offset < snapshot.bytes;) {
         const chunk = await this.#source.call('readFeedSnapshot', { group: this.#group, snapshot, offset });
         if (chunk === null) return;
@@ -130,7 +133,9 @@ export class FeedConsumer<State, Command, Result> {
   }
 
   async #resyncIfDue(): Promise<void> {
-    const [reason, replay, { index }] = [this.#dueResync, this.#replay, this.#cursor];
+    const reason = this.#dueResync;
+    const replay = this.#replay;
+    const { index } = this.#cursor;
     if (reason === null || replay?.applied.index !== index) return;
     const { state, stateError } = replay.machine;
     if (stateError !== null) throw stateError;

@@ -59,7 +59,8 @@ export const dateOfStore = (name: string): number => Date.parse(name.replace(sto
  * Sorts the existing backup files, oldest first: those not in the manifest by name, then the rest in manifest order.
  */
 export function inWriteOrder(present: readonly string[], manifest: Manifest | null): readonly string[] {
-  const [exists, listed] = [new Set(present), new Set(manifest?.stores)];
+  const exists = new Set(present);
+  const listed = new Set(manifest?.stores);
   return [...present.filter((name) => !listed.has(name)).sort(), ...[...listed].filter((name) => exists.has(name))];
 }
 

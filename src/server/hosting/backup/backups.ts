@@ -187,7 +187,8 @@ export class Backups {
   #updateManifest(group: GroupId, change = (manifest: Manifest) => manifest): Promise<Manifest | null> {
     const { database, index, folder, advise } = this.#init;
     return this.#manifests.run(async () => {
-      const [entry, record] = [await index.entry(group), await database.group(group)];
+      const entry = await index.entry(group);
+      const record = await database.group(group);
       if (entry === null || record === null || isIncomplete(entry)) return null;
       advise('backup manifests', null);
       const before = await folder.intactManifest(group, (problem) => advise('backup manifests', problem));
@@ -261,7 +262,8 @@ export class Backups {
 
   /** Prepares for the deletion of a group: exports any changes since its last backup, and sets `isDeleted`. */
   async retire(group: GroupId): Promise<void> {
-    const [entry, manifest] = [await this.#init.index.entry(group), await this.#updateManifest(group)];
+    const entry = await this.#init.index.entry(group);
+    const manifest = await this.#updateManifest(group);
     if (entry !== null && manifest !== null && hasChanged(entry, manifest)) await this.exportNow(group);
     this.#retired.add(group);
     await this.#updateManifest(group, (latest) => ({ ...latest, isDeleted: true }));

@@ -273,7 +273,8 @@ function nullIfCorrupt(error: unknown): null {
 
 /** Returns whether the server's store is intact and its member is in the group's configuration. */
 async function hasCompleteCopy({ database, index }: ServerDeps, id: GroupId): Promise<boolean> {
-  const [entry, record] = [await index.entry(id), await database.group(id).catch(nullIfCorrupt)];
+  const entry = await index.entry(id);
+  const record = await database.group(id).catch(nullIfCorrupt);
   if (entry === null || isIncomplete(entry) || record === null) return false;
   const stored = await readStore(database, record).catch(nullIfCorrupt);
   return stored !== null && isMember(configurationIn(stored.state), record.member);

@@ -59,7 +59,8 @@ export class FeedRetention {
 
   /** Records a feed's progress. A registration or a step back is durable when this resolves; `save` stores the rest. */
   async report(feed: string, progress: FeedProgress): Promise<void> {
-    const [known, stored] = [this.progressOf(feed), this.#stored.get(feed)];
+    const known = this.progressOf(feed);
+    const stored = this.#stored.get(feed);
     this.#advise(feed, null);
     if (known === null || !isSamePosition(known.through, progress.through)) this.#unsaved.set(feed, progress);
     if (stored && stored.through.index <= progress.through.index) return;

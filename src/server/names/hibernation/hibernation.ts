@@ -50,7 +50,9 @@ export class Hibernation<Socket> {
     for (const socket of sockets.suspended()) sockets.resume(socket, server);
     if (afterMs === Number.POSITIVE_INFINITY) return;
     const watch = new IdleWatch<Socket>({
-      ...{ clock, server, afterMs },
+      clock,
+      server,
+      afterMs,
       pages: () => sockets.connected(),
       ask: (socket) => sockets.send(socket, fromServer.idle),
       idle: () => this.#hibernate(server),

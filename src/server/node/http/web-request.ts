@@ -32,7 +32,10 @@ export function webRequestOf(incoming: IncomingMessage, serverUrl: string): Requ
 export function withHeaders(incoming: IncomingMessage, headers: Headers): IncomingMessage {
   const { method, url, httpVersion } = incoming;
   return Object.assign(new IncomingMessage(incoming.socket), {
-    ...{ method, url, httpVersion, originalUrl: targetOf(incoming) },
+    method,
+    url,
+    httpVersion,
+    originalUrl: targetOf(incoming),
     headers: Object.fromEntries(headers),
     headersDistinct: Object.fromEntries([...headers].map(([name, value]) => [name, [value]])),
     rawHeaders: [...headers].flat(),

@@ -96,7 +96,8 @@ export class Heartbeat {
   #beat(): void {
     if (this.#beating !== null || this.#stopTimer === null) return;
     const { tables, process, advise } = this.#init;
-    const [address, onResult] = [this.#address, this.#listener.beforeBeat()];
+    const address = this.#address;
+    const onResult = this.#listener.beforeBeat();
     this.#started++;
     this.#beating = tables.beat(process, address).then(
       (beat) => {

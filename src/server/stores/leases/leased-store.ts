@@ -59,7 +59,8 @@ export class LeasedStore implements NameStore {
 
   private constructor(init: LeasedStoreInit) {
     const { tables, clock, address } = init;
-    const [process, advise] = [init.randomId(), problemLog(init.log, '')];
+    const process = init.randomId();
+    const advise = problemLog(init.log, '');
     const heartbeat = new Heartbeat(
       { tables, clock, process, advise },
       {

@@ -102,7 +102,8 @@ export class RecordCache {
 
   /** Returns the index of the first record whose key is at least `key`. */
   #position(key: string): number {
-    let [low, high] = [0, this.#records.length];
+    let low = 0;
+    let high = this.#records.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#records[middle]?.key ?? key) < key) low = middle + 1;

@@ -76,8 +76,11 @@ export class Connection {
       // The pool hides the password from enumeration.
       password: options.password,
       // The application's time limits are meant for its own statements.
-      ...{ statement_timeout: false, query_timeout: false, connectionTimeoutMillis: 0 },
-      ...{ types: asText, binary: false },
+      statement_timeout: false,
+      query_timeout: false,
+      connectionTimeoutMillis: 0,
+      types: asText,
+      binary: false,
     });
     this.#client.on('error', (error) => this.destroy(error));
     // A commit whose wait for the standby is cancelled reports success, with only this warning.
@@ -131,9 +134,11 @@ export class Connection {
   ): Promise<Result> {
     if (this.#isBroken) throw new Unanswered('the connection is closed');
     const received = (): number => this.#client.connection?.stream?.bytesRead ?? 0;
-    let [bytes, ticks] = [received(), 0];
+    let bytes = received();
+    let ticks = 0;
     const stopTimer = this.#clock.every(tickMs, () => {
-      [bytes, ticks] = [received(), received() === bytes ? ticks + 1 : 0];
+      ticks = received() === bytes ? ticks + 1 : 0;
+      bytes = received();
       if (ticks * tickMs >= silentMs) this.destroy(new Silence(`no response for ${Math.round(silentMs / 1000)} s`));
     });
     try {

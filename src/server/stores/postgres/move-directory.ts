@@ -64,7 +64,9 @@ class DirectoryMove {
 
   /** Reserves the database for this move. It must be unused, or hold an incomplete copy of the same server. */
   async begin(key: ServerKey): Promise<void> {
-    const [f, { sql }, { id, destination }] = [this.#prefix, this.#tables, this.#move];
+    const f = this.#prefix;
+    const { sql } = this.#tables;
+    const { id, destination } = this.#move;
     const [[storedKey, move] = []] = await sql.query(
       `INSERT INTO ${f}server AS s (key, move, is_moving) SELECT $1, $2, true FROM ${f}commit_durably()
        ON CONFLICT (id) DO UPDATE SET move = CASE WHEN s.is_moving AND s.key = $1 THEN excluded.move ELSE s.move END
@@ -84,7 +86,8 @@ class DirectoryMove {
 
   /** Writes with the id of the move as the token, so that a later attempt fences this one off. */
   async #write(name: string, operations: readonly Operation[], isActive?: true): Promise<void> {
-    const [f, token] = [this.#prefix, this.#move.id];
+    const f = this.#prefix;
+    const token = this.#move.id;
     const copied = this.#names.get(name) ?? { digest: new Digest(), writes: 0 };
     this.#names.set(name, copied);
     if (copied.writes === 0) {
@@ -109,7 +112,8 @@ class DirectoryMove {
       );
       const byName = new Map<string, Operation[]>();
       for (const [stored, value] of page) {
-        const [located, activeName] = [locateKey(stored), activeNameOf(stored)];
+        const located = locateKey(stored);
+        const activeName = activeNameOf(stored);
         if (activeName !== null) active.push(activeName);
         if (located === null) continue;
         const operations = byName.get(located.name) ?? [];

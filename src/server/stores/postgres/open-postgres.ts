@@ -41,7 +41,8 @@ export function targetOf({ pool }: PostgresOption, clock: Clock): string {
 export function explain(error: unknown, target: string, schema: string): RaftError {
   if (error instanceof RaftError) return error;
   const cause = error instanceof Unanswered ? (error.cause ?? error) : error;
-  const [code, message] = [codeOf(cause), messageOf(error)];
+  const code = codeOf(cause);
+  const message = messageOf(error);
   const failed = (as: RaftError['code'], advice: string): RaftError =>
     new RaftError(as, `cannot use PostgreSQL at ${target}: ${message}. ${advice}`, { cause });
   if (code.startsWith('28') || /password|SASL/.test(message)) {
@@ -97,7 +98,8 @@ async function checkDurability(sql: Connections, advise: Advise): Promise<void> 
  * @throws RaftError INVALID_ARGUMENT, NOT_ALLOWED, NOT_SUPPORTED, STORAGE_FAILED
  */
 export async function openTables(option: PostgresOption, init: PostgresInit): Promise<PostgresTables> {
-  const [{ schema }, { clock, log, mustExist = false }] = [option, init];
+  const { schema } = option;
+  const { clock, log, mustExist = false } = init;
   const target = targetOf(option, clock);
   const tables = new PostgresTables(option, clock);
   const { sql } = tables;

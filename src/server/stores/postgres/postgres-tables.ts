@@ -46,7 +46,8 @@ function recordIn([key, bytes, value]: Row): FoundRecord {
 /** Returns the arguments of `flotilla_read` after the name. */
 function readArguments(query: RecordQuery | null): unknown[] {
   if (query === null) return [null, null, null, false, null, null];
-  const [{ select }, maxBytes] = [query, Math.min(query.maxValueBytes, maxInteger)];
+  const { select } = query;
+  const maxBytes = Math.min(query.maxValueBytes, maxInteger);
   if ('keys' in select) return [select.keys, null, null, false, null, maxBytes];
   const { gte = '', lt = afterAllKeys, lte, reverse = false, limit = null } = select;
   return [null, gte, lte === undefined ? lt : `${lte}\x01`, reverse, limit, maxBytes];
@@ -145,12 +146,16 @@ export class PostgresTables implements FencedTables {
 
   /** Also updates the catalog of groups, for the operations on index entries. */
   async write({ name, token }: Fence, number: number, { operations, isActive }: Change): Promise<boolean> {
-    const [keys, groups]: [string[], string[]] = [[], []];
-    const [starts, lengths]: [number[], (number | null)[]] = [[], []];
-    const [values, owners]: [Uint8Array[], (string | null)[]] = [[], []];
+    const keys: string[] = [];
+    const groups: string[] = [];
+    const starts: number[] = [];
+    const lengths: (number | null)[] = [];
+    const values: Uint8Array[] = [];
+    const owners: (string | null)[] = [];
     let bytes = 0;
     for (const operation of operations) {
-      const [{ key }, value] = [operation, operation.type === 'put' ? operation.value : null];
+      const { key } = operation;
+      const value = operation.type === 'put' ? operation.value : null;
       keys.push(key);
       starts.push(bytes);
       lengths.push(value?.byteLength ?? null);
