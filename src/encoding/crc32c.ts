@@ -19,10 +19,8 @@ export function crc32c(bytes: Uint8Array, before = 0): number {
   let crc = ~before;
   let i = 0;
   for (const end = bytes.length - 3; i < end; i += 4) {
-    const [low, high] = [
-      (bytes[i] ?? 0) | ((bytes[i + 1] ?? 0) << 8),
-      (bytes[i + 2] ?? 0) | ((bytes[i + 3] ?? 0) << 8),
-    ];
+    const low = (bytes[i] ?? 0) | ((bytes[i + 1] ?? 0) << 8);
+    const high = (bytes[i + 2] ?? 0) | ((bytes[i + 3] ?? 0) << 8);
     crc ^= low | (high << 16);
     crc =
       (table[768 + (crc & 255)] ?? 0) ^

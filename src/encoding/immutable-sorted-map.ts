@@ -235,7 +235,8 @@ function comesBefore(one: unknown, other: unknown): boolean {
  * first.
  */
 function countBefore(count: number, isBefore: (position: number) => boolean): number {
-  let [low, high] = [0, count];
+  let low = 0;
+  let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(middle)) low = middle + 1;

@@ -66,7 +66,8 @@ export class GroupOpener {
       const stored = await this.#changing.run(() => database.group(group));
       if (stored !== null && stored.access !== access) {
         // The group's id is no secret, so only the shared read-only secret shows that the invite is genuine.
-        const [ours, theirs] = [await deriveCredentials(group, stored.access), await deriveCredentials(group, access)];
+        const ours = await deriveCredentials(group, stored.access);
+        const theirs = await deriveCredentials(group, access);
         if (ours.readOnlyAccess !== theirs.readOnlyAccess)
           throw new RaftError('INVALID_INVITE', 'the invite does not match the stored group: ask for a new link');
       }

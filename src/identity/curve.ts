@@ -48,7 +48,8 @@ const littleEndian = (bytes: Uint8Array): bigint => bytes.reduceRight((sum, byte
 export async function verifyPortably(key: Uint8Array, signature: Uint8Array, message: Uint8Array): Promise<boolean> {
   const { n: order } = Point.CURVE();
   const point = decodePoint(key);
-  const [r, s] = [signature.subarray(0, pointBytes), littleEndian(signature.subarray(pointBytes))];
+  const r = signature.subarray(0, pointBytes);
+  const s = littleEndian(signature.subarray(pointBytes));
   if (point === null || signature.byteLength !== 2 * pointBytes || s >= order) return false;
   const hash = new Uint8Array(await crypto.subtle.digest('SHA-512', etc.concatBytes(r, key, message)));
   const expected = Point.BASE.multiplyUnsafe(s).subtract(point.multiplyUnsafe(littleEndian(hash) % order));

@@ -102,7 +102,8 @@ export class Handshake {
     }
     if (host === identity.id) throw new RefusalError('wrong-key', "the peer presented this host's own key");
     const signature = await identity.sign(transcript(this.#init.major, this.#ours(), this.#theirs(hello)));
-    const [fingerprint, peerFingerprint] = [binding.local, binding.remote];
+    const fingerprint = binding.local;
+    const peerFingerprint = binding.remote;
     return { nonce: this.#nonce, peerNonce: hello.nonce, fingerprint, peerFingerprint, signature };
   }
 
@@ -125,7 +126,8 @@ export class Handshake {
     const peer = this.#peer;
     if (peer === null) throw new RefusalError('malformed', 'received a handshake proof before the hello');
     const { role, major, binding } = this.#init;
-    const [ours, theirs] = [this.#ours(), this.#theirs(peer)];
+    const ours = this.#ours();
+    const theirs = this.#theirs(peer);
     const claimed = transcript(
       major,
       { ...theirs, nonce: proof.nonce, fingerprint: proof.fingerprint },

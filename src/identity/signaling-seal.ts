@@ -111,14 +111,13 @@ export class SignalingSeal {
       const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
       const plain = await crypto.subtle.decrypt(algorithm, this.#key, bufferSource(message.subarray(1 + ivBytes)));
       const fields = new FieldReader(decode(new Uint8Array(plain), 1));
-      const [run, to, number, text] = [
-        fields.text(isRun),
-        fields.textOrNull(isRun),
-        fields.integer(1),
-        fields.text(isText),
-      ];
+      const run = fields.text(isRun);
+      const to = fields.textOrNull(isRun);
+      const number = fields.integer(1);
+      const text = fields.text(isText);
       if (run === this.#run || (to !== null && to !== this.#run)) return 'for-another';
-      const [publicKey, signature] = [fields.bytes(publicKeyBytes), fields.bytes(signatureBytes)];
+      const publicKey = fields.bytes(publicKeyBytes);
+      const signature = fields.bytes(signatureBytes);
       if (!(await verify(publicKey, signature, this.#statement(run, to, number, text)))) return 'not-sealed';
       const host = await hostIdOf(bufferSource(publicKey));
       return this.#window(`${host} ${run}`).admit(number) ? { from: { host, run }, to, text } : 'replayed';

@@ -159,7 +159,8 @@ class CanonicalValue extends IdentityBase {
     if (!pass.isDecoded) checkRecord(value);
     const copy = pass.isDecoded ? value : copyOfRecord(value);
     const keys = Object.keys(copy);
-    let [depth, partsSize] = [0, keys.length * sizeOfValue];
+    let depth = 0;
+    let partsSize = keys.length * sizeOfValue;
     for (const key of keys) {
       const field = copy[key];
       if (typeof field === 'object' && field !== null && #depth in field) {
@@ -206,7 +207,8 @@ class CanonicalValue extends IdentityBase {
    * for only one of the two cases.
    */
   static #visitElements(elements: unknown[], pass: CanonicalPass): number {
-    let [depth, size] = [0, elements.length * sizeOfValue];
+    let depth = 0;
+    let size = elements.length * sizeOfValue;
     for (let i = 0; i < elements.length; i++) {
       const element = elements[i];
       if (typeof element === 'string') size += element.length;

@@ -222,7 +222,8 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   }
 
   conversion(from: number, to: number): Conversion<Uint8Array> | null {
-    const [source, target] = [this.forProposals(from), this.forProposals(to)];
+    const source = this.forProposals(from);
+    const target = this.forProposals(to);
     if (target.version !== to || from > this.version) return null;
     const convert = from < to ? target.#migrationFrom(from) : source.version === from ? source.#reversionTo(to) : null;
     const decode = (body: Uint8Array): unknown => (source.version === from ? source.decode(body) : decodeBounded(body));
@@ -269,7 +270,9 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     previous: Reducer<unknown, unknown, unknown>,
     target: Reducer<unknown, unknown, unknown>,
   ): Conversion | null {
-    const [own, earlier, { command: schema }] = [this.#options, previous.#options, target.#options];
+    const own = this.#options;
+    const earlier = previous.#options;
+    const { command: schema } = target.#options;
     if (own.migrateCommand !== undefined || own.revertCommand !== undefined) return null;
     if (own.apply !== earlier.apply && (own.command === undefined || earlier.command === undefined)) return null;
     return (command) => (schema === undefined ? command : parseUnchanged(schema, command));
@@ -360,7 +363,8 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     checkPermission(running.may, this.#state, command, context.author);
     const applied = running.apply(this.#state, command, context);
     if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
-    const [state, result] = [canonical(applied.state), canonical(applied.result)];
+    const state = canonical(applied.state);
+    const result = canonical(applied.result);
     const value = result === undefined ? noData : encode(result);
     this.#state = state;
     return { result: result as Result, value };

@@ -280,7 +280,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    * recovered log may lack the newest permissions (P18).
    */
   #replacePolicyState(state: Uint8Array, { versionLimit, wallTime }: DecodedHeader): CannotApply | null {
-    const [version, own] = [this.#version ?? versionLimit, this.#definition.version];
+    const version = this.#version ?? versionLimit;
+    const own = this.#definition.version;
     if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
     this.policy.restore(state);
     this.#time ??= wallTime;
@@ -460,7 +461,9 @@ interface SnapshotHeader {
 function readSnapshotHeader(section: Uint8Array, own: number, canRestorePolicy: boolean): SnapshotHeader {
   const fields = new FieldReader(decode(section, 1));
   const hasPolicy = fields.integer(snapshotVersion, snapshotVersion + 1) > snapshotVersion;
-  const [time, version, first] = [fields.integerOrNull(), fields.integerOrNull(), fields.integer(1, maxVersion)];
+  const time = fields.integerOrNull();
+  const version = fields.integerOrNull();
+  const first = fields.integer(1, maxVersion);
   const policy = hasPolicy ? fields.bytes() : null;
   const form = fields.remaining > 0 ? fields.integer(1, maxVersion) : first;
   const newest = Math.max(version ?? 0, form);

@@ -236,8 +236,11 @@ export class Sessions {
 }
 
 function readSession(fields: ByteReader): [SessionId, Session] {
-  const [id, proposer] = [fields.text(isSessionId), fields.text(isProposer)];
-  const [last, index, time] = [fields.integer(1), fields.integer(1), fields.integer()];
+  const id = fields.text(isSessionId);
+  const proposer = fields.text(isProposer);
+  const last = fields.integer(1);
+  const index = fields.integer(1);
+  const time = fields.integer();
   const outcomes = new Queue<SessionOutcome>();
   const count = fields.integer(0, last);
   for (let i = 0; i < count; i++) {

@@ -47,12 +47,14 @@ function isLarge(value: unknown): value is Container {
 
 function* containerSections(container: Container): Generator<Uint8Array, void, undefined> {
   yield encode([codeOf(container)]);
-  let [parts, size] = [[code.parts] as unknown[], 0];
+  let parts = [code.parts] as unknown[];
+  let size = 0;
   for (const part of itemsOf(container)) {
     const isOpened = isLarge(part);
     if (parts.length > 1 && (isOpened || size > sectionBytes)) {
       yield encode(parts);
-      [parts, size] = [[code.parts], 0];
+      parts = [code.parts];
+      size = 0;
     }
     if (isOpened) {
       yield* containerSections(part);

@@ -228,7 +228,8 @@ function changedInPlace<State, Command>(
   context: ApplyContext,
 ): string | null {
   if (reducer.apply === undefined || command === null) return null;
-  const [stateCopy, commandCopy] = [thawed(state) as State, thawed(command) as Command];
+  const stateCopy = thawed(state) as State;
+  const commandCopy = thawed(command) as Command;
   try {
     reducer.apply(stateCopy, commandCopy, context);
   } catch {

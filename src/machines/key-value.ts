@@ -201,7 +201,8 @@ function done(version: Index): KeyValueResult {
 
 function endLeases<Value>(state: KeyValueState<Value>, time: number): KeyValueState<Value> {
   if (state.nextEnd === null || state.nextEnd > time) return state;
-  let [left, nextEnd] = [state, null as number | null];
+  let left = state;
+  let nextEnd = null as number | null;
   for (const [name, lease] of state.leases) {
     if (lease.until <= time) left = withoutLease(left, name, lease);
     else nextEnd = Math.min(nextEnd ?? lease.until, lease.until);

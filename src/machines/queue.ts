@@ -137,7 +137,8 @@ function putBack<Body>(state: QueueState<Body>, id: Index, { body, attempts }: Q
 
 function endLeases<Body>(state: QueueState<Body>, time: number): QueueState<Body> {
   if (state.nextEnd === null || state.nextEnd > time) return state;
-  let [left, nextEnd] = [state, null as number | null];
+  let left = state;
+  let nextEnd = null as number | null;
   for (const [id, item] of state.taken) {
     if (item.until <= time) left = putBack({ ...left, taken: left.taken.delete(id) }, id, item);
     else nextEnd = Math.min(nextEnd ?? item.until, item.until);

@@ -474,7 +474,8 @@ export class PeerReports {
  */
 function medianNearZero(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
-  const [low = 0, high = 0] = [sorted[Math.ceil(sorted.length / 2) - 1], sorted[Math.floor(sorted.length / 2)]];
+  const low = sorted[Math.ceil(sorted.length / 2) - 1] ?? 0;
+  const high = sorted[Math.floor(sorted.length / 2)] ?? 0;
   return Math.abs(low) < Math.abs(high) ? low : high;
 }
 

@@ -30,7 +30,8 @@ export class IgnoredChanges {
 
   /** Compares a render with the one that has opened the group. */
   rendered(given: object | null, edition: object): void {
-    const [first, options] = [this.#options, given ?? {}];
+    const first = this.#options;
+    const options = given ?? {};
     const names = Object.keys(options).filter((name) => name !== 'machine' && !followed.includes(name));
     for (const name of ignoredOptions(first, options, names, isSameSource)) {
       warnOnce(this.#warned, `useOpenGroup keeps its first \`${name}\`: change \`key\` to open the group again`);

@@ -103,7 +103,8 @@ export async function inspectStore(record: KnownRecord, records: RecordReader): 
     if (problem !== null) problems.push(`the snapshot at index ${snapshot.index}: ${problem}`);
     snapshots.push({ index: snapshot.index, term: snapshot.term, bytes: snapshot.bytes, problem });
   }
-  const [first, last] = [state?.entries.at(0), state?.entries.at(-1)];
+  const first = state?.entries.at(0);
+  const last = state?.entries.at(-1);
   return {
     record: withoutSecrets(record),
     hardState: state?.hardState ?? null,

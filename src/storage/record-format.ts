@@ -129,7 +129,9 @@ export function encodeJournal({ hardState, placement, sum, change }: JournalReco
  */
 export function decodeJournal(record: unknown): JournalRecord {
   return decodeRecord('the hard state', record, (fields) => {
-    const [term, vote, commit] = [fields.integer(), fields.textOrNull(isStoredNodeId), fields.integer()];
+    const term = fields.integer();
+    const vote = fields.textOrNull(isStoredNodeId);
+    const commit = fields.integer();
     const hardState: HardState = { term, vote, commit, ...(fields.boolean() && { mayLeadAlone: true }) };
     const sum = fields.integer(0, maxChecksum);
     const placement = fields.record(readPlacement);

@@ -20,7 +20,9 @@ export function retainedLogFields({ group, applied, commit, sessions }: Retained
 
 /** @throws RangeError for malformed fields */
 export function readRetainedLog(fields: FieldReader): RetainedLog {
-  const [group, applied, commit] = [fields.text(isGroupId), fields.integer(), fields.integer()];
+  const group = fields.text(isGroupId);
+  const applied = fields.integer();
+  const commit = fields.integer();
   const sessions: [string, number][] = [];
   while (fields.remaining > 0) sessions.push([fields.text(isSessionId), fields.integer()]);
   return { group, applied, commit, sessions };

@@ -56,8 +56,10 @@ export class StoredEntries {
 
   plan({ start, truncateFrom, entries }: MergedBatch): PlannedChanges {
     const changes: Change[] = [];
-    const [firsts, checksums] = [this.#firsts, this.#checksums];
-    let [compacted, kept] = [0, firsts.length];
+    const firsts = this.#firsts;
+    const checksums = this.#checksums;
+    let compacted = 0;
+    let kept = firsts.length;
     if (start !== null) {
       while (compacted + 1 < kept && (firsts[compacted + 1] ?? Infinity) <= start.index + 1) compacted++;
       if (compacted > 0) changes.push({ table: 'entries', from: 0, to: firsts[compacted] ?? 0 });

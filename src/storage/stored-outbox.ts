@@ -67,7 +67,8 @@ export class StoredOutbox {
     const added = new Map<number, RecordLocation>();
     const removed = new Set(remove);
     const free: number[] = [];
-    let [sum, lastSlot] = [this.#sum, this.#lastSlot];
+    let sum = this.#sum;
+    let lastSlot = this.#lastSlot;
     for (const number of removed) {
       const location = this.#locations.get(number);
       if (location === undefined) continue;

@@ -249,8 +249,12 @@ export function decodeSnapshotList(record: unknown): RetainedSnapshot[] {
 
 function readRetainedSnapshot(fields: FieldReader): RetainedSnapshot {
   const slot = fields.integer();
-  const [index, term, configuration] = [fields.integer(), fields.integer(), readConfiguration(fields, isStoredNodeId)];
-  const [id, bytes, checksum] = [fields.text(isSnapshotId), fields.integer(), fields.integer(0, maxChecksum)];
+  const index = fields.integer();
+  const term = fields.integer();
+  const configuration = readConfiguration(fields, isStoredNodeId);
+  const id = fields.text(isSnapshotId);
+  const bytes = fields.integer();
+  const checksum = fields.integer(0, maxChecksum);
   return { slot, snapshot: { index, term, configuration, id, bytes, checksum } };
 }
 

@@ -99,7 +99,8 @@ function verify(
   statement: Uint8Array,
   checked: (signer: HostId | null) => void,
 ): void {
-  const [key, signature] = [proof.subarray(0, keyBytes), proof.subarray(keyBytes)];
+  const key = proof.subarray(0, keyBytes);
+  const signature = proof.subarray(keyBytes);
   const isWhole = proof.byteLength === proofBytes;
   if (!isWhole || !table.rules.isCanonical({ key, signature })) checked(null);
   else keys.check(key, signature, statement, checked);

@@ -98,7 +98,8 @@ function memoizeByChange<Value>(
     const now = table();
     if (now === null) return none;
     if (isStale?.(now, value) === true || now !== of || now.changes !== changes) value = make(now);
-    [of, changes] = [now, now.changes];
+    of = now;
+    changes = now.changes;
     return value;
   };
 }

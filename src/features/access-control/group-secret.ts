@@ -22,7 +22,8 @@ export async function privateTopicOf(
   group: GroupId,
   secret: GroupSecret,
 ): Promise<Pick<Credentials, 'group' | 'topic' | 'sealingKey'>> {
-  const [bytes, salt] = [fromBase64Url(secret), saltOf(group)];
+  const bytes = fromBase64Url(secret);
+  const salt = saltOf(group);
   const [topic, seal] = await Promise.all([
     derive(bytes, salt, 'flotilla 3 topic', 16),
     derive(bytes, salt, 'flotilla 3 signaling', 32),

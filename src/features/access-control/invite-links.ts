@@ -129,7 +129,8 @@ export class InviteLinks {
 
   /** Returns the link of an invite; null if it was created in another browser, or the group does not list it. */
   linkOf(id: InviteId): string | null {
-    const [key, invite] = [this.#created.get(id), this.#init.people()?.invite(id)];
+    const key = this.#created.get(id);
+    const invite = this.#init.people()?.invite(id);
     return key && invite ? this.#link(key, invite) : null;
   }
 

@@ -189,7 +189,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   }
 
   #addPerson(device: HostId, person: Pick<Person, 'role' | 'name' | 'cameBy' | 'invitedBy'>, at: Moment): void {
-    const [wasRemoved, isTaken] = [this.removedDevices.has(device), this.persons.has(device as string as PersonId)];
+    const wasRemoved = this.removedDevices.has(device);
+    const isTaken = this.persons.has(device as string as PersonId);
     const isFirst = this.rules.isFirstDevice({ wasRemoved, isTaken });
     let id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
     while (this.accounts.has(id)) id = `${id}-${at.index}` as PersonId;
@@ -403,7 +404,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     author: Author,
     at: Moment,
   ): readonly InviteId[] {
-    const [before, person] = [this.#accountFor(id), this.persons.get(id)];
+    const before = this.#accountFor(id);
+    const person = this.persons.get(id);
     this.accounts.set(id, { ...before, removedAt: before.removedAt ?? at.index });
     if (person !== undefined) return this.#remove(person, author, at, successors);
     return this.#revokeKnownInvites(before, null, author, at, successors);

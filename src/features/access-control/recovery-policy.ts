@@ -67,7 +67,8 @@ export class RecoveryPolicy {
     const [last = null] = this.#replica.member.logTail(1);
     for (let count = this.#generation().length + 1; count <= theirs.length; count++) {
       const began = theirs.slice(0, count);
-      const [browser, recovery] = [await recoveredBy(this.#record.group, began), began.at(-1)];
+      const browser = await recoveredBy(this.#record.group, began);
+      const recovery = began.at(-1);
       const hasUnknownEntries = stale !== null || (last !== null && recovery !== undefined && isLostBy(last, recovery));
       if (browser === null || !people.mayRecover(browser, hasUnknownEntries)) return false;
     }
@@ -116,7 +117,8 @@ export class RecoveryPolicy {
    * it is retried when the group is reopened.
    */
   reconcile(): void {
-    const [lost, replica] = [this.#lost, this.#replica];
+    const lost = this.#lost;
+    const replica = this.#replica;
     if (lost === null || replica.current.isCopy || !replica.canRead || replica.role === null) return;
     this.#lost = null;
     const repeat = async (): Promise<void> => {

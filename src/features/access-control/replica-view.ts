@@ -46,7 +46,8 @@ export class ReplicaView {
   get stale(): GroupReplica | null {
     const { visible, networked } = this.#replicas();
     if (!visible.isCopy || networked.member.appliedIndex >= visible.member.appliedIndex) return null;
-    const [stored, { table }] = [tableOf(visible.member), this];
+    const stored = tableOf(visible.member);
+    const { table } = this;
     if (!stored?.authorOf(this.device)) return null;
     return table !== null && table.recoveryNotedAt > stored.recoveryNotedAt ? null : visible;
   }

@@ -59,10 +59,14 @@ const isText = (text: string): text is string => text !== '';
  */
 export function readStep(section: Uint8Array): Step {
   const fields = new FieldReader(decode(section, 1));
-  const [kind, version] = [fields.text(isKind), fields.integer(1)];
+  const kind = fields.text(isKind);
+  const version = fields.integer(1);
   if (kind !== 'command') return { kind, version };
   const body = new Uint8Array(fields.bytes());
-  const [index, term, time, wallTime] = [fields.integer(), fields.integer(), fields.integer(), fields.integer()];
+  const index = fields.integer();
+  const term = fields.integer();
+  const time = fields.integer();
+  const wallTime = fields.integer();
   const proposer = fields.text(isText) as NodeId;
   const author = fields.remaining > 0 ? { id: fields.text(isText) as PersonId, role: fields.text(isText) } : undefined;
   return { kind, body, context: { version, index, term, time, wallTime, proposer, author } };

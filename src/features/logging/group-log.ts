@@ -80,7 +80,8 @@ class GroupLog implements GroupFeature {
   };
 
   #update(): void {
-    const [before, now] = [this.#status, this.#context.group.status()];
+    const before = this.#status;
+    const now = this.#context.group.status();
     this.#status = now;
     this.#logReplica(now);
     this.#logSnapshots();

@@ -60,8 +60,11 @@ export function decodeCheckpoint(checkpoint: Checkpoint): CheckpointContent {
     if (crc32c(content) !== checksumIn(checkpoint)) throw new RangeError('checksum mismatch');
     const fields = new ByteReader(content);
     if (fields.integer() !== format) throw new RangeError('a newer version of Flotilla wrote it');
-    const [group, member] = [fields.text(isText), fields.text(isText)];
-    const [incarnation, index, term] = [fields.integer(), fields.integer(), fields.integer()];
+    const group = fields.text(isText);
+    const member = fields.text(isText);
+    const incarnation = fields.integer();
+    const index = fields.integer();
+    const term = fields.integer();
     if (index !== checkpoint.index) throw new RangeError(`\`index\` must be ${index}`);
     const sections: Uint8Array[] = [];
     while (!fields.isAtEnd) sections.push(fields.bytes());

@@ -175,7 +175,8 @@ export class StreamingInstance<State, Result> implements MachineInstance<State, 
 
   /** Ends an unfinished snapshot or restore, so that the machine releases its read transaction or its staged data. */
   protected endStreams(): void {
-    const [reading, writer] = [this.#reading, this.#writer];
+    const reading = this.#reading;
+    const writer = this.#writer;
     this.#reading = null;
     this.#writer = null;
     try {

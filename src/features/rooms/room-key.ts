@@ -41,7 +41,8 @@ export function normalizeRoomName(name: string): string {
 export async function deriveRoomKey(name: string, password?: string): Promise<RoomKey> {
   validateRoomText(name, 'name');
   if (password !== undefined) validateRoomText(password, 'password');
-  const [composed, secretText] = [name.normalize('NFC'), password?.normalize('NFC') ?? null];
+  const composed = name.normalize('NFC');
+  const secretText = password?.normalize('NFC') ?? null;
   const known = bufferSource(encode(['flotilla room', composed, secretText]));
   const salt = new TextEncoder().encode(`flotilla room ${composed}`);
   const { subtle } = crypto;

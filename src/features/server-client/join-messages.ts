@@ -51,10 +51,13 @@ export async function sealJoinRequest(
   const signature = await device.sign(statement(serverKey, name, signed));
   const open = async (text: string): Promise<JoinAnswer> => {
     const sealed = fromBase64Url(text);
-    const [iv, bytes] = [bufferSource(sealed.slice(0, ivBytes)), bufferSource(sealed.slice(ivBytes))];
+    const iv = bufferSource(sealed.slice(0, ivBytes));
+    const bytes = bufferSource(sealed.slice(ivBytes));
     const plain = await crypto.subtle.decrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), bytes);
     const fields = new FieldReader(decode(new Uint8Array(plain), 1));
-    const [group, access, key] = [fields.text(isGroupId), fields.text(isAccessSecret), fields.textOrNull(isInviteKey)];
+    const group = fields.text(isGroupId);
+    const access = fields.text(isAccessSecret);
+    const key = fields.textOrNull(isInviteKey);
     return { group, access, ...(key && { key }), user: fields.text(isUser), isMemberRemoved: fields.boolean() };
   };
   return { body: await sealForServer(serverKey, encode([device.publicKey, signature, ...signed])), open };
@@ -71,12 +74,11 @@ export interface OpenedJoinRequest extends JoinRequest {
  */
 export async function openJoinRequest(key: ServerKey, name: string, body: Uint8Array): Promise<OpenedJoinRequest> {
   const fields = new FieldReader(decode(await openFromPage(key, body), 1));
-  const [publicKey, signature] = [fields.bytes(publicKeyBytes), fields.bytes(signatureBytes)];
-  const [replyKey, member, openAs] = [
-    fields.bytes(replyKeyBytes),
-    fields.textOrNull(isMemberId),
-    fields.textOrNull(isUser),
-  ];
+  const publicKey = fields.bytes(publicKeyBytes);
+  const signature = fields.bytes(signatureBytes);
+  const replyKey = fields.bytes(replyKeyBytes);
+  const member = fields.textOrNull(isMemberId);
+  const openAs = fields.textOrNull(isUser);
   if (!(await verify(publicKey, signature, statement(key.publicKey, name, [replyKey, member, openAs])))) {
     throw new RangeError('the request is not signed by its device');
   }

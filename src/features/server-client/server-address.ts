@@ -38,7 +38,8 @@ export function chooseAddress(stored: GroupRecord | null, invite: Invite | null,
   const known = (stored && invite ? followInvite(stored, invite) : (stored ?? invite)?.signaling) ?? null;
   const { address, isRoom } = given;
   if (address === null) return { signaling: known };
-  const [key, knownKey] = [serverKeyOf(address), serverKeyOf(known)];
+  const key = serverKeyOf(address);
+  const knownKey = serverKeyOf(known);
   const isSameServer = key !== null && (key === knownKey || key === serverKeyOf(stored?.signaling ?? null));
   // A new key at the same address belongs to a signaling server that now hosts groups, or to a reinstalled server.
   const isSamePlace = withoutQuery(address) === withoutQuery(known);

@@ -178,7 +178,9 @@ class Page {
     const proposer = this.#proposers[i];
     const value = this.#packedValues?.subarray(this.#end(i - 1), this.#end(i)) ?? this.#values[i];
     if (entry === undefined || proposer === undefined || value === undefined) return null;
-    const [time = 0, version = 0, isApplied = false] = [this.#times[i], this.#versions[i], this.#applied[i]];
+    const time = this.#times[i] ?? 0;
+    const version = this.#versions[i] ?? 0;
+    const isApplied = this.#applied[i] ?? false;
     return { entry, time, version, proposer, author: this.#authors[i], isApplied, value };
   }
 }

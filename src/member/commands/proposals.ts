@@ -220,7 +220,8 @@ export class Proposals<Result> {
   /** Withdraws expired commands that were not sent. Called before commands are sent. */
   expire(): void {
     if (!this.#queue.mayExpire) return;
-    const [now, wallTime] = [this.#clock.now(), this.#clock.wallTime()];
+    const now = this.#clock.now();
+    const wallTime = this.#clock.wallTime();
     const expired = this.#queue.unassigned.filter(
       ({ expiry }) => expiry !== null && (expiry.now <= now || expiry.wallTime <= wallTime),
     );

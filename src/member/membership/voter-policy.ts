@@ -211,7 +211,8 @@ function without(members: readonly KnownMember[], member: KnownMember): KnownMem
 function byTimeOnline(one: KnownMember, other: KnownMember): number {
   const time = ({ liveness: presence }: KnownMember): number =>
     presence.kind === 'here' ? presence.forMs : -presence.forMs;
-  const [first, second] = [time(one), time(other)];
+  const first = time(one);
+  const second = time(other);
   if (first !== second) return first > second ? -1 : 1;
   return one.id < other.id ? -1 : 1;
 }

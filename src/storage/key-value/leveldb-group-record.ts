@@ -80,7 +80,8 @@ export function readGroup(fields: FieldReader): GroupRecord {
     : fields.record((log) => ({ member: log.text(isMemberId), recoveries: log.integer() }));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
-      const [kept, isServer] = [keptIndexes[place], areServers[place]];
+      const kept = keptIndexes[place];
+      const isServer = areServers[place];
       return [id, { ...sighting, ...(kept !== undefined && { kept }), ...(isServer === true && { isServer }) }];
     }),
   );
@@ -135,7 +136,8 @@ function readGroupKeys(fields: FieldReader): GroupKeys {
     return all;
   });
   const secrets = fields.list((list) => list.text(isGroupSecret));
-  const [isOut, isSpare] = [fields.boolean(), fields.remaining > 0 && fields.boolean()];
+  const isOut = fields.boolean();
+  const isSpare = fields.remaining > 0 && fields.boolean();
   const lost = fields.remaining > 0 && {
     recoveredAt: fields.integer(),
     operations: fields.list((list) => list.bytes().slice()),

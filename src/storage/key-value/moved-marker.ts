@@ -14,7 +14,8 @@ export interface Move {
 }
 
 /** The layout is that of `record-format.ts`. */
-const [checksumBytes, headerBytes] = [4, 5];
+const checksumBytes = 4;
+const headerBytes = 5;
 const movedVersion = 255;
 
 export function encodeMove({ id, destination }: Move): Uint8Array {

@@ -43,7 +43,9 @@ export interface ChannelListener {
 export const routerIdBytes = 8;
 
 const magic = 0xf1;
-const [format, first, last] = [16, 1, 2];
+const format = 16;
+const first = 1;
+const last = 2;
 const headerBytes = 2 + routerIdBytes;
 const checksumBytes = 4;
 const defaultMessageBytes = 32 * 1024;

@@ -112,7 +112,10 @@ export function decodePacket(bytes: Uint8Array): Packet | null {
     case 'bye':
       return { kind };
     case 'envelope': {
-      const [via, from, to, hops] = [fields.text(isName), fields.text(isName), fields.text(isName), fields.integer()];
+      const via = fields.text(isName);
+      const from = fields.text(isName);
+      const to = fields.text(isName);
+      const hops = fields.integer();
       const payload = readPayload(fields);
       return payload && { kind, via, envelope: { from, to, hops, payload } };
     }

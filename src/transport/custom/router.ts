@@ -159,7 +159,8 @@ export class Router {
 
   #route(envelope: Envelope): void {
     const { from, to, hops, payload } = envelope;
-    const [endpoint, hop] = [this.#endpoints.get(to), this.#routes.get(to)];
+    const endpoint = this.#endpoints.get(to);
+    const hop = this.#routes.get(to);
     if (endpoint !== undefined) endpoint.received(from, payload);
     else if (hop !== undefined && hops < maxHops && hop.port.channel.failure === null) {
       this.#send(hop.port, { kind: 'envelope', via: hop.via, envelope });
@@ -258,7 +259,8 @@ export class Router {
           const { host, path } = route;
           if (path[0] !== via || path.length > maxHops || path.includes(this.#id) || this.#endpoints.has(host))
             continue;
-          const [best, current] = [chosen.get(host), this.#routes.get(host)];
+          const best = chosen.get(host);
+          const current = this.#routes.get(host);
           // Stay on the current path among equals, because a switch can reorder messages, which restarts the link.
           const length = path.length - (current?.port === port && current.via === via ? 0.5 : 0);
           const isBetter = best === undefined ? chosen.size < maxHosts / 2 : length < best.path.length;

@@ -68,7 +68,8 @@ export class TransportConnector implements Connector {
       tokenChanged: (...token) => listener.tokenChanged?.(...token),
       signalingChanged: (...given) => {
         // Always pass it on, because the mesh also calls this when the device goes offline or online.
-        [ofMesh, reported] = [given, ''];
+        ofMesh = given;
+        reported = '';
         report();
       },
     };

@@ -22,7 +22,8 @@ export interface EndpointInit {
 }
 
 /** The first and the longest delay before a hello is repeated, in milliseconds. A channel may have lost it. */
-const [firstRepeatMs, longestRepeatMs] = [3000, 30_000];
+const firstRepeatMs = 3000;
+const longestRepeatMs = 30_000;
 const repeatCheckMs = 1000;
 
 /** When to greet a host again that has no link. */
@@ -64,7 +65,8 @@ export class TransportEndpoint implements DirectLinks, Endpoint {
   }
 
   join(topic: string, listener: SignalingChannelListener): void {
-    const [tabs, routed] = [new Set<PeerName>(), new Map<PeerName, Repeat>()];
+    const tabs = new Set<PeerName>();
+    const routed = new Map<PeerName, Repeat>();
     const joined: JoinedTopic = { listener, tabs, routed, isFounded: false, hasTabToken: false, hasToken: false };
     this.#topics.set(topic, joined);
     this.#router.update();

@@ -87,7 +87,8 @@ export class FrameBatcher {
 
   /** Sends the pending batch now. Call this before sending a frame that must not overtake the batch. */
   flush(): void {
-    const [waiting, repeated] = [this.#waiting, this.#repeated];
+    const waiting = this.#waiting;
+    const repeated = this.#repeated;
     const [first] = waiting;
     if (first === undefined && repeated.size === 0) return;
     this.#waiting = [];

@@ -82,9 +82,11 @@ export class LinkKey {
     );
     const [page, server] = end === 'page' ? [this.publicKey, theirs] : [theirs, this.publicKey];
     const keys = await derive(secret, new Uint8Array(0), `flotilla socket ${page} ${server}`, 2 * keyBytes);
-    const [byPage, byServer] = [keys.subarray(0, keyBytes), keys.subarray(keyBytes)];
+    const byPage = keys.subarray(0, keyBytes);
+    const byServer = keys.subarray(keyBytes);
     const [out, into] = end === 'page' ? [byPage, byServer] : [byServer, byPage];
-    const [nextOut, nextIn] = [countedNonces(), countedNonces()];
+    const nextOut = countedNonces();
+    const nextIn = countedNonces();
     return {
       binding: { local: `p-256 ${this.publicKey}`, remote: `p-256 ${theirs}` },
       seal: (message) => bufferSource(cipher(out, nextOut()).encrypt(message)),

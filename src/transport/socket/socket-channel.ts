@@ -7,7 +7,9 @@
 import type { SharedSocket } from '../signaling/signaling-channel.ts';
 
 /** The first byte of a message is one of these kinds, and the second is the channel's number. */
-const [opening, carrying, closing] = [0, 1, 2];
+const opening = 0;
+const carrying = 1;
+const closing = 2;
 const headerBytes = 2;
 const maxNameBytes = 128;
 /**
@@ -16,7 +18,8 @@ const maxNameBytes = 128;
  */
 const maxEarlyMessages = { client: 4, server: 0 };
 
-const [open, closed] = [1, 3];
+const open = 1;
+const closed = 3;
 
 type Send = SharedSocket['send'];
 type Listener = (event: { readonly data: unknown }) => void;

@@ -312,7 +312,8 @@ export const voterPolicy: Form<VoterPolicy | null | undefined> = {
   read: (fields) => {
     if (fields.remaining === 0) return undefined;
     if (fields.takeNull()) return null;
-    const [voters, votersOfTwo] = [fields.integer(1, 9), fields.integer(1, 2) === 1 ? 1 : 2] as const;
+    const voters = fields.integer(1, 9);
+    const votersOfTwo = fields.integer(1, 2) === 1 ? 1 : 2;
     return {
       voters,
       votersOfTwo,
@@ -328,7 +329,9 @@ const isName = atMostChars(60);
 
 function readAbout(id: GroupId, fields: FieldReader): Pick<RoomOffer, 'about'> {
   if (fields.remaining === 0) return {};
-  const [members, entries, changedAt] = [fields.integer(), fields.integer(), fields.integerOrNull()];
+  const members = fields.integer();
+  const entries = fields.integer();
+  const changedAt = fields.integerOrNull();
   const people = fields.list((list) => list.text(isName)).slice(0, maxPeople);
   return { about: { id, members, people, changedAt, entries } };
 }
