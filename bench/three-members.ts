@@ -1,5 +1,4 @@
 /** Three real members in one process, with stores that persist nothing. */
-import type { Clock } from '../src/clock.ts';
 import { emptyState } from '../src/core/initial-state.ts';
 import { seededRandom } from '../src/core/random.ts';
 import type { NodeId } from '../src/core/types.ts';
@@ -14,23 +13,13 @@ import { PeopleTable } from '../src/features/access-control/people-table.ts';
 import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
+import { systemClock } from '../src/system-clock.ts';
 import type { MemberMessage } from '../src/transport/messages.ts';
 import { accessPolicy } from '../src/features/access-control/access-policy.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-const clock: Clock = {
-  now: () => performance.now(),
-  wallTime: () => Date.now(),
-  every: (milliseconds, callback) => {
-    const timer = setInterval(callback, milliseconds);
-    return () => {
-      clearInterval(timer);
-    };
-  },
-  defer: queueMicrotask,
-  later: setImmediate,
-};
+const clock = systemClock;
 
 const peopleOf = (signer: HostSigner): PeopleInit => ({
   table: new PeopleTable(),

@@ -3,7 +3,6 @@
  * page unloads, and is suspended while the page is in the back-forward cache. A host with its own IndexedDB database
  * (`member: 'tab'`) closes in that case too.
  */
-import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { notLoaded, RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
@@ -20,7 +19,6 @@ import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { limitEvents } from '../transport/network-events.ts';
-import type { Timers } from '../transport/timers.ts';
 import { isWorker, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
@@ -172,7 +170,6 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     refuses: isRefused,
     isOffline: () => (navigator as Partial<Navigator>).onLine === false,
   };
-  const timers = timersOf(clock);
   const testing = testingHook();
   await testing?.hostOpened(identity.id);
   const watching = new AbortController();
@@ -185,7 +182,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
       new DeferredConnector({
         host: identity.id,
         reach,
-        timers,
+        timers: clock,
         load: async () => {
           const { connectPage } = await import('./page-links.ts');
           return () =>
@@ -193,7 +190,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
               identity,
               owner,
               run: toBase64Url(randomBytes(runBytes)),
-              timers,
+              timers: clock,
               ...(tabLocks && { tabLocks }),
               connections,
               hasWebRtc: reach.others,
@@ -220,7 +217,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
   });
   const { connector } = host.internals().groups;
   watchNetwork(
-    limitEvents(timers, (event) => connector.recheck?.(event)),
+    limitEvents(clock, (event) => connector.recheck?.(event)),
     watching.signal,
   );
   page.whenCached(
@@ -238,16 +235,6 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     () => host.leave(),
   );
   return host;
-}
-
-/** Adapts the worker clock to the `Timers` that links use, so that they are not throttled in a hidden tab. */
-function timersOf(clock: WorkerClock): Timers {
-  return {
-    now: () => clock.now(),
-    every: (milliseconds, callback) => clock.every(milliseconds, callback),
-    after: (milliseconds, callback) => after(clock, Math.max(1, milliseconds), callback),
-    random: () => Math.random(),
-  };
 }
 
 interface OpenedDatabase {

@@ -57,6 +57,15 @@ export class WorkerClock implements Clock {
     return Date.now();
   }
 
+  after(milliseconds: number, callback: () => void): () => void {
+    // To the worker, a delay of 0 means that the timer is cancelled.
+    const stop = this.every(Math.max(1, milliseconds), () => {
+      stop();
+      callback();
+    });
+    return stop;
+  }
+
   every(milliseconds: number, callback: () => void): () => void {
     const id = ++this.#last;
     const ticking: Ticking = { milliseconds, callback };
@@ -77,6 +86,10 @@ export class WorkerClock implements Clock {
   later(callback: () => void): void {
     this.#later.push(callback);
     this.#turns.port2.postMessage(null);
+  }
+
+  random(): number {
+    return Math.random();
   }
 
   /** Stops all timers. */

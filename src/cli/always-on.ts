@@ -2,6 +2,7 @@
  * The always-on members that `flotilla member` runs. They are log-only members: they vote and can lead, and store the
  * log and snapshots from other members, but do not run the application's machine (`machine/stateless-machine.ts`).
  */
+import { scoped, type ScopedClock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Host } from '../host/host.ts';
@@ -38,7 +39,7 @@ export class AlwaysOn {
   readonly #host: Host;
   readonly #report: (event: AlwaysOnEvent) => void;
   readonly #groups = new Set<AnyGroup>();
-  readonly #timers = new Set<ReturnType<typeof setTimeout>>();
+  readonly #clock: ScopedClock;
   /** Resolves when the last group has stopped permanently, or when `close` has completed. */
   readonly ended: Promise<void>;
   #end: () => void = () => undefined;
@@ -51,6 +52,7 @@ export class AlwaysOn {
 
   private constructor(host: Host, report: (event: AlwaysOnEvent) => void) {
     this.#host = host;
+    this.#clock = scoped(host.internals().groups.platform.clock);
     this.#report = report;
     this.ended = new Promise((resolve) => (this.#end = resolve));
   }
@@ -165,12 +167,10 @@ export class AlwaysOn {
       if (!mayRequest || this.#isClosing || !shouldLead(status)) return;
       mayRequest = false;
       group.members.transferLeadership(group.memberId, { timeoutMs: leadershipRetryMs }).catch(() => undefined);
-      const timer = setTimeout(() => {
-        this.#timers.delete(timer);
+      this.#clock.after(leadershipRetryMs, () => {
         mayRequest = true;
         if (this.#groups.has(group)) onStatus();
-      }, leadershipRetryMs);
-      this.#timers.add(timer);
+      });
     };
     group.on('status', onStatus);
     group.on('stopped', (reason) => {
@@ -196,7 +196,7 @@ export class AlwaysOn {
   }
 
   async #close(): Promise<void> {
-    for (const timer of this.#timers) clearTimeout(timer);
+    this.#clock.close();
     const handOverAll = async (): Promise<void> => {
       const groups = [...this.#groups];
       this.#groups.clear();

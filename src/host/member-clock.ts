@@ -25,6 +25,14 @@ export class MemberClock implements Clock {
     return this.#clock.wallTime();
   }
 
+  random(): number {
+    return this.#clock.random();
+  }
+
+  after(milliseconds: number, callback: () => void): () => void {
+    return this.#clock.after(milliseconds, callback);
+  }
+
   /** Adds `callback` to the shared timer for this interval. The first call may come early if that timer is running. */
   every(milliseconds: number, callback: () => void): () => void {
     const timer = this.#timers.get(milliseconds) ?? this.#start(milliseconds);

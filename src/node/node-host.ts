@@ -1,5 +1,5 @@
 /** Opens a host on a given database and transport. It imports no package of Node, so it also runs at the edge. */
-import type { Clock } from '../clock.ts';
+import { scoped } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { features } from '../features/index.ts';
@@ -12,6 +12,7 @@ import type { HostRun } from '../identity/signaling-seal.ts';
 import { borrowDatabase } from '../storage/borrowed-database.ts';
 import type { Database } from '../storage/database.ts';
 import { RecordDatabase } from '../storage/record-storage.ts';
+import { systemClock } from '../system-clock.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
 import { plainTimers } from '../transport/timers.ts';
@@ -28,40 +29,6 @@ export interface NodeHostListener {
 const hosted = new WeakSet<Database>();
 
 const runBytes = 8;
-
-/** A `Clock` on Node's ordinary timers. Unlike those of a hidden tab, they are not throttled. */
-export class NodeClock implements Clock {
-  readonly #timers = new Set<ReturnType<typeof setInterval>>();
-
-  now(): number {
-    return performance.now();
-  }
-
-  wallTime(): number {
-    return Date.now();
-  }
-
-  every(milliseconds: number, callback: () => void): () => void {
-    const timer = setInterval(callback, milliseconds);
-    this.#timers.add(timer);
-    return () => {
-      clearInterval(timer);
-      this.#timers.delete(timer);
-    };
-  }
-
-  defer(callback: () => void): void {
-    queueMicrotask(callback);
-  }
-
-  later(callback: () => void): void {
-    setImmediate(callback);
-  }
-
-  close(): void {
-    for (const timer of this.#timers) clearInterval(timer);
-  }
-}
 
 /** The transport with which a host reaches signaling servers and peers. */
 export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration' | 'isHidden'> {
@@ -105,7 +72,7 @@ function hostOf(
   deps: HostLinks & Pick<MeshDeps, 'identity' | 'owner'>,
   listener: NodeHostListener,
 ): ProcessHost {
-  const clock = new NodeClock();
+  const clock = scoped(systemClock);
   const run = toBase64Url(randomBytes(runBytes));
   deps.identified?.({ host: deps.identity.id, run });
   const all = deps.logger === undefined ? features : withLogger(features, deps.logger);

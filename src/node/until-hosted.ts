@@ -1,5 +1,5 @@
 /** The wait of `createGroup` in Node for the group's server. A script may exit as soon as that call has resolved. */
-import { after, type Clock } from '../clock.ts';
+import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import { type CallOptions, unlessAborted } from '../group/calls.ts';
 import type { AnyGroup } from '../host/feature.ts';
@@ -33,7 +33,7 @@ export async function untilHosted(
         new RaftError('TIMEOUT', `no group was created: the server did not host it in ${timeoutMs} ms: ${reason}`),
       );
     };
-    cleanups.push(group.on('status', check), after(clock, Math.min(timeoutMs, maxTimerMs), expire));
+    cleanups.push(group.on('status', check), clock.after(Math.min(timeoutMs, maxTimerMs), expire));
     check();
   });
   try {

@@ -4,9 +4,17 @@ import { VirtualClock } from '../world/virtual-clock.ts';
 export class CountingClock extends VirtualClock {
   readonly #running = new Set<object>();
 
-  /** The number of timers that were started with `every` and have not been cancelled. */
+  /** The number of timers that may still fire. */
   get timers(): number {
     return this.#running.size;
+  }
+
+  override after(milliseconds: number, callback: () => void): () => void {
+    const cancel = this.every(milliseconds, () => {
+      cancel();
+      callback();
+    });
+    return cancel;
   }
 
   override every(milliseconds: number, callback: () => void): () => void {

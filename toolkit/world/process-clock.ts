@@ -35,7 +35,7 @@ export class ProcessClock extends EventLoop implements Clock {
     this.#rate = rate;
   }
 
-  /** Throttles repeating timers to fire at most once per `milliseconds`, as in a hidden tab. 0 removes the throttle. */
+  /** Throttles timers to fire at most once per `milliseconds`, as in a hidden tab. 0 removes the throttle. */
   clampTimers(milliseconds: number): void {
     this.#timerClamp = milliseconds;
     for (const arm of this.#timers) arm();
@@ -56,7 +56,15 @@ export class ProcessClock extends EventLoop implements Clock {
     this.#resolution = milliseconds;
   }
 
+  after(milliseconds: number, callback: () => void): () => void {
+    return this.#startTimer('once', milliseconds, callback);
+  }
+
   every(milliseconds: number, callback: () => void): () => void {
+    return this.#startTimer('repeating', milliseconds, callback);
+  }
+
+  #startTimer(kind: 'once' | 'repeating', milliseconds: number, callback: () => void): () => void {
     let armed = 0;
     const arm = (): void => {
       const own = ++armed;
@@ -65,7 +73,8 @@ export class ProcessClock extends EventLoop implements Clock {
         if (own !== armed) return;
         this.run(() => {
           if (own !== armed) return;
-          arm();
+          if (kind === 'repeating') arm();
+          else this.#timers.delete(arm);
           callback();
         });
       });
@@ -78,20 +87,11 @@ export class ProcessClock extends EventLoop implements Clock {
     };
   }
 
-  /** Schedules `callback` after `milliseconds`, and returns a function that cancels it. */
-  after(milliseconds: number, callback: () => void): () => void {
-    let isOn = true;
-    this.queue.after(milliseconds, () => {
-      this.run(() => {
-        if (isOn) callback();
-      });
-    });
-    return () => {
-      isOn = false;
-    };
+  random(): number {
+    return 0.5;
   }
 
   later(callback: () => void): void {
-    this.after(0, callback);
+    this.queue.after(0, () => this.run(callback));
   }
 }

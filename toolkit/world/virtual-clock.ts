@@ -2,11 +2,10 @@
  * A clock that a test advances manually, for a process that is always awake. Events run in time order, without real
  * delays.
  */
-import type { Timers } from '../../src/transport/timers.ts';
 import { EventQueue } from './event-queue.ts';
 import { ProcessClock } from './process-clock.ts';
 
-export class VirtualClock extends ProcessClock implements Timers {
+export class VirtualClock extends ProcessClock {
   constructor(queue: EventQueue = new EventQueue()) {
     super(queue);
     this.setResolution(0);
@@ -33,10 +32,6 @@ export class VirtualClock extends ProcessClock implements Timers {
   /** Advances time without running events, as if every computer were asleep. Events that became due run afterwards. */
   sleep(milliseconds: number): void {
     this.queue.skipTo(this.queue.now + milliseconds);
-  }
-
-  random(): number {
-    return 0.5;
   }
 
   until(holds: () => boolean, what: string, limit = 60_000): void {

@@ -8,7 +8,7 @@
  *   least two, show that no owner has acted for 30 days (P7). One wrong clock can delay a takeover, but cannot permit
  *   one.
  */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import { hostOf, type InviteId, type PersonId } from '../../ids.ts';
 import type { MissedTime } from './command-gate.ts';
@@ -29,7 +29,7 @@ const takeOverMs = 30 * dayMs + minuteMs;
 const saveAfterMs = 2000;
 
 export interface CalendarInit {
-  readonly clock: Pick<Clock, 'now' | 'wallTime' | 'every'>;
+  readonly clock: Pick<Clock, 'now' | 'wallTime' | 'after'>;
   readonly isServer: boolean;
   readonly member: () => Pick<Member<unknown, never, unknown>, 'role' | 'time' | 'lastCommandAt' | 'clocks'>;
   /** Returns the access-control table of `member()`. */
@@ -162,7 +162,7 @@ export class Calendar implements MissedTime {
   #saveIfDue(): void {
     const { clock } = this.#init;
     const waitMs = Math.round(Math.min(...this.#saveAt.values()) - clock.now());
-    if (waitMs > 0) this.#cancelSave = after(clock, waitMs, () => this.#saveIfDue());
+    if (waitMs > 0) this.#cancelSave = clock.after(waitMs, () => this.#saveIfDue());
     else this.#save();
   }
 

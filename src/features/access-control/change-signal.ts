@@ -2,16 +2,16 @@
  * Lets asynchronous code wait for a condition without polling. The owner calls `notify` after each change of anything
  * that a condition reads, and `close` to end all waits.
  */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 
 export class ChangeSignal {
-  readonly #clock: Pick<Clock, 'every'>;
+  readonly #clock: Pick<Clock, 'after'>;
   /** Wakes each pending wait. */
   readonly #waits = new Set<() => void>();
   #version = 0;
   #isClosed = false;
 
-  constructor(clock: Pick<Clock, 'every'>) {
+  constructor(clock: Pick<Clock, 'after'>) {
     this.#clock = clock;
   }
 
@@ -48,7 +48,7 @@ export class ChangeSignal {
       wait.isTimedOut = true;
       wake();
     };
-    const cancel = timeoutMs === undefined ? null : after(this.#clock, timeoutMs, timeOut);
+    const cancel = timeoutMs === undefined ? null : this.#clock.after(timeoutMs, timeOut);
     this.#waits.add(wake);
     try {
       while (!this.#isClosed && !wait.isTimedOut) {

@@ -3,7 +3,7 @@
  * permissions when applying it. Used only if the machine defines `may`.
  */
 import { callOptions, validator, type Validator, text, integerInRange } from '../../arguments.ts';
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import { isPerson, isRole, type Operation, peopleLimits } from './operations.ts';
@@ -76,7 +76,7 @@ interface GroupPeopleInit extends PeopleHost {
   /** Returns the group's time, or null before the first command. */
   readonly time: () => number | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
-  readonly clock: Pick<Clock, 'every' | 'now' | 'wallTime'>;
+  readonly clock: Pick<Clock, 'after' | 'now' | 'wallTime'>;
   /** Returns this tab's presence value. */
   readonly presenceValue: () => unknown;
 }
@@ -140,7 +140,7 @@ export class GroupPeople {
     const { clock, presenceValue } = this.#init;
     if (this.#isNaming || !this.#isNameNew(nameIn(presenceValue()))) return;
     this.#isNaming = true;
-    after(clock, nameDebounceMs, () => {
+    clock.after(nameDebounceMs, () => {
       this.#isNaming = false;
       const name = nameIn(presenceValue());
       if (!this.#isNameNew(name)) return;

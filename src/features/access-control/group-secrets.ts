@@ -4,7 +4,7 @@
  * (P11). Members send each other the current and earlier secrets, so that a member that was offline can authenticate
  * peers by the last secret it knows (P13).
  */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { type GroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
 import { nameOf, newGroupSecret, privateTopicOf, proofOf } from './group-secret.ts';
 import { type HostId, hostOf, type RandomBytes } from '../../ids.ts';
@@ -15,7 +15,7 @@ import type { AdmissionGateInit } from './admission-gate.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 
 export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'table' | 'act'> {
-  readonly clock: Pick<Clock, 'every'>;
+  readonly clock: Pick<Clock, 'after'>;
   readonly random: RandomBytes;
   /** Returns the group's current links. */
   readonly linked: () => Iterable<AdmittedLink>;
@@ -106,7 +106,7 @@ export class GroupSecrets {
   /** Starts the timeout for a missing secret. It needs a timer, because an idle member never calls `reconcile`. */
   #startWait(): void {
     if (this.#wait !== null || this.#isClosed) return;
-    const cancel = after(this.#init.clock, missingSecretTimeoutMs, () => {
+    const cancel = this.#init.clock.after(missingSecretTimeoutMs, () => {
       this.#wait = { hasTimedOut: true, cancel };
       this.reconcile();
     });

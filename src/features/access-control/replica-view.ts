@@ -28,7 +28,7 @@ export class ReplicaView {
   readonly changes: ChangeSignal;
   readonly #replicas: () => Replicas;
 
-  constructor(device: HostId, replicas: () => Replicas, clock: Pick<Clock, 'every'>) {
+  constructor(device: HostId, replicas: () => Replicas, clock: Pick<Clock, 'after'>) {
     this.device = device;
     this.changes = new ChangeSignal(clock);
     this.#replicas = replicas;

@@ -4,7 +4,7 @@
  * connect and after each change. Every tab advertises, not only the primary: otherwise the room would be empty during a
  * failover, and a visitor could create a second group.
  */
-import { after, pause } from '../../clock.ts';
+import { pause } from '../../clock.ts';
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
@@ -105,7 +105,7 @@ export class GroupRooms implements GroupFeature {
     const { platform, replicas } = this.#context;
     this.#change(rooms).catch(() => {
       this.#cancelRetry();
-      this.#cancelRetry = after(platform.clock, retryMs, () => {
+      this.#cancelRetry = platform.clock.after(retryMs, () => {
         if (!replicas.isStopped()) this.#changeWithRetry([]);
       });
     });

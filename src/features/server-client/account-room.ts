@@ -2,7 +2,7 @@
  * `openRoom` at a server's named address: joins the backend's group as the user's account, and otherwise continues with
  * an ordinary room.
  */
-import { after, pause } from '../../clock.ts';
+import { type Clock, pause } from '../../clock.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { aborted, unlessAborted } from '../../group/calls.ts';
@@ -25,7 +25,7 @@ const storedTimeoutMs = 5000;
 const timeoutMs = 20_000;
 const lockRetryMs = 100;
 
-const newBackoff = (): Backoff => new Backoff(500, 30_000, () => Math.random());
+const newBackoff = (clock: Clock): Backoff => new Backoff(500, 30_000, () => clock.random());
 
 /** The open groups whose account is checked at each reconnect. */
 const watched = new WeakSet<AnyGroup>();
@@ -146,11 +146,11 @@ class AccountRoom {
     searching.then(stop, stop);
     signal.addEventListener('abort', stop);
     const waitingCreation = (): (() => void) | null => allowCreation;
-    const backoff = newBackoff();
+    const backoff = newBackoff(target.clock);
     for (let isDue = false; !done.signal.aborted;) {
       if (!isDue) {
         let stopTimer = (): void => undefined;
-        const due = new Promise<void>((resolve) => (stopTimer = after(target.clock, backoff.next(), (wake = resolve))));
+        const due = new Promise<void>((resolve) => (stopTimer = target.clock.after(backoff.next(), (wake = resolve))));
         await unlessAborted(done.signal, due).catch(() => undefined);
         stopTimer();
       }
@@ -221,7 +221,7 @@ class AccountRoom {
     /** Ends the check of the current connection; null while there is no connection. */
     let connection: AbortController | null = null;
     const check = async (signal: AbortSignal): Promise<void> => {
-      const backoff = newBackoff();
+      const backoff = newBackoff(target.clock);
       while (!signal.aborted) {
         const outcome = await requestJoin(
           target,

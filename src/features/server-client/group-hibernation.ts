@@ -2,7 +2,6 @@
  * One group's side of hibernation in a page: tells whether the group is idle, wakes the server when the group needs it,
  * and reports the group as available for as long as that can be expected to work.
  */
-import { after } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import { hasQuorum } from '../../group/replica.ts';
 import type { GroupStatus, StatusOverride } from '../../group/status.ts';
@@ -98,7 +97,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
 
   serverWakes(): void {
     if (this.#state.kind !== 'hibernating') return;
-    const stopTimer = after(this.#context.platform.clock, wakeTimeoutMs, () => this.#end());
+    const stopTimer = this.#context.platform.clock.after(wakeTimeoutMs, () => this.#end());
     this.#state = { kind: 'waking', before: this.#state.before, stopTimer };
   }
 

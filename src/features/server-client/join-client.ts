@@ -1,5 +1,5 @@
 /** Sends a page's `POST /g/NAME/join`, and classifies the response. Used by `account-room.ts`. */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { RaftError, type RaftErrorCode } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { otherUserError } from '../../host/named-room.ts';
@@ -67,7 +67,7 @@ export async function requestJoin(
       open,
     );
   };
-  const stopTimer = after(clock, timeoutMs, abort);
+  const stopTimer = clock.after(timeoutMs, abort);
   signal.addEventListener('abort', abort);
   if (signal.aborted) abort();
   try {

@@ -1,5 +1,5 @@
 /** Repeats a page's request over a WebSocket if a Content Security Policy has blocked it. Used by `postToServer`. */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { fitsSubprotocol, withQueryToken } from '../../transport/signaling/access-token.ts';
 import { decodeResponse, protocolsFor, requestProtocol } from './socket-request.ts';
 
@@ -10,7 +10,7 @@ export interface BlockableRequest {
   readonly url: URL;
   readonly body: Uint8Array;
   readonly token: string | undefined;
-  readonly clock: Pick<Clock, 'every'>;
+  readonly clock: Pick<Clock, 'after'>;
   readonly signal: AbortSignal;
 }
 
@@ -35,7 +35,7 @@ export async function unlessBlocked(request: BlockableRequest, post: () => Promi
     return await post();
   } catch (error) {
     if (signal.aborted) throw error;
-    after(clock, violationMs, () => report(false));
+    clock.after(violationMs, () => report(false));
     if (!(await blocked)) throw error;
     return await postOverSocket(request);
   } finally {

@@ -2,7 +2,6 @@
  * Keeps a group registered with the `flotilla serve` server in its address, and reports the result in
  * `status().server`.
  */
-import { after } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -71,8 +70,7 @@ export class ServerHosting implements GroupFeature {
     // A server that still hosts the group links to this page. After a failover, the requests of all pages would
     // compete with those links for the server's processor.
     this.#stopRechecking();
-    this.#stopRechecking = after(
-      platform.clock,
+    this.#stopRechecking = platform.clock.after(
       recheckMs,
       () => void this.#register(!this.#isLedByServer).catch(() => undefined),
     );

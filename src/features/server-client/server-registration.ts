@@ -36,11 +36,11 @@ export function registerWithServer(
   signaling: string,
   key: string,
   invite: string,
-  clock: Pick<Clock, 'every'>,
+  clock: Pick<Clock, 'after' | 'random'>,
   changed: (status: ServerStatus) => void,
   options: TokenOptions = {},
 ): () => void {
-  const backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
+  const backoff = new Backoff(firstRetryMs, longestRetryMs, () => clock.random());
   let timeoutMs = firstTimeoutMs;
   let isCancelled = false;
   let request = new AbortController();
@@ -53,7 +53,7 @@ export function registerWithServer(
   };
   const attempt = async (): Promise<void> => {
     request = new AbortController();
-    stopTimer = clock.every(timeoutMs, () => request.abort());
+    stopTimer = clock.after(timeoutMs, () => request.abort());
     const problem = await post(request).catch((error: unknown) => {
       if (error instanceof TokenFailure) return 'this page could not get an access token';
       if (error instanceof PolicyFailure) return "this site's Content Security Policy (connect-src) blocks the request";
@@ -64,10 +64,7 @@ export function registerWithServer(
     changed({ isKept: problem === null, problem: problem && `the server is not saving this group: ${problem}` });
     if (problem === null) return;
     if (request.signal.aborted) timeoutMs = Math.min(longestTimeoutMs, 2 * timeoutMs);
-    stopTimer = clock.every(backoff.next(), () => {
-      stopTimer();
-      void attempt();
-    });
+    stopTimer = clock.after(backoff.next(), () => void attempt());
   };
   void attempt();
   return () => {

@@ -1,5 +1,5 @@
 /** Sends a page's HTTP requests to its server, with the application's token and cookies. */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { askToken, tokenFor, withQueryToken } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
 import { unlessBlocked } from './policy-fallback.ts';
@@ -12,7 +12,7 @@ export interface ServerRequest {
   readonly body: Uint8Array<ArrayBuffer>;
   /** The options of the call that has opened the group. Its token is sent only if it names this server. */
   readonly options: TokenOptions;
-  readonly clock: Pick<Clock, 'every'>;
+  readonly clock: Pick<Clock, 'after'>;
   readonly signal: AbortSignal;
 }
 
@@ -24,7 +24,7 @@ export async function postToServer(request: ServerRequest): Promise<Response> {
   const { signaling, route, body, options, clock, signal } = request;
   const source = tokenFor(options, signaling);
   const startTimer = (ms: number, callback: () => void): (() => void) => {
-    const stop = after(clock, ms, callback);
+    const stop = clock.after(ms, callback);
     signal.addEventListener('abort', stop);
     return stop;
   };

@@ -1,5 +1,5 @@
 /** Warnings about requests and connections. No event resolves one, so it is resolved when it has not recurred. */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import type { Advise } from '../hosting/server-settings.ts';
 
 /** A warning is logged as resolved after this long without another one about its subject. */
@@ -21,7 +21,7 @@ export class ExpiringWarnings {
     this.#advise(subject, problem);
     this.#timers.get(subject)?.();
     const settle = (): void => this.#advise(subject, null);
-    this.#timers.set(subject, after(this.#clock, settledMs, settle));
+    this.#timers.set(subject, this.#clock.after(settledMs, settle));
   };
 
   /** Stops the timers, and ignores further warnings. */

@@ -2,7 +2,7 @@
  * Implements `FlotillaServer.open`. It reaches the owner of a name only through calls with plain data and through a
  * socket, so the owner may be this process, another one, or a simulated one.
  */
-import { after, type Clock, pause } from '../../clock.ts';
+import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { aborted, throwIfAborted, unlessAborted } from '../../group/calls.ts';
 import type { Group } from '../../group/group.ts';
@@ -117,7 +117,7 @@ export class Backend {
     const cancel = new AbortController();
     let shared: SharedReplica | null = null;
     const onAbort = (): void => cancel.abort(signal && aborted(signal, outcome));
-    const stopTimer = after(this.#init.clock, Math.min(timeoutMs, maxTimerMs), () => {
+    const stopTimer = this.#init.clock.after(Math.min(timeoutMs, maxTimerMs), () => {
       const why = (shared?.replica === null ? this.#outages.get(shared.closed) : null) ?? whyWaiting(shared);
       const message = `the group of the name "${name}" did not open in ${timeoutMs} ms: ${why}`;
       cancel.abort(new RaftError('TIMEOUT', message, { outcome }));

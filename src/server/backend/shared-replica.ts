@@ -1,5 +1,5 @@
 /** A backend's replica together with its users. It stays open for a while after the last one, for the next request. */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { BackendReplica } from './backend-replica.ts';
 
@@ -55,7 +55,7 @@ export class SharedReplica {
     return () => {
       if (--this.#users > 0 || this.closed.aborted) return;
       if (lingerMs === 0 || this.#isRetired) this.close();
-      else this.#stopLingering = after(clock, lingerMs, () => this.close());
+      else this.#stopLingering = clock.after(lingerMs, () => this.close());
     };
   }
 

@@ -3,7 +3,7 @@
  * name. While a name changes hands, requests wait. The clock and the transport are injected, so the same code runs in
  * Node and in the simulation. On a store that is not shared, everything goes straight to the registry.
  */
-import { after, type Clock, pause } from '../../clock.ts';
+import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { type Advise, messageOf } from '../hosting/server-settings.ts';
@@ -98,7 +98,7 @@ export class OwnerRouter implements OwnerCaller {
   async deliver<Value>(name: string, delivery: Delivery<Value>): Promise<Value> {
     const { clock } = this.#init;
     const deadline = new AbortController();
-    const stopTimer = after(clock, waitMs, () => deadline.abort(new Error('it does not respond')));
+    const stopTimer = clock.after(waitMs, () => deadline.abort(new Error('it does not respond')));
     let outcome: RaftError['outcome'] = 'not-done';
     let last = null as Located<FailedAttempt> | null;
     try {
@@ -126,7 +126,7 @@ export class OwnerRouter implements OwnerCaller {
   /** Makes one attempt at the other process that owns a name, if there is one. Claims nothing. */
   async forward<Value>(name: string, remote: Delivery<Value>['remote']): Promise<Attempt<Value>> {
     const deadline = new AbortController();
-    const stopTimer = after(this.#init.clock, waitMs, () => deadline.abort());
+    const stopTimer = this.#init.clock.after(waitMs, () => deadline.abort());
     try {
       this.#checkServing('not-done');
       const lookup = Promise.resolve(this.#owners.get(name) ?? this.#cluster?.ownerOf(name) ?? null);

@@ -1,6 +1,6 @@
 /** The Durable Object of one name. It passes the runtime's events to its server and its sockets. */
 import { invalid } from '../../arguments.ts';
-import { NodeClock } from '../../node/node-host.ts';
+import { systemClock } from '../../system-clock.ts';
 import { encodeError } from '../cluster/peer-messages.ts';
 import { Hibernation } from '../names/hibernation/hibernation.ts';
 import type { NamedServer } from '../names/named-server.ts';
@@ -23,7 +23,7 @@ export class NameObject implements EdgeObject {
   readonly #config: EdgeConfig;
   readonly #context: ObjectContext;
   readonly #env: unknown;
-  readonly #clock = new NodeClock();
+  readonly #clock = systemClock;
   readonly #sockets: ObjectSockets;
   readonly #hibernation: Hibernation<WebSocket>;
   readonly #alarmMs: number;

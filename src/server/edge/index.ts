@@ -1,6 +1,6 @@
 /** `flotilla/edge`: connects pages and hosts their groups in a Cloudflare Worker, with a Durable Object per name. */
 import { validator } from '../../arguments.ts';
-import { NodeClock } from '../../node/node-host.ts';
+import { systemClock } from '../../system-clock.ts';
 import { WorkerBackend } from './edge-backend.ts';
 import { configOf, urlOf } from './edge-config.ts';
 import type { EdgeOptions, EdgeServer } from './edge-server.ts';
@@ -38,7 +38,7 @@ export function edgeServer<Env = unknown>(options: EdgeOptions<Env> = {}): EdgeS
       validateEnv(env, 'env');
       const url = urlOf(config, validateRequest(request, 'request'));
       const { binding } = config;
-      return WorkerBackend.current ?? new WorkerBackend({ env, binding, clock: new NodeClock(), url: () => url });
+      return WorkerBackend.current ?? new WorkerBackend({ env, binding, clock: systemClock, url: () => url });
     },
   };
 }

@@ -2,7 +2,7 @@
 import { networkOf, unauthorized } from '../../../signaling-server/admission.ts';
 import { RaftError } from '../../errors.ts';
 import { encodeResponse, requestIn, requestProtocol } from '../../features/server-client/socket-request.ts';
-import { NodeClock } from '../../node/node-host.ts';
+import { systemClock } from '../../system-clock.ts';
 import type { Advise } from '../hosting/server-settings.ts';
 import { pathOfName, routeOf } from '../names/names.ts';
 import { type PageHandshake, PageRouter } from '../names/page-router.ts';
@@ -36,7 +36,7 @@ const notFound = (): Response => plain(404, 'a name has an address such as /g/bo
 
 export class WorkerRouter {
   readonly #config: EdgeConfig;
-  readonly #clock = new NodeClock();
+  readonly #clock = systemClock;
   readonly #advise: Advise;
   /** The access check for each `env`. It outlives a request, because it limits the rate of its warnings. */
   readonly #access = new WeakMap<object, VisitorAccess>();

@@ -2,7 +2,6 @@
  * Claims a name when it is first used, and releases it when it is idle. The clock and the store are injected, so the
  * same code runs in Node, at the edge and in the simulation.
  */
-import { after } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { makeServerKey, type ServerKey } from '../../features/server-client/server-public-key.ts';
 import { LoadLimit } from '../hosting/load-limit.ts';
@@ -270,7 +269,7 @@ export class NameRegistry implements OwnerCaller {
   /** Resolves when `done` has settled, or after `releaseMs`. */
   #briefly(done: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
-      const stopTimer = after(this.#init.clock, releaseMs, resolve);
+      const stopTimer = this.#init.clock.after(releaseMs, resolve);
       void done.then(stopTimer).then(resolve);
     });
   }

@@ -1,6 +1,6 @@
 /** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
 import { setMaxListeners } from 'node:events';
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { Logger } from '../../host/logger.ts';
@@ -225,7 +225,7 @@ export class NamedServer {
     const unloaded = this.core.close();
     this.#closingCore = Promise.resolve(returned);
     await new Promise<void>((resolve) => {
-      const stopTimer = after(this.#clock, this.#claim.lost.aborted ? 0 : abandonMs, resolve);
+      const stopTimer = this.#clock.after(this.#claim.lost.aborted ? 0 : abandonMs, resolve);
       void Promise.allSettled([unloaded]).then(stopTimer).then(resolve);
     });
     this.core.deps.host.close();

@@ -2,7 +2,7 @@
  * Runs the application's `onOpen` for one name, while the name is in use and has a group. A run that throws is repeated
  * with backoff. The store records the names that are in use, so that their work resumes after a restart.
  */
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { type Advise, messageOf } from '../hosting/server-settings.ts';
 import { Backoff } from '../../transport/timers.ts';
@@ -30,7 +30,7 @@ const graceMs = 2000;
 
 export class OpenHook {
   readonly #init: OpenHookInit;
-  readonly #backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
+  readonly #backoff = new Backoff(firstRetryMs, longestRetryMs, () => this.#init.clock.random());
   #state: HookState = { kind: 'stopped' };
   #use: 'idle' | 'active' | 'closed' = 'idle';
   /** Settles when the last run has returned. */
@@ -85,7 +85,7 @@ export class OpenHook {
         if (isCurrent()) this.#failed(error);
       }
     };
-    this.#enter({ kind: 'running', run, stopTimer: after(this.#init.clock, healthyMs, () => this.#recovered()) });
+    this.#enter({ kind: 'running', run, stopTimer: this.#init.clock.after(healthyMs, () => this.#recovered()) });
     this.#returned = execute(this.#untilReturned());
   }
 
@@ -95,7 +95,7 @@ export class OpenHook {
       this.#enter({ kind: 'stopped' });
       this.reconcile();
     };
-    this.#enter({ kind: 'backing-off', stopTimer: after(clock, this.#backoff.next(), retry) });
+    this.#enter({ kind: 'backing-off', stopTimer: clock.after(this.#backoff.next(), retry) });
     // A run is expected to fail when its group is deleted.
     if (!hasGroup()) return;
     this.isFailing = true;
@@ -110,7 +110,7 @@ export class OpenHook {
 
   #untilReturned(): Promise<void> {
     return new Promise((resolve) => {
-      const stopTimer = after(this.#init.clock, graceMs, resolve);
+      const stopTimer = this.#init.clock.after(graceMs, resolve);
       void this.#returned.then(stopTimer).then(resolve);
     });
   }

@@ -3,7 +3,7 @@ import { createHash, createHmac } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { originCheck } from '../../../signaling-server/admission.ts';
 import { bearerToken } from '../../../signaling-server/operations/tokens.ts';
-import { after, type Clock } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { type Account, readAccount } from './account.ts';
 import { isSameOrigin, removeAmbientCredentials } from './ambient-credentials.ts';
 
@@ -32,7 +32,7 @@ export interface Visitor {
 }
 
 export interface VisitorAccessInit {
-  readonly clock: Pick<Clock, 'every' | 'now'>;
+  readonly clock: Pick<Clock, 'after' | 'now'>;
   readonly authorize: Authorize | undefined;
   /** The origins whose pages may connect; null allows all. */
   readonly allowedOrigins: readonly string[] | null;
@@ -77,7 +77,7 @@ export class VisitorAccess {
     const { authorize, clock, withHeaders } = this.#init;
     if (authorize === undefined) return { owner: null };
     let stopTimer = (): void => undefined;
-    const timedOut = new Promise((resolve) => (stopTimer = after(clock, authorizeMs, () => resolve(timeout))));
+    const timedOut = new Promise((resolve) => (stopTimer = clock.after(authorizeMs, () => resolve(timeout))));
     let visitor: Visitor | null = null;
     let secrets: readonly string[] = [];
     let foreignOrigin: string | null = null;

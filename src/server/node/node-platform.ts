@@ -1,10 +1,10 @@
 /** What a server needs from Node. The simulation and the edge runtime provide their own. */
 import type { Clock } from '../../clock.ts';
-import { NodeClock } from '../../node/node-host.ts';
+import { systemClock } from '../../system-clock.ts';
 import { diskFiles } from './disk-files.ts';
 import type { ServerFiles } from '../hosting/backup/server-files.ts';
 
 export const nodePlatform = (): { readonly clock: Clock; readonly files: ServerFiles } => ({
-  clock: new NodeClock(),
+  clock: systemClock,
   files: diskFiles,
 });

@@ -1,6 +1,6 @@
 /** Invites, takeovers and the group's time, with wall clocks that are wrong and groups that are closed for long. */
 import { describe, expect, test } from 'vitest';
-import type { Clock } from '../../../src/clock.ts';
+import { type Clock, scoped } from '../../../src/clock.ts';
 import type { Host, HostDeps } from '../../../src/host/host.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { Browsers, stopReasonOf, isRunning, type Sayings } from './people.ts';
@@ -14,14 +14,7 @@ class SkewedBrowsers extends Browsers {
   readonly offsets: number[] = [];
 
   override browser(number: number, more: Partial<HostDeps> = {}): Promise<Host> {
-    const { clock: shared } = this;
-    const clock: Clock = {
-      now: () => shared.now(),
-      wallTime: () => this.dateAt(number),
-      every: (milliseconds, callback) => shared.every(milliseconds, callback),
-      defer: (callback) => shared.defer(callback),
-      later: (callback) => shared.later(callback),
-    };
+    const clock: Clock = { ...scoped(this.clock), wallTime: () => this.dateAt(number) };
     return super.browser(number, { clock, ...more });
   }
 

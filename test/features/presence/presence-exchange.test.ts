@@ -194,6 +194,8 @@ describe('the rate of updates', () => {
       clock: {
         now: () => now,
         wallTime: () => now,
+        after: () => expect.fail('presence needs only its repeating timer'),
+        random: () => 0.5,
         every: (_, callback) => {
           calls.push(callback);
           return () => undefined;

@@ -16,7 +16,7 @@ function blockedRequest(url: string, violation: object, token?: string): Promise
   vi.stubGlobal('addEventListener', page.addEventListener.bind(page));
   vi.stubGlobal('WebSocket', WebSocket);
   onTestFinished(() => void vi.unstubAllGlobals());
-  const clock = { every: (_: number, callback: () => void) => (setImmediate(callback), () => undefined) };
+  const clock = { after: (_: number, callback: () => void) => (setImmediate(callback), () => undefined) };
   const request = { url: new URL(url), body: new Uint8Array(100), token, clock, signal: new AbortController().signal };
   return unlessBlocked(request, () => {
     const fields = { disposition: 'enforce', blockedURI: url, ...violation };

@@ -36,6 +36,18 @@ export class ManualClock implements Clock {
     return this.date;
   }
 
+  random(): number {
+    return 0.5;
+  }
+
+  after(milliseconds: number, callback: () => void): () => void {
+    const stop = this.every(milliseconds, () => {
+      stop();
+      callback();
+    });
+    return stop;
+  }
+
   every(milliseconds: number, callback: () => void): () => void {
     const timer = { milliseconds, callback };
     this.#timers.add(timer);

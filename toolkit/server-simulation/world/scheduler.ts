@@ -127,6 +127,11 @@ export class SimProcess implements Clock {
     return () => cancel();
   }
 
+  /** `globals.ts` draws this from the run's seed. */
+  random(): number {
+    return Math.random();
+  }
+
   defer(callback: () => void): void {
     void Promise.resolve().then(callback);
   }

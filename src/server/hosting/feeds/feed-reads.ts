@@ -2,7 +2,6 @@
  * Serves the committed log to the consumers of change feeds (`server/feed/`). Each request carries the consumer's whole
  * progress, so any request can be repeated, also at the next owner of the name.
  */
-import { after } from '../../../clock.ts';
 import type { Entry, Snapshot } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
@@ -168,13 +167,13 @@ export class FeedReads {
     const ended = new AbortController();
     const wait = { group, end: () => ended.abort() };
     const done = new Promise((resolve) => ended.signal.addEventListener('abort', resolve));
-    const stopTimer = after(clock, isFollowing || this.#isAtUnloadedHead(request) ? waitMs : retryMs, wait.end);
+    const stopTimer = clock.after(isFollowing || this.#isAtUnloadedHead(request) ? waitMs : retryMs, wait.end);
     this.#waits.add(wait);
     if (isFollowing) {
       hosted?.group.waitFor(applied.index + 1, { signal: ended.signal, timeoutMs: 2 * waitMs }).then(wait.end, () => {
         if (ended.signal.aborted) return;
         if (!groups.isInUse(group)) this.#unloadedAt.set(group, log.head);
-        if (!this.#isAtUnloadedHead(request)) void after(clock, retryMs, wait.end);
+        if (!this.#isAtUnloadedHead(request)) void clock.after(retryMs, wait.end);
       });
     }
     await done;

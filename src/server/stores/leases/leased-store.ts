@@ -2,7 +2,7 @@
  * The `NameStore` of processes that share a database. A process owns a name until it releases it or its lease expires.
  * The clock, the tokens and the database are injected, so the same code runs on PostgreSQL and in a simulation.
  */
-import { after, type Clock } from '../../../clock.ts';
+import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { Advise } from '../../hosting/server-settings.ts';
@@ -259,7 +259,7 @@ export class LeasedStore implements NameStore {
     this.#retries.abort(new RaftError('CLOSED', 'the store is closed'));
     for (const level of [...this.#held]) level.lose({ kind: 'closed' });
     await new Promise<void>((resolve) => {
-      const stopTimer = after(clock, leaveMs, resolve);
+      const stopTimer = clock.after(leaveMs, resolve);
       const left = stopped.then(() => tables.leave(this.#process)).catch(() => undefined);
       void left.then(stopTimer).then(resolve);
     });

@@ -1,5 +1,5 @@
 /** Repeats the steps of `FencedTables` that get no answer, until their caller gives up. */
-import { after, type Clock, pause } from '../../../clock.ts';
+import { type Clock, pause } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import { Unanswered } from './fenced-tables.ts';
 
@@ -40,7 +40,7 @@ export class Retries {
       }
     };
     const timeOut = (): void => fail(new RaftError('STORAGE_FAILED', `the database does not respond: ${problem}`));
-    const stopTimer = timeoutMs === undefined ? null : after(this.#clock, timeoutMs, timeOut);
+    const stopTimer = timeoutMs === undefined ? null : this.#clock.after(timeoutMs, timeOut);
     return new Promise<Result>((resolve, reject) => {
       this.#pending.add((fail = reject));
       attempt(resolve).catch(reject);

@@ -1,7 +1,7 @@
 /** One connection to PostgreSQL, made with the settings of the application's pool. Used by `Connections`. */
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { after, type Clock } from '../../../clock.ts';
+import type { Clock } from '../../../clock.ts';
 import { messageOf } from '../../hosting/server-settings.ts';
 import { Unanswered } from '../leases/fenced-tables.ts';
 import type { PostgresPool } from './postgres-option.ts';
@@ -165,7 +165,7 @@ export class Connection {
   async end(): Promise<void> {
     if (this.#interrupt === null && this.#isConnected && !this.#isBroken) {
       await new Promise<void>((resolve) => {
-        const stopTimer = after(this.#clock, endMs, resolve);
+        const stopTimer = this.#clock.after(endMs, resolve);
         void Promise.allSettled([this.#client.end()]).then(stopTimer).then(resolve);
       });
     }

@@ -2,11 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { describe, test } from 'vitest';
 import { hasPostgres } from '../../../../scripts/shared/postgres.ts';
-import { NodeClock } from '../../../../src/node/node-host.ts';
 import { Unanswered } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
 import { openTables } from '../../../../src/server/stores/postgres/open-postgres.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
+import { systemClock } from '../../../../src/system-clock.ts';
 import { storageAcceptance } from '../../../../toolkit/testing/storage-acceptance.ts';
 import { faultyHarness } from '../../../storage/fixtures.ts';
 import { own, poolFor, usePostgres } from './fixture.ts';
@@ -19,7 +19,7 @@ describe.skipIf(!hasPostgres).each([
   ['the PostgreSQL store, when the answer to every third write is lost', true],
 ])('%s', (_, losesAnswers) => {
   const place = async () => {
-    const [clock, log] = [new NodeClock(), () => undefined];
+    const [clock, log] = [systemClock, () => undefined];
     const tables = await openTables(postgres(poolFor(cluster().url())), { clock, log });
     const write = tables.write.bind(tables);
     tables.write = async (...given) => {

@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { hasPostgres } from '../../../../scripts/shared/postgres.ts';
-import { NodeClock } from '../../../../src/node/node-host.ts';
 import type { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
 import { PostgresTables } from '../../../../src/server/stores/postgres/postgres-tables.ts';
+import { systemClock } from '../../../../src/system-clock.ts';
 import { group, record } from '../../../storage/fixtures.ts';
 import {
   checkFence,
@@ -15,7 +15,7 @@ import {
   own,
   poolFor,
   Relay,
-  SuspendableClock,
+  suspendableClock,
   usePostgres,
   writeNote,
 } from './fixture.ts';
@@ -26,7 +26,7 @@ const lost = { code: 'STORAGE_LOST' };
 
 /** Opens a store that does not beat, so that only its reads and writes can notice a loss, and another store. */
 async function twoProcesses() {
-  const [schema, clock, log] = [newSchema(), new SuspendableClock(), [] as string[]];
+  const [schema, clock, log] = [newSchema(), suspendableClock(), [] as string[]];
   const [first, second] = await Promise.all([
     openStore(cluster().url(), schema, { clock, log }),
     openStore(cluster().url(), schema),
@@ -90,7 +90,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     await silence(first, -60);
     expect(await second.claim('board', { isOwnerUnreachable: true })).toHaveProperty('process');
     expect(await second.cluster.ownerOf('board')).toEqual({ process: first.cluster.process, address: null });
-    const tables = new PostgresTables(postgres(poolFor(cluster().url()), { schema }), new NodeClock());
+    const tables = new PostgresTables(postgres(poolFor(cluster().url()), { schema }), systemClock);
     onTestFinished(() => tables.close());
     await silence(first, 1.1);
     const fence = { name: 'board', token: randomUUID() };
@@ -119,7 +119,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     const { schema, claim, sql } = await twoProcesses();
     const [{ token, writes } = {}] = await sql('SELECT token, writes FROM $names');
     await writeNote(claim, 'later');
-    const tables = new PostgresTables(postgres(poolFor(cluster().url()), { schema }), new NodeClock());
+    const tables = new PostgresTables(postgres(poolFor(cluster().url()), { schema }), systemClock);
     onTestFinished(() => tables.close());
     expect(await tables.write({ name: 'board', token: String(token) }, Number(writes), { operations: [] })).toBe(false);
   });

@@ -5,13 +5,13 @@ import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../../scripts/shared/postgres.ts';
 import type { Clock } from '../../../../src/clock.ts';
-import { NodeClock } from '../../../../src/node/node-host.ts';
 import { beatMs } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import type { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
 import type { Claim, NameStore } from '../../../../src/server/names/name-store.ts';
 import { openPostgres } from '../../../../src/server/stores/postgres/open-postgres.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
 import { describeEvent } from '../../../../src/server/names/problem-log.ts';
+import { systemClock } from '../../../../src/system-clock.ts';
 
 /** Runs a cluster for the tests of a file, and returns a function that returns it. */
 export function usePostgres(): () => TemporaryPostgres {
@@ -44,7 +44,7 @@ export interface StoreSetup {
 export async function openStore(
   database: string | pg.Pool,
   schema: string,
-  { clock = new NodeClock(), address, log = [] }: StoreSetup = {},
+  { clock = systemClock, address, log = [] }: StoreSetup = {},
 ): Promise<LeasedStore> {
   const option = postgres(typeof database === 'string' ? poolFor(database) : database, { schema, address });
   const store = await openPostgres(option, { clock, log: (event) => log.push(describeEvent(event)) });
@@ -77,17 +77,21 @@ export const checkFence = ({ database }: Claim): Promise<unknown> =>
   database.connection.read(async (level) => level.check?.());
 
 /** Real time, in which a test can suspend the heartbeat and skip ahead. */
-export class SuspendableClock extends NodeClock {
-  isBeating = true;
-  skippedMs = 0;
+export interface SuspendableClock extends Clock {
+  isBeating: boolean;
+  skippedMs: number;
+}
 
-  override now(): number {
-    return super.now() + this.skippedMs;
-  }
-
-  override every(milliseconds: number, callback: () => void): () => void {
-    return super.every(milliseconds, () => (this.isBeating || milliseconds !== beatMs ? callback() : undefined));
-  }
+export function suspendableClock(): SuspendableClock {
+  const clock: SuspendableClock = {
+    ...systemClock,
+    isBeating: true,
+    skippedMs: 0,
+    now: () => systemClock.now() + clock.skippedMs,
+    every: (milliseconds, callback) =>
+      systemClock.every(milliseconds, () => (clock.isBeating || milliseconds !== beatMs ? callback() : undefined)),
+  };
+  return clock;
 }
 
 /** A TCP relay in front of a cluster, which stands for the network. It is closed after the test. */

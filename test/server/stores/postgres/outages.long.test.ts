@@ -15,7 +15,7 @@ import {
   own,
   poolFor,
   Relay,
-  SuspendableClock,
+  suspendableClock,
   usePostgres,
   writeNote,
 } from './fixture.ts';
@@ -25,7 +25,7 @@ const hasPooler = spawnSync('pgbouncer', ['--version']).status === 0;
 
 describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   test('waits through a crash of the database, which renews the leases', async () => {
-    const [schema, pool, clock] = [newSchema(), poolFor(cluster().url()), new SuspendableClock()];
+    const [schema, pool, clock] = [newSchema(), poolFor(cluster().url()), suspendableClock()];
     // The pool has an idle connection, and no listener for its error.
     await pool.query('SELECT 1');
     const store = await openStore(pool, schema, { clock });
@@ -52,12 +52,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   });
 
   test('loses all claims after 10 s without a heartbeat, and reports a restore that happened meanwhile', async () => {
-    const [relay, schema, clock, log] = [
-      await Relay.open(cluster()),
-      newSchema(),
-      new SuspendableClock(),
-      [] as string[],
-    ];
+    const [relay, schema, clock, log] = [await Relay.open(cluster()), newSchema(), suspendableClock(), [] as string[]];
     const store = await openStore(relay.url, schema, { clock, log });
     const claim = await own(store, 'board');
     await claim.database.addGroup(record(group));
