@@ -8,10 +8,10 @@ import type { Credentials } from '../src/identity/derived-keys.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../src/identity/host-keys.ts';
 import type { NodeId } from '../src/ids.ts';
 import { nodeConnection } from '../src/node/node-connection.ts';
+import { systemClock } from '../src/system-clock.ts';
 import type { Lane } from '../src/transport/link.ts';
 import { Mesh } from '../src/transport/mesh/mesh.ts';
 import type { GroupMessage } from '../src/transport/messages.ts';
-import { plainTimers } from '../src/transport/timers.ts';
 import type { PeerLink, RefusalNotice } from '../src/transport/transport.ts';
 import type { LaneChannel } from '../src/transport/network/send-queue.ts';
 import type { Connect, Connection } from '../src/transport/network/connection.ts';
@@ -50,7 +50,7 @@ export async function intrude(init: IntruderInit): Promise<Intruder> {
   const mesh = new Mesh(() => undefined, {
     identity: signer,
     run: `intruder ${++runs} ${Math.random()}`,
-    timers: plainTimers,
+    clock: systemClock,
     openWebSocket: (url) => new NodeWebSocket(url) as unknown as WebSocket,
     connect: init.connect ?? honest,
     configuration: { iceServers: [] },

@@ -182,7 +182,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
       new DeferredConnector({
         host: identity.id,
         reach,
-        timers: clock,
+        clock,
         load: async () => {
           const { connectPage } = await import('./page-links.ts');
           return () =>
@@ -190,7 +190,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
               identity,
               owner,
               run: toBase64Url(randomBytes(runBytes)),
-              timers: clock,
+              clock,
               ...(tabLocks && { tabLocks }),
               connections,
               hasWebRtc: reach.others,

@@ -2,10 +2,10 @@
  * The entry point of the network chunk, which contains the signaling and link code. `browser-host.ts` imports it lazily
  * while the first group is opening.
  */
+import type { Clock } from '../clock.ts';
 import type { HostSigner } from '../identity/host-keys.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
-import type { Timers } from '../transport/timers.ts';
 import type { Connector, FrameListener } from '../transport/transport.ts';
 import { nativeConnection } from '../transport/webrtc/native-connection.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
@@ -21,7 +21,7 @@ export interface PageLinksInit {
   readonly owner: HostSigner;
   /** A random id for this instance of the host. */
   readonly run: string;
-  readonly timers: Timers;
+  readonly clock: Clock;
   /** The Web Locks used for links between tabs. If omitted, tabs of this browser connect like remote hosts. */
   readonly tabLocks?: LockManager;
   readonly connections: OpenConnections;

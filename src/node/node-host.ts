@@ -15,7 +15,6 @@ import { RecordDatabase } from '../storage/record-storage.ts';
 import { systemClock } from '../system-clock.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
-import { plainTimers } from '../transport/timers.ts';
 import { ProcessHost } from './process-host.ts';
 
 /** Callbacks for the lifecycle events of a Node host. */
@@ -83,7 +82,7 @@ function hostOf(
     features: deps.missingWebRtc === undefined ? all : serverGroupsOnly(all, deps.missingWebRtc),
     connector: (received) => {
       const createMesh = (given: MeshDeps): Mesh => new Mesh(received, given);
-      const meshDeps = { ...deps, run, timers: plainTimers };
+      const meshDeps = { ...deps, run, clock: systemClock };
       return deps.transport?.connector(meshDeps, createMesh) ?? createMesh(meshDeps);
     },
     fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),

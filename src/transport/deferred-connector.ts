@@ -4,15 +4,16 @@
  * loaded. If loading fails, their status shows `not-loaded` and the load is retried. Created by
  * `browser/browser-host.ts`.
  */
+import type { Clock } from '../clock.ts';
 import type { GroupId, HostId, NodeId } from '../ids.ts';
+import { Backoff } from '../retry.ts';
 import type { NetworkEvent } from './network-events.ts';
-import { Backoff, type Timers } from './timers.ts';
 import type { Connector, TransportDiagnosis, GroupEntry, GroupListener, Reach, SignalingState } from './transport.ts';
 
 export interface DeferredConnectorInit {
   readonly host: HostId;
   readonly reach: Reach;
-  readonly timers: Pick<Timers, 'after' | 'random'>;
+  readonly clock: Pick<Clock, 'after' | 'random'>;
   /** Loads the networking code, and resolves to a function that creates the real connector. */
   readonly load: () => Promise<() => Connector>;
 }
@@ -45,7 +46,7 @@ export class DeferredConnector implements Connector {
     this.host = init.host;
     this.reach = init.reach;
     this.#init = init;
-    this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => init.timers.random());
+    this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => init.clock.random());
     this.#load();
   }
 
@@ -62,7 +63,7 @@ export class DeferredConnector implements Connector {
         if (this.#isClosed) return;
         this.#state = 'not-loaded';
         for (const { listener } of this.#joined) listener.signalingChanged(this.#state);
-        this.#stopRetry = this.#init.timers.after(this.#backoff.next(), () => this.#load());
+        this.#stopRetry = this.#init.clock.after(this.#backoff.next(), () => this.#load());
       },
     );
   }

@@ -2,8 +2,8 @@
  * The platform's hints that a host's connections may have died, and their rate limit. `browser/page-network.ts` reports
  * them, and `Connector.recheck` acts on them.
  */
+import type { Clock } from '../clock.ts';
 import { RateLimit } from './rate-limit.ts';
-import type { Timers } from './timers.ts';
 
 /** `online`: the device has a new network. `offline`: it has none. `resumed`: the page was hidden or frozen. */
 export type NetworkEvent = 'online' | 'offline' | 'resumed';
@@ -27,17 +27,17 @@ const intervalMs = 2000;
  * Returns a function that passes an event to `act` at once. In a storm, it passes one event of each kind per
  * `intervalMs`, and never drops the last one.
  */
-export function limitEvents(timers: Timers, act: (event: NetworkEvent) => void): (event: NetworkEvent) => void {
+export function limitEvents(clock: Clock, act: (event: NetworkEvent) => void): (event: NetworkEvent) => void {
   const limits: Partial<Record<NetworkEvent, RateLimit>> = {};
   const delayed = new Set<NetworkEvent>();
   const report = (event: NetworkEvent): void => {
     if (delayed.has(event)) return;
-    if ((limits[event] ??= new RateLimit(burst, 1000 / intervalMs, timers.now())).take(timers.now())) {
+    if ((limits[event] ??= new RateLimit(burst, 1000 / intervalMs, clock.now())).take(clock.now())) {
       act(event);
       return;
     }
     delayed.add(event);
-    timers.after(intervalMs / 4, () => {
+    clock.after(intervalMs / 4, () => {
       delayed.delete(event);
       report(event);
     });

@@ -11,7 +11,7 @@ import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
 function lateLinks(tabs: Tabs, links: HostId) {
   let load = (): void => undefined;
   const loaded = new Promise<void>((resolve) => (load = resolve));
-  const timers = {
+  const clock = {
     random: () => 0,
     after: (milliseconds: number, callback: () => void) => {
       tabs.clock.after(milliseconds, callback);
@@ -23,7 +23,7 @@ function lateLinks(tabs: Tabs, links: HostId) {
       new DeferredConnector({
         host: links,
         reach: { tabs: true, others: true },
-        timers,
+        clock,
         load: async () => {
           await loaded;
           return () => tabs.network.connector(links)(received);

@@ -30,13 +30,13 @@ function enter(connector: Connector, incarnation = 'IIIIIIIIIII') {
 /** Creates a connector whose lazy load the test completes or fails, and another host that is already in the group. */
 function stage() {
   const mesh = new MemoryMesh();
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const loads: { readonly succeed: () => void; readonly fail: () => void }[] = [];
   let made = 0;
   const connector = new DeferredConnector({
     host: hostCalled('A'),
     reach: { tabs: true, others: true },
-    timers,
+    clock,
     load: () =>
       new Promise((resolve, reject) => {
         const make = (): Connector => {
@@ -51,7 +51,7 @@ function stage() {
   });
   const other = mesh.connector(hostCalled('B'))(() => undefined);
   const there = enter(other);
-  return { connector, timers, loads, there, made: () => made };
+  return { connector, clock, loads, there, made: () => made };
 }
 
 test('a group joined before the network chunk is loaded connects to its peers after the load', async () => {
@@ -74,7 +74,7 @@ test('a group joined before the network chunk is loaded connects to its peers af
 });
 
 test('a failed load of the network chunk is retried with backoff, and the status is `not-loaded` meanwhile', async () => {
-  const { connector, timers, loads } = stage();
+  const { connector, clock, loads } = stage();
   const here = enter(connector);
   for (const pauseMs of [500, 1000, 2000]) {
     loads.at(-1)?.fail();
@@ -82,9 +82,9 @@ test('a failed load of the network chunk is retried with backoff, and the status
     expect(here.states.at(-1)).toBe('not-loaded');
     expect(await connector.diagnose(group)).toMatchObject({ signaling: 'not-loaded' });
     const before = loads.length;
-    timers.pass(pauseMs / 4);
+    clock.pass(pauseMs / 4);
     expect(loads).toHaveLength(before);
-    timers.pass(pauseMs);
+    clock.pass(pauseMs);
     expect(loads).toHaveLength(before + 1);
   }
   const late = enter(connector);
@@ -115,6 +115,6 @@ test('leaving a group or closing the connector before the network chunk is loade
   failed.loads[0]?.fail();
   await turn();
   failed.connector.close();
-  failed.timers.pass(60_000);
+  failed.clock.pass(60_000);
   expect(failed.loads).toHaveLength(1);
 });

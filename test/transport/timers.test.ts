@@ -1,6 +1,6 @@
 /** Exponential backoff between connection attempts. */
 import { expect, test } from 'vitest';
-import { Backoff } from '../../src/transport/timers.ts';
+import { Backoff } from '../../src/retry.ts';
 
 test('backoff delays double up to the maximum, are jittered down by up to half, and restart after `reset`', () => {
   const longest = new Backoff(250, 2000, () => 0.999_999);

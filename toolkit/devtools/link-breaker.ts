@@ -34,8 +34,8 @@ export function breakableLinks(): LinkBreaker {
     hostOpened: () => Promise.resolve(),
     groupOpened: () => undefined,
     trace: () => undefined,
-    addLayer(link, peer, timers) {
-      const layer = new FaultyLink(link, { timers, random: seededRandom(0), faults: isCut(peer) ? cutOff : noFaults });
+    addLayer(link, peer, clock) {
+      const layer = new FaultyLink(link, { clock, random: seededRandom(0), faults: isCut(peer) ? cutOff : noFaults });
       layers.push({ peer, layer });
       return layer;
     },

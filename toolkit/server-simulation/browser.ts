@@ -7,9 +7,9 @@ import { randomBytes } from '../../src/identity/crypto.ts';
 import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
+import { systemClock } from '../../src/system-clock.ts';
 import { Mesh } from '../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { plainTimers } from '../../src/transport/timers.ts';
 import type { SimServer } from './server.ts';
 import { Computer, SimProcess } from './world/scheduler.ts';
 import { SimChannels, SimLocks } from './world/tab-apis.ts';
@@ -86,7 +86,7 @@ export class Browser {
           identity,
           owner,
           run: toBase64Url(randomBytes(8)),
-          timers: plainTimers,
+          clock: systemClock,
           tabLocks,
           configuration: {},
           openWebSocket: open,

@@ -2,8 +2,8 @@
 import type { Group } from '../../src/group/group.ts';
 import { decodeInvite, signalingOf } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
+import { systemClock } from '../../src/system-clock.ts';
 import { limitEvents, type NetworkEvent } from '../../src/transport/network-events.ts';
-import { plainTimers } from '../../src/transport/timers.ts';
 import type { Browser } from './browser.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Stage } from './stage.ts';
@@ -40,7 +40,7 @@ async function openTab(stage: Stage, route: Route, invite: string | null): Promi
     const host = await browser.openHost(process);
     const group = await (invite === null ? host.create(counter, address) : host.join(counter, invite));
     const { connector } = host.internals().groups;
-    const report = limitEvents(plainTimers, (event) => connector.recheck?.(event));
+    const report = limitEvents(systemClock, (event) => connector.recheck?.(event));
     const write = async (bytes: number): Promise<number> => {
       const since = scheduler.now;
       await group.propose('x'.repeat(bytes), { timeoutMs: 60_000 });

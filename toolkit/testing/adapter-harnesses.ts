@@ -5,12 +5,12 @@ import { randomBytes } from '../../src/identity/crypto.ts';
 import { newGroupId } from '../../src/storage/new-member.ts';
 import { openDatabase, validateStore } from '../../src/storage/key-value/key-value-database.ts';
 import type { KeyValueStore } from '../../src/storage/key-value/key-value-store.ts';
+import { systemClock } from '../../src/system-clock.ts';
 import { type CustomTransport, transportOver } from '../../src/transport/custom/custom-transport.ts';
 import { RoutedLinks } from '../../src/transport/custom/routed-links.ts';
 import { Router } from '../../src/transport/custom/router.ts';
 import type { Link, LinkListener } from '../../src/transport/link.ts';
 import { defaultStageTimeouts, type LinkAttempt } from '../../src/transport/signaling/link-attempt.ts';
-import { plainTimers } from '../../src/transport/timers.ts';
 import type { StorageFault, StorageHarness } from './acceptance.ts';
 import type { LinkHarness } from './link-acceptance.ts';
 
@@ -74,7 +74,7 @@ class End {
 /** Opens a link between two ends, passing the signals directly. */
 function openLink(one: End, other: End, listeners: readonly [LinkListener, LinkListener]): Promise<[Link, Link]> {
   return new Promise((resolve, reject) => {
-    const init = { number: 1, timers: plainTimers, timeouts: defaultStageTimeouts };
+    const init = { number: 1, clock: systemClock, timeouts: defaultStageTimeouts };
     const failed = ({ detail }: { readonly detail: string }): void => reject(new Error(detail));
     let offered: Link | null = null;
     const answer = (offer: string): LinkAttempt =>
@@ -114,7 +114,7 @@ export function channelHarness(
     open: async (...listeners) => {
       cleanup = await connect(one.transport, other.transport);
       await new Promise((resolve, reject) => {
-        const stop = plainTimers.after(reachTimeoutMs, () => {
+        const stop = systemClock.after(reachTimeoutMs, () => {
           const problem = one.transport.status().problem ?? other.transport.status().problem ?? 'no message arrived';
           reject(new Error(`the two transports did not reach each other within ${reachTimeoutMs} ms: ${problem}`));
         });

@@ -7,6 +7,7 @@
  * A bandwidth limit delays frames at the receiver, which must notice their parts arriving. The sender runs the same
  * limit only to count the frames as buffered for that time.
  */
+import type { Clock } from '../../src/clock.ts';
 import type { Random } from '../../src/core/random.ts';
 import { LinkEndpoint } from '../../src/transport/link-endpoint.ts';
 import {
@@ -20,7 +21,6 @@ import {
   type LinkPath,
   type LinkProgress,
 } from '../../src/transport/link.ts';
-import type { Timers } from '../../src/transport/timers.ts';
 import { RemoteEnd } from './remote-end.ts';
 import { Throttle } from './throttle.ts';
 
@@ -47,7 +47,7 @@ export const noFaults: LinkFaults = {
 };
 
 export interface FaultyLinkInit {
-  readonly timers: Timers;
+  readonly clock: Clock;
   /** Decides which packets are lost. */
   readonly random: Random;
   readonly faults: LinkFaults;
@@ -85,13 +85,13 @@ export function resendingMs(random: Random, loss: number, packets: number): numb
 
 interface HeldFrame {
   readonly frame: Uint8Array;
-  /** The earliest time at which the frame may be sent, in milliseconds on the clock of `timers`. */
+  /** The earliest time at which the frame may be sent, in milliseconds on the clock of `clock`. */
   readonly due: number;
 }
 
 export class FaultyLink extends LinkEndpoint implements LinkLayer {
   readonly #link: Link;
-  readonly #timers: Timers;
+  readonly #clock: Clock;
   readonly #random: Random;
   readonly #held: Readonly<Record<Lane, HeldFrame[]>> = { control: [], bulk: [] };
   /** Incoming frames that are held back while receiving is cut. */
@@ -108,16 +108,16 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   /** This end's close reason, withheld from the other end while sending is cut; null if none is pending. */
   #heldLocalClose: LinkEnd | null = null;
 
-  constructor(link: Link, { timers, random, faults, isOnlyLayer = false }: FaultyLinkInit) {
+  constructor(link: Link, { clock, random, faults, isOnlyLayer = false }: FaultyLinkInit) {
     super();
     this.#link = link;
-    this.#timers = timers;
+    this.#clock = clock;
     this.#random = random;
     this.#faults = faults;
-    this.#remoteEnd = isOnlyLayer ? new RemoteEnd(timers) : null;
+    this.#remoteEnd = isOnlyLayer ? new RemoteEnd(clock) : null;
     const limit = (): number => (this.state === 'open' ? this.#faults.bytesPerSecond : Infinity);
-    this.#outgoing = new Throttle(timers, limit);
-    this.#incoming = new Throttle(timers, limit);
+    this.#outgoing = new Throttle(clock, limit);
+    this.#incoming = new Throttle(clock, limit);
   }
 
   /** Replaces the active faults, and releases the frames and close notifications that they no longer block. */
@@ -180,7 +180,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   protected override transmit(frame: Uint8Array, lane: Lane): void {
     const held = this.#held[lane];
     const transmissionMs = this.#remoteEnd?.transmissionMs(frame.byteLength, lane, this.#faults.bytesPerSecond) ?? 0;
-    const due = this.#timers.now() + transmissionMs + this.#latencyOf(frame);
+    const due = this.#clock.now() + transmissionMs + this.#latencyOf(frame);
     held.push({ frame: frame.slice(), due: Math.max(due, held.at(-1)?.due ?? 0) });
     this.#passOn(lane);
   }
@@ -198,9 +198,9 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
     while (this.state === 'open' && !this.#faults.isSendingCut) {
       const [first] = held;
       if (first === undefined) return;
-      const early = first.due - this.#timers.now();
+      const early = first.due - this.#clock.now();
       if (early > 0 || !this.#link.send(first.frame, lane)) {
-        this.#stopTimers[lane] = this.#timers.after(early > 0 ? early : fullLaneMs, () => this.#passOn(lane));
+        this.#stopTimers[lane] = this.#clock.after(early > 0 ? early : fullLaneMs, () => this.#passOn(lane));
         return;
       }
       held.shift();
@@ -233,7 +233,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
       return;
     }
     this.#heldRemoteClose = end;
-    this.#timers.after(consentMs, () => this.close({ reason: 'failed', detail: 'the connection broke' }));
+    this.#clock.after(consentMs, () => this.close({ reason: 'failed', detail: 'the connection broke' }));
   }
 
   protected override release(end: LinkEnd): void {
@@ -246,6 +246,6 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
       return;
     }
     this.#heldLocalClose = end;
-    this.#timers.after(consentMs, () => this.#link.close(end));
+    this.#clock.after(consentMs, () => this.#link.close(end));
   }
 }

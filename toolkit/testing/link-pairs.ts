@@ -1,9 +1,9 @@
 /** Creates link pairs for the acceptance suite: both ends in one process or page, without a signaling server. */
+import { systemClock } from '../../src/system-clock.ts';
 import type { Link, LinkListener } from '../../src/transport/link.ts';
 import { type Defer, MemoryLink } from './links/memory-link.ts';
 import { defaultStageTimeouts } from '../../src/transport/signaling/link-attempt.ts';
 import { BroadcastLink } from '../../src/transport/tabs/broadcast-link.ts';
-import { plainTimers } from '../../src/transport/timers.ts';
 import { NetworkAttempt } from '../../src/transport/network/network-attempt.ts';
 import type { Connect } from '../../src/transport/network/connection.ts';
 import type { LinkHarness } from './link-acceptance.ts';
@@ -71,7 +71,7 @@ export const networkPair =
             kind,
             connect: typeof connects === 'function' ? connects : connects[initiator ? 0 : 1],
             configuration,
-            timers: plainTimers,
+            clock: systemClock,
             timeouts: defaultStageTimeouts,
           };
           attempts.push(

@@ -2,8 +2,8 @@
  * The bandwidth limit of `Cluster.throttle` in one direction of a link, for `FaultyLink` and `MemoryLink`. Without a
  * limit, frames pass synchronously, so that the timing of an unlimited link does not change.
  */
+import type { Clock } from '../../src/clock.ts';
 import type { Lane } from '../../src/transport/link.ts';
-import type { Timers } from '../../src/transport/timers.ts';
 import { Bandwidth } from '../world/bandwidth.ts';
 
 /** Fragments are this short at any rate, so a control frame or a new limit never waits longer. */
@@ -16,10 +16,10 @@ export class Throttle {
   #hasDelayed = false;
 
   /** @param bytesPerSecond returns the current limit, or Infinity */
-  constructor(timers: Pick<Timers, 'after'>, bytesPerSecond: () => number) {
+  constructor(clock: Pick<Clock, 'after'>, bytesPerSecond: () => number) {
     this.#bytesPerSecond = bytesPerSecond;
     this.#bandwidth = new Bandwidth({
-      queue: timers,
+      queue: clock,
       bytesPerSecond,
       roundTripMs: () => 0,
       get fragmentBytes() {

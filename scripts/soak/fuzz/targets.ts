@@ -18,10 +18,10 @@ import type { InviteTerms } from '../../../src/group/people.ts';
 import { encodeOperation } from '../../../src/features/access-control/operations.ts';
 import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { PresenceReceiver } from '../../../src/features/presence/receiver.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import { SecureLink } from '../../../src/transport/mesh/secure-link.ts';
 import { decodeSignalingMessage, encodeSignalingMessage } from '../../../src/transport/signaling/signals.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import { decodeFrame, decodeLinkFrame, encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';
 import { fragments, Reassembler } from '../../../src/transport/wire/fragments.ts';
 import { callEntry } from '../../../test/machine/log.ts';
@@ -300,7 +300,7 @@ async function handshaking(): Promise<Target> {
           identity,
           role: random.below(2) === 0 ? 'offerer' : 'answerer',
           expected: random.below(2) === 0 ? enemy.id : null,
-          timers: plainTimers,
+          clock: systemClock,
           entry: (asked) => (asked === group ? entry : undefined),
         },
         {

@@ -15,8 +15,8 @@ import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
 import { type GroupId, groupIdBytes, type PersonId } from '../../ids.ts';
+import { Backoff } from '../../retry.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import { Backoff } from '../../transport/timers.ts';
 import { type JoinOutcome, type JoinTarget, requestJoin } from './join-client.ts';
 import type { JoinAnswer } from './join-messages.ts';
 

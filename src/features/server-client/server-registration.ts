@@ -5,11 +5,11 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
+import { Backoff } from '../../retry.ts';
 import { PolicyFailure } from './policy-fallback.ts';
 import { sealForServer } from './server-public-key.ts';
 import { postToServer } from './server-request.ts';
 import { TokenFailure } from '../../transport/signaling/access-token.ts';
-import { Backoff } from '../../transport/timers.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
 
 /**

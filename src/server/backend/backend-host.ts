@@ -41,7 +41,7 @@ export async function openBackendHost({ connect, clock: outer, ...platform }: Ba
     ...platform,
     clock,
     features,
-    connector: (received) => new Mesh(received, { ...links, owner, identity, run, timers: clock }),
+    connector: (received) => new Mesh(received, { ...links, owner, identity, run, clock }),
     fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),
     idle: () => undefined,
     release: () => clock.close(),

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
+import { Backoff } from '../../retry.ts';
 import { type Advise, messageOf } from '../hosting/server-settings.ts';
-import { Backoff } from '../../transport/timers.ts';
 
 export interface OpenHookInit {
   readonly clock: Clock;

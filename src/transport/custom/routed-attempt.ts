@@ -39,13 +39,13 @@ export class RoutedAttempt implements LinkAttempt {
   #isOver = false;
 
   constructor(init: RoutedAttemptInit, listener: AttemptListener) {
-    const { number, initiator, offer, timers, timeouts } = init;
+    const { number, initiator, offer, clock, timeouts } = init;
     this.number = number;
     this.initiator = initiator;
     this.#init = init;
     this.#listener = listener;
     const detail = `the peer did not respond over the custom transport within ${timeouts.signaling} ms`;
-    this.#stopTimer = timers.after(timeouts.signaling, () => this.end(detail, 'no-signaling'));
+    this.#stopTimer = clock.after(timeouts.signaling, () => this.end(detail, 'no-signaling'));
     this.#withKey(async (key) => {
       if (!initiator) this.#seal = await key.sealWith('server', offer.slice(offerPrefix.length));
       if (this.#isOver) return;
@@ -89,7 +89,7 @@ export class RoutedAttempt implements LinkAttempt {
 
   #open(seal: MessageSeal): void {
     this.#stopTimer();
-    const { send, timers } = this.#init;
+    const { send, clock } = this.#init;
     const connection: Connection = {
       facts: { isReachable: true, binding: seal.binding, path: () => Promise.resolve(path) },
       signal: () => undefined,
@@ -101,7 +101,7 @@ export class RoutedAttempt implements LinkAttempt {
         send({ kind: 'data', link: this.number, bytes: seal.seal(message) });
       },
     };
-    const link = new NetworkLink({ connection, channels: { control: channel, bulk: channel }, timers });
+    const link = new NetworkLink({ connection, channels: { control: channel, bulk: channel }, clock });
     this.#link = link;
     link.listen(this.#listener.opened(link));
   }

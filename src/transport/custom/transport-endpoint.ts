@@ -4,11 +4,12 @@
  * this browser is always reached over a BroadcastChannel.
  */
 import type { PeerName } from '../../../signaling-server/protocol.ts';
+import type { Clock } from '../../clock.ts';
+import { Backoff } from '../../retry.ts';
 import type { AttemptInit, AttemptListener, DirectLinks, LinkAttempt } from '../signaling/link-attempt.ts';
 import type { SignalingChannelListener } from '../signaling/signaling-channel.ts';
 import { TabAttempt } from '../tabs/tab-attempt.ts';
 import { TabSignaling } from '../tabs/tab-signaling.ts';
-import { Backoff, type Timers } from '../timers.ts';
 import type { Payload, Topics } from './packets.ts';
 import { offerPrefix } from './routed-attempt.ts';
 import { RoutedLinks } from './routed-links.ts';
@@ -17,7 +18,7 @@ import type { Endpoint, Router } from './router.ts';
 export interface EndpointInit {
   /** The id of this instance of the host. */
   readonly run: string;
-  readonly timers: Timers;
+  readonly clock: Clock;
   readonly tabLocks?: LockManager;
 }
 
@@ -55,13 +56,13 @@ export class TransportEndpoint implements DirectLinks, Endpoint {
 
   /** @param statusChanged called when `Router.status` may have changed */
   constructor(router: Router, init: EndpointInit, statusChanged: () => void) {
-    const { run, timers, tabLocks } = init;
+    const { run, clock, tabLocks } = init;
     this.#router = router;
     this.#init = init;
     this.#statusChanged = statusChanged;
     this.#links = new RoutedLinks(router, run);
     this.#tabs = tabLocks === undefined ? null : new TabSignaling(run, tabLocks);
-    this.#stops = [router.attach(run, this), timers.every(repeatCheckMs, () => this.#repeatHellos())];
+    this.#stops = [router.attach(run, this), clock.every(repeatCheckMs, () => this.#repeatHellos())];
   }
 
   join(topic: string, listener: SignalingChannelListener): void {
@@ -152,14 +153,14 @@ export class TransportEndpoint implements DirectLinks, Endpoint {
   }
 
   #updatePeers({ listener, tabs, routed }: JoinedTopic, present: ReadonlyMap<PeerName, unknown>): void {
-    const { run, timers } = this.#init;
+    const { run, clock } = this.#init;
     for (const peer of routed.keys()) {
       if (!present.has(peer) && routed.delete(peer) && !tabs.has(peer)) listener.peerLeft(peer);
     }
     for (const peer of present.keys()) {
       if (peer === run || routed.has(peer)) continue;
-      const backoff = new Backoff(firstRepeatMs, longestRepeatMs, () => timers.random());
-      routed.set(peer, { backoff, at: timers.now() + backoff.next() });
+      const backoff = new Backoff(firstRepeatMs, longestRepeatMs, () => clock.random());
+      routed.set(peer, { backoff, at: clock.now() + backoff.next() });
       // Both hosts greet, because after a reconnection only one of them may have noticed the other's absence.
       if (!tabs.has(peer)) listener.found?.(peer);
     }
@@ -177,7 +178,7 @@ export class TransportEndpoint implements DirectLinks, Endpoint {
   }
 
   #repeatHellos(): void {
-    const now = this.#init.timers.now();
+    const now = this.#init.clock.now();
     for (const { listener, tabs, routed } of this.#topics.values()) {
       for (const [peer, repeat] of routed) {
         if (now < repeat.at || tabs.has(peer)) continue;

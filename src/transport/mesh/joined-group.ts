@@ -29,7 +29,7 @@ export interface JoinedGroup {
   privateDiscovery: PeerDiscovery | null;
   readonly discoveryAt: (signalingTopic: SignalingTopic) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
-  /** When the signaling server last accepted this host in a topic, from `Timers.now`. */
+  /** When the signaling server last accepted this host in a topic, from `Clock.now`. */
   connectedAt: number;
   /** The problem last reported to `listener`. */
   problem?: ConnectionProblem | undefined;
@@ -61,12 +61,12 @@ export function droppedIn(discoveries: readonly PeerDiscovery[]): TransportDiagn
 export function problemOf(
   joined: JoinedGroup,
   peers: ReadonlyMap<HostId, MeshPeer>,
-  { connect, timers }: ConnectionDeps,
+  { connect, clock }: ConnectionDeps,
 ): ConnectionProblem | undefined {
   const { state, problem } = signalingOf(joined);
   // A server only accepts connections, so it skips this scan of all peers for each of its groups.
   if (state === 'connecting' || connect.way === 'door') return problem;
-  if (timers.now() - joined.connectedAt < greetingMs) return 'peers-connecting';
+  if (clock.now() - joined.connectedAt < greetingMs) return 'peers-connecting';
   const problems = [...peers.values()].map((peer) => peer.problemIn(joined.publicDiscovery.group));
   return peerProblems.find((each) => problems.includes(each));
 }

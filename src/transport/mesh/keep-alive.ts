@@ -6,9 +6,9 @@
  * WebRTC takes 15 s to detect a dead peer, and never detects a frozen one: a frozen page still appears connected, and
  * frames sent to it are queued until it resumes.
  */
+import type { Clock } from '../../clock.ts';
 import type { Lane, LinkEnd, LinkProgress } from '../link.ts';
 import { RateLimit } from '../rate-limit.ts';
-import type { Timers } from '../timers.ts';
 
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silenceTimeoutMs = 5000;
@@ -48,7 +48,7 @@ const transferPingRate = { burst: 64, perSecond: 8 };
 const transferBytes = 64 * 1024;
 
 export interface KeepAliveInit {
-  readonly timers: Pick<Timers, 'now' | 'after'>;
+  readonly clock: Pick<Clock, 'now' | 'after'>;
   /** The local end of a link between a client and a server; null on any other link. */
   readonly end: 'client' | 'server' | null;
   /** Sends a ping; returns false when the link cannot send one now. */
@@ -84,7 +84,7 @@ export class KeepAlive {
 
   constructor(init: KeepAliveInit) {
     this.#init = init;
-    this.#lastTick = this.#lastReceived = this.#lastSent = init.timers.now();
+    this.#lastTick = this.#lastReceived = this.#lastSent = init.clock.now();
   }
 
   /** The most recently measured ping round-trip time, in milliseconds; null until the first pong. */
@@ -116,11 +116,11 @@ export class KeepAlive {
   adaptTo(minor: number): (() => void) | null {
     this.#needsFrames = minor < minorWithProgress;
     if (!this.#needsFrames) return null;
-    const { timers, ping } = this.#init;
-    const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, timers.now());
+    const { clock, ping } = this.#init;
+    const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, clock.now());
     return () => {
       // The number 0 excludes these pings from the round-trip time.
-      if (rateLimit.take(timers.now())) ping(0);
+      if (rateLimit.take(clock.now())) ping(0);
     };
   }
 
@@ -129,7 +129,7 @@ export class KeepAlive {
    * be a response, such as a pong. It awaits no response itself, so the link stays idle.
    */
   sent(lane: Lane): void {
-    const now = (this.#lastSent = this.#init.timers.now());
+    const now = (this.#lastSent = this.#init.clock.now());
     const isResponse = this.#init.end !== null && lane === 'control' && now - this.#lastReceived < responseMs;
     if (!isResponse) this.#unansweredSince ??= now;
   }
@@ -139,7 +139,7 @@ export class KeepAlive {
    * caller must then drop them.
    */
   received(): boolean {
-    const now = this.#init.timers.now();
+    const now = this.#init.clock.now();
     if (now - this.#lastTick > maxSuspendedMs) {
       this.#init.close(asleep);
       return false;
@@ -154,25 +154,25 @@ export class KeepAlive {
   /** Records a pong and updates the round-trip time. */
   pongReceived(number: number): void {
     if (this.#timedPing === null || number < this.#timedPing.number) return;
-    this.#measuredAt = this.#init.timers.now();
+    this.#measuredAt = this.#init.clock.now();
     this.#roundTripMs = this.#measuredAt - this.#timedPing.at;
     this.#timedPing = null;
   }
 
   /** Sends a ping now, and calls `onSilent` if no bytes arrive within `deadlineMs` or a few round trips. */
   probe(onSilent: () => void, deadlineMs: number): void {
-    const { timers } = this.#init;
+    const { clock } = this.#init;
     const arrivals = this.#arrivals;
-    this.#ping(timers.now());
-    timers.after(this.#deadline(deadlineMs), () => {
+    this.#ping(clock.now());
+    clock.after(this.#deadline(deadlineMs), () => {
       if (this.#arrivals === arrivals) onSilent();
     });
   }
 
   /** Closes the link on a timeout, or sends a ping if one is due. Must be called periodically. */
   tick(): void {
-    const { timers, close } = this.#init;
-    const now = timers.now();
+    const { clock, close } = this.#init;
+    const now = clock.now();
     const elapsedMs = now - this.#lastTick;
     this.#lastTick = now;
     // Do not blame the remote host for time during which this host could not have read the response.

@@ -10,7 +10,9 @@
  * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a
  * link that stays silent after a network change is replaced by a parallel attempt, unless it responds first.
  */
+import type { Clock } from '../../clock.ts';
 import type { GroupId, HostId } from '../../ids.ts';
+import { Backoff } from '../../retry.ts';
 import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
 import { graceMs, type NetworkEvent } from '../network-events.ts';
 import {
@@ -29,7 +31,6 @@ import {
   type TabOffer,
 } from '../signaling/signals.ts';
 import { TabAttempt } from '../tabs/tab-attempt.ts';
-import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transport.ts';
 import { NetworkAttempt } from '../network/network-attempt.ts';
 import type { Connect, ConnectionConfiguration } from '../network/connection.ts';
@@ -57,13 +58,13 @@ const noPath = 'no signaling server or other peer can relay signaling messages t
 type Failure = AttemptFailure['reason'] | 'handshake-refused' | 'version-mismatch';
 
 /** Wraps a newly opened link to `peer` in a `LinkLayer`. */
-export type AddLayer = (link: Link, peer: HostId, timers: Timers) => LinkLayer;
+export type AddLayer = (link: Link, peer: HostId, clock: Clock) => LinkLayer;
 
 /** The dependencies and settings for connecting to other hosts. */
 export interface ConnectionDeps {
   /** The random id of this instance of the host. */
   readonly run: string;
-  readonly timers: Timers;
+  readonly clock: Clock;
   /**
    * The Web Locks through which the tabs of this browser discover each other. If absent, tabs connect like remote
    * hosts.
@@ -145,7 +146,7 @@ export class MeshPeer {
     this.id = id;
     this.introducedBy = introducedBy;
     this.#deps = parts;
-    this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => parts.timers.random());
+    this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => parts.clock.random());
   }
 
   get #hasSmallerId(): boolean {
@@ -356,7 +357,7 @@ export class MeshPeer {
    * @param target the channel name for a link between tabs, or the signaling URL of the server to connect to
    */
   #startAttempt(number: number, kind: LinkAttempt['kind'], initiator: boolean, target: string | null): void {
-    const { connect, configuration, timers, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#deps;
+    const { connect, configuration, clock, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#deps;
     const { direct } = this.#deps;
     const listener: AttemptListener = {
       signal: (signal) => this.#signal({ kind: 'signal', attempt: number, signal }),
@@ -374,7 +375,7 @@ export class MeshPeer {
     const { signaling, ice, channels } = timeouts;
     const factor = this.#slowness;
     const stretched = { signaling: factor * signaling, ice: factor * ice, channels: factor * channels };
-    const common = { number, initiator, timers, timeouts: stretched, isAsking };
+    const common = { number, initiator, clock, timeouts: stretched, isAsking };
     let made: LinkAttempt;
     if (kind !== 'tab')
       made = new NetworkAttempt(
@@ -420,7 +421,7 @@ export class MeshPeer {
     const { link: parts, linkListener } = this.#deps;
     const role = attempt.initiator ? 'offerer' : 'answerer';
     this.#authenticating?.link.close();
-    const layer = this.#deps.addLayer?.(link, this.id, this.#deps.timers);
+    const layer = this.#deps.addLayer?.(link, this.id, this.#deps.clock);
     const secure = new SecureLink(
       layer ?? link,
       { ...parts, role, expected: this.id, isServerLink: attempt.kind === 'socket' },
@@ -482,7 +483,7 @@ export class MeshPeer {
     this.#deps.changed();
     if (this.#isClosed) return;
     const pause = this.#wasRefused ? refusedRetryMs : this.#backoff.next();
-    this.#stopRetry = this.#deps.timers.after(pause, () => this.offer());
+    this.#stopRetry = this.#deps.clock.after(pause, () => this.offer());
   }
 
   #abandon(): void {

@@ -72,7 +72,7 @@ export class Mesh implements Connector {
   #attempts = 0;
 
   constructor(received: FrameListener, deps: MeshDeps) {
-    const { identity, owner = identity, run, timers, tabLocks } = deps;
+    const { identity, owner = identity, run, clock, tabLocks } = deps;
     this.#deps = deps;
     this.#tabs = deps.direct ?? (tabLocks ? new TabSignaling(run, tabLocks) : null);
     this.#signalRelay = new SignalRelay({
@@ -85,7 +85,7 @@ export class Mesh implements Connector {
     });
     this.#peerDeps = {
       ...deps,
-      link: { identity, owner, timers, entry: (group) => this.#groups.get(group)?.entry },
+      link: { identity, owner, clock, entry: (group) => this.#groups.get(group)?.entry },
       linkListener: this.#linkListener(received),
       nextAttempt: () => ++this.#attempts,
       isUsable: (path) => this.#isUsable(path),
@@ -93,7 +93,7 @@ export class Mesh implements Connector {
       requestOffer: (path, run) => this.#sendHello(path, run, false, undefined, true),
       changed: () => this.#removeUnreachable(),
     };
-    this.#stopTicking = timers.every(tickMs, () => {
+    this.#stopTicking = clock.every(tickMs, () => {
       this.#signalRelay.tick();
       for (const peer of this.#peers.values()) {
         for (const link of peer.links) link.tick();
@@ -127,7 +127,7 @@ export class Mesh implements Connector {
           signer: this.#deps.identity,
           run: this.#deps.run,
           nextMessage: this.#nextMessage,
-          now: () => this.#deps.timers.now(),
+          now: () => this.#deps.clock.now(),
           founding: entry.founding ?? null,
           signalingUrl: entry.signalingUrl,
           withoutServer: entry.signalingUrl === null ? 'none' : 'no-webrtc',
@@ -204,7 +204,7 @@ export class Mesh implements Connector {
     const grace = peers.some(({ isTransferring }) => isTransferring) ? transferGraceMs : graceMs[event];
     for (const client of this.#signalingClients.values()) client.recheck(event, grace);
     for (const peer of peers) peer.recheck(event, grace);
-    this.#deps.timers.after(secondProbeMs, () => {
+    this.#deps.clock.after(secondProbeMs, () => {
       if (event !== 'offline') for (const client of this.#signalingClients.values()) client.probeAgain(grace);
       for (const peer of peers) if (peer.isResponsive) peer.recheck(event, grace);
     });
@@ -213,13 +213,13 @@ export class Mesh implements Connector {
   }
 
   #client(url: string): SignalingClient {
-    const { openWebSocket, timers } = this.#deps;
+    const { openWebSocket, clock } = this.#deps;
     let attempt = 0;
     const open = (): WebSocket => {
       const calls = this.#entriesAt(url).flatMap(({ options }) => (options?.token ? options : []));
       return calls.length === 0 ? openWebSocket(url) : openWithToken(url, calls, attempt++, this.#deps);
     };
-    const client = this.#signalingClients.get(url) ?? new SignalingClient(url, open, timers);
+    const client = this.#signalingClients.get(url) ?? new SignalingClient(url, open, clock);
     this.#signalingClients.set(url, client);
     return client;
   }
@@ -275,7 +275,7 @@ export class Mesh implements Connector {
           listener.signalingChanged(discovery.state, discovery.problem);
           return;
         }
-        if (discovery.state === 'connected') joined.connectedAt = this.#deps.timers.now();
+        if (discovery.state === 'connected') joined.connectedAt = this.#deps.clock.now();
         this.#reportSignaling(joined);
       },
       tokenChanged: (...token) => listener.tokenChanged?.(...token),

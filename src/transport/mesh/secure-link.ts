@@ -7,6 +7,7 @@
  * exception: they run in the background, because a host may request a hundred groups at once and heartbeats must not be
  * delayed. Processing waits for a check only if another link control message about the same group arrives.
  */
+import type { Clock } from '../../clock.ts';
 import { Handshake, type HandshakeRole, type AuthenticatedPeer } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
@@ -22,7 +23,6 @@ import {
   type LinkStatistics,
 } from '../link.ts';
 import { RateLimit } from '../rate-limit.ts';
-import type { Timers } from '../timers.ts';
 import type { GroupMessage } from '../messages.ts';
 import type {
   Admission,
@@ -56,7 +56,7 @@ export interface SecureLinkInit {
   readonly role: HandshakeRole;
   /** The id that the remote host must authenticate as; null to accept any host. */
   readonly expected: HostId | null;
-  readonly timers: Timers;
+  readonly clock: Clock;
   /** Whether the link connects a client (the offerer) to a server. Such a link pings rarely while it is idle. */
   readonly isServerLink?: boolean;
   /** Returns the entry of a group that is open on this host; undefined for any other group. */
@@ -146,13 +146,13 @@ export class SecureLink implements PeerLink, LinkListener {
       link,
       send: (frame) => this.#sendNow(frame),
     });
-    const { identity, owner = identity, role, expected, timers, entry } = init;
+    const { identity, owner = identity, role, expected, clock, entry } = init;
     this.#rateLimits = {
-      link: new RateLimit(linkFrameRate.burst, linkFrameRate.perSecond, timers.now()),
-      relay: new RateLimit(relayFrameRate.burst, relayFrameRate.perSecond, timers.now()),
+      link: new RateLimit(linkFrameRate.burst, linkFrameRate.perSecond, clock.now()),
+      relay: new RateLimit(relayFrameRate.burst, relayFrameRate.perSecond, clock.now()),
     };
     this.#keepAlive = new KeepAlive({
-      timers,
+      clock,
       end: init.isServerLink === true ? (role === 'offerer' ? 'client' : 'server') : null,
       ping: (number) => this.#sendKeepAlive({ kind: 'Ping', number }),
       progress: () => this.progress(),
@@ -181,7 +181,7 @@ export class SecureLink implements PeerLink, LinkListener {
   #awaitHandshakeStep(): void {
     if (!this.isOpen) return;
     this.#stopTimer();
-    this.#stopTimer = this.#init.timers.after(handshakeTimeoutMs, () => {
+    this.#stopTimer = this.#init.clock.after(handshakeTimeoutMs, () => {
       if (!this.#admissions.hasAdmitted) {
         this.#refuseLink('handshake-timeout', `the handshake timed out after ${handshakeTimeoutMs} ms`);
       }
@@ -254,7 +254,7 @@ export class SecureLink implements PeerLink, LinkListener {
     return this.#keepAlive.isStalled;
   }
 
-  /** When bytes last arrived, on the clock of `Timers.now`. */
+  /** When bytes last arrived, on the clock of `Clock.now`. */
   get lastReceivedAt(): number {
     return this.#keepAlive.lastReceivedAt;
   }
@@ -346,7 +346,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#isRefused = true;
     this.#admissions.removeAll();
     this.#stopTimer();
-    this.#stopTimer = this.#init.timers.after(lingerMs, () =>
+    this.#stopTimer = this.#init.clock.after(lingerMs, () =>
       this.#link.close({ reason: 'refused', detail: 'the peer was refused' }),
     );
     for (const frame of this.#inbox.close()) this.#readRefusal(frame);
@@ -430,7 +430,7 @@ export class SecureLink implements PeerLink, LinkListener {
       return null;
     }
     const rateLimit = this.#rateLimits[relayKinds.has(message?.kind) ? 'relay' : 'link'];
-    if (!rateLimit.take(this.#init.timers.now()))
+    if (!rateLimit.take(this.#init.clock.now()))
       throw new RefusalError('malformed', 'link control frames exceeded the rate limit');
     if (message === null) return null;
     const check = 'group' in message && message.group !== null ? this.#admissions.pendingCheck(message.group) : null;

@@ -76,7 +76,7 @@ export class NetworkAttempt implements LinkAttempt {
   #isOpen = false;
   #isOver = false;
   #stopTimer: () => void = () => undefined;
-  /** The time at which the current stage started, from `Timers.now`. */
+  /** The time at which the current stage started, from `Clock.now`. */
   #since = 0;
 
   constructor(init: NetworkAttemptInit, listener: AttemptListener) {
@@ -92,7 +92,7 @@ export class NetworkAttempt implements LinkAttempt {
       closed: (end) => this.#closed(end),
       iceChanged: () => this.#checkIce(),
       gathered: () => {
-        init.timers.after(lateCandidatesMs, () => {
+        init.clock.after(lateCandidatesMs, () => {
           if (this.#candidates === 0) this.#failWithoutCandidates();
         });
       },
@@ -113,7 +113,7 @@ export class NetworkAttempt implements LinkAttempt {
   }
 
   get awaitsUser(): boolean {
-    return this.#mayBePrompting && this.#init.timers.now() - this.#since > usualIceMs;
+    return this.#mayBePrompting && this.#init.clock.now() - this.#since > usualIceMs;
   }
 
   /**
@@ -148,10 +148,10 @@ export class NetworkAttempt implements LinkAttempt {
     if (this.#isOver || this.#isOpen) return;
     this.#stage = stage;
     this.#stopTimer();
-    const { timeouts, timers } = this.#init;
-    this.#since = timers.now();
+    const { timeouts, clock } = this.#init;
+    this.#since = clock.now();
     const limit = timeouts[stage];
-    this.#stopTimer = timers.after(limit, () => this.#timedOut(limit));
+    this.#stopTimer = clock.after(limit, () => this.#timedOut(limit));
     this.#checkIce();
   }
 
@@ -161,7 +161,7 @@ export class NetworkAttempt implements LinkAttempt {
     if (this.#stage !== stage) return;
     if (this.#mayBePrompting && limit < permissionPromptTimeoutMs) {
       const extended = (): void => this.#timedOut(permissionPromptTimeoutMs);
-      this.#stopTimer = this.#init.timers.after(permissionPromptTimeoutMs - limit, extended);
+      this.#stopTimer = this.#init.clock.after(permissionPromptTimeoutMs - limit, extended);
       return;
     }
     switch (stage) {
@@ -206,7 +206,7 @@ export class NetworkAttempt implements LinkAttempt {
   #opened(channels: NetworkLinkInit['channels']): NetworkLink {
     this.#stopTimer();
     this.#isOpen = true;
-    const link = new NetworkLink({ connection: this.#connection, channels, timers: this.#init.timers });
+    const link = new NetworkLink({ connection: this.#connection, channels, clock: this.#init.clock });
     link.listen(this.#listener.opened(link));
     for (const message of this.#early.splice(0)) link.handleMessage(message);
     return link;

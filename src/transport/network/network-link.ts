@@ -3,6 +3,7 @@
  * frames. Frames are split into messages, which are smaller on a slow network. For flow control, each end acknowledges
  * the bytes it receives, and each lane's `SendWindow` limits the bytes in flight.
  */
+import type { Clock } from '../../clock.ts';
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
   type ChannelBinding,
@@ -14,7 +15,6 @@ import {
   type LinkPath,
   type LinkProgress,
 } from '../link.ts';
-import type { Timers } from '../timers.ts';
 import {
   confirmation,
   confirmedBytes,
@@ -31,7 +31,7 @@ import type { CarriedLink, ConnectionEnd, Connection } from './connection.ts';
 export interface NetworkLinkInit {
   readonly connection: Connection;
   readonly channels: Readonly<Record<Lane, LaneChannel>>;
-  readonly timers: Timers;
+  readonly clock: Clock;
 }
 
 /**
@@ -68,8 +68,8 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     super(listener);
     this.#init = init;
     this.binding = init.connection.facts.binding;
-    const { channels, timers } = init;
-    const now = (): number => timers.now();
+    const { channels, clock } = init;
+    const now = (): number => clock.now();
     const queue = (lane: Lane, channel: LaneChannel, window: SendWindow): SendQueue =>
       new SendQueue(channel, window, (error) => this.#sendFailed(lane, error));
     this.#bulkWindow = new SendWindow(now, earlierBulkConfirmBytes);
@@ -172,7 +172,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   }
 
   protected override release({ reason }: LinkEnd): void {
-    const { connection, timers } = this.#init;
+    const { connection, clock } = this.#init;
     // After a timeout or a suspension, all unsent frames are stale and must never be delivered.
     const isStale = reason === 'silent' || reason === 'asleep';
     const isNotified = !isStale && this.#sendClose();
@@ -182,7 +182,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       return;
     }
     // The remote end responds by closing the connection. Destroy it here if that does not happen in time.
-    this.#stopWaiting = timers.after(closeTimeoutMs, () => connection.destroy());
+    this.#stopWaiting = clock.after(closeTimeoutMs, () => connection.destroy());
   }
 
   /**

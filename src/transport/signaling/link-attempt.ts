@@ -2,8 +2,8 @@
  * The `LinkAttempt` interface: one attempt to connect to another host, from the first signal to an open link.
  * `TabAttempt` and `NetworkAttempt` implement it, and `MeshPeer` starts and abandons attempts.
  */
+import type { Clock } from '../../clock.ts';
 import type { Link, LinkListener } from '../link.ts';
-import type { Timers } from '../timers.ts';
 import type { SignalingChannel } from './signaling-channel.ts';
 import type { ConnectionSignal, TabOffer } from './signals.ts';
 
@@ -24,7 +24,7 @@ export const defaultStageTimeouts: StageTimeouts = { signaling: 8000, ice: 10_00
 export interface AttemptInit {
   readonly number: number;
   readonly initiator: boolean;
-  readonly timers: Timers;
+  readonly clock: Clock;
   readonly timeouts: StageTimeouts;
   /**
    * Returns whether the browser prompts the user before this page may access the local network. ICE is blocked until

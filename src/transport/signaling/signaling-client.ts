@@ -15,9 +15,10 @@ import {
   protocolVersion,
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
+import type { Clock } from '../../clock.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
+import { Backoff } from '../../retry.ts';
 import type { NetworkEvent } from '../network-events.ts';
-import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, SignalingControl, SignalingExtension, SignalingState } from '../transport.ts';
 import type { SharedSocket, SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
 
@@ -80,7 +81,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
   extension?: SignalingExtension;
   readonly #url: string;
   readonly #open: WebSocketFactory;
-  readonly #timers: Timers;
+  readonly #clock: Clock;
   readonly #topics = new Map<string, Topic>();
   /** The name that the server assigned to our connection in its `welcome`; null before the first one. */
   #name: PeerName | null = null;
@@ -107,13 +108,13 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
   /** Cancels the one active timer: the reconnect delay, the `welcome` timeout or the next liveness check. */
   #stopTimer: () => void = () => undefined;
 
-  constructor(url: string, open: WebSocketFactory, timers: Timers, pauses: SignalingTimings = defaultTimings) {
+  constructor(url: string, open: WebSocketFactory, clock: Clock, pauses: SignalingTimings = defaultTimings) {
     this.timings = pauses;
     // Jitter prevents all clients of a failed server from reconnecting at the same time.
-    this.#backoff = new Backoff(pauses.firstMs, pauses.longestMs, () => timers.random());
+    this.#backoff = new Backoff(pauses.firstMs, pauses.longestMs, () => clock.random());
     this.#url = url;
     this.#open = open;
-    this.#timers = timers;
+    this.#clock = clock;
     this.#connect();
   }
 
@@ -195,9 +196,9 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
   }
 
   #adopt(socket: WebSocket): void {
-    this.#dialedAt = this.#timers.now();
+    this.#dialedAt = this.#clock.now();
     this.#socket = socket;
-    this.#stopTimer = this.#timers.after(this.#slowness * this.timings.welcomeMs, () => {
+    this.#stopTimer = this.#clock.after(this.#slowness * this.timings.welcomeMs, () => {
       this.#slowness = Math.min(maxSlowness, 2 * this.#slowness);
       this.#abandonSocket(socket);
     });
@@ -247,10 +248,10 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
    * another may take over. Repeated calls replace the spare, which a load balancer may have sent to the same process.
    */
   linkStalled(host: string): void {
-    const now = this.#timers.now();
+    const now = this.#clock.now();
     if (this.shared?.member.host !== host || this.shared.channel === undefined || now < this.#spareDueAt) return;
     this.#spareDueAt = now + Math.max(spareIntervalMs, 2 * (this.#welcomedAt - this.#dialedAt));
-    this.#dialSpareAfter(this.timings.firstMs * this.#timers.random());
+    this.#dialSpareAfter(this.timings.firstMs * this.#clock.random());
   }
 
   #dropSpare(): void {
@@ -260,10 +261,10 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
 
   #dialSpareAfter(ms: number): void {
     this.#dropSpare();
-    this.#cancelSpare = this.#timers.after(ms, () => {
+    this.#cancelSpare = this.#clock.after(ms, () => {
       // This cannot throw, because a socket to the same address has been opened before.
       const spare = this.#open(this.#url);
-      const dialedAt = this.#timers.now();
+      const dialedAt = this.#clock.now();
       this.#cancelSpare = () => discard(spare);
       spare.onerror = () => undefined;
       // The new network may not have been ready. Once the old connection is lost, the usual retries take over.
@@ -281,8 +282,8 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
           spare.onmessage(event);
         };
         // On a slow network, jitter can exceed the probe's head start. Extend that to half of the time the dial took.
-        const waitMs = Math.min((this.#timers.now() - dialedAt) / 2, maxHeadStartMs) - ms;
-        if (waitMs > 0) this.#timers.after(waitMs, switchOver);
+        const waitMs = Math.min((this.#clock.now() - dialedAt) / 2, maxHeadStartMs) - ms;
+        if (waitMs > 0) this.#clock.after(waitMs, switchOver);
         else switchOver();
       };
     });
@@ -306,7 +307,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
    */
   #watch(socket: WebSocket, isProbed = false, pauseMs = this.timings.silentMs): void {
     this.#hasReceived = false;
-    this.#stopTimer = this.#timers.after(pauseMs, () => {
+    this.#stopTimer = this.#clock.after(pauseMs, () => {
       if (isProbed && !this.#hasReceived) {
         this.#abandonSocket(socket);
         return;
@@ -341,9 +342,9 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
     // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`. A short
     // one suffices if the server went away, because a rolling deploy ends several connections in quick succession.
     const lastingMs = /^refused:(?!draining)/.test(problem ?? '') ? this.timings.longestMs : newFailureMs;
-    if (this.isConnected && this.#timers.now() - this.#welcomedAt >= lastingMs) this.#backoff.reset();
+    if (this.isConnected && this.#clock.now() - this.#welcomedAt >= lastingMs) this.#backoff.reset();
     this.#setState('connecting', problem ?? undefined);
-    this.#stopTimer = this.#timers.after(pauseMs ?? this.#backoff.next(), () => this.#connect());
+    this.#stopTimer = this.#clock.after(pauseMs ?? this.#backoff.next(), () => this.#connect());
     this.#endShared();
   }
 
@@ -422,7 +423,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
     if (this.shared !== undefined) known.listener.peerLeft(this.shared.member.peer);
     this.#updateToken(topic, undefined);
     known.listener.stateChanged('connecting', problemOf(code));
-    this.#timers.after(this.timings.rejoinMs * (0.5 + this.#timers.random()), () => this.#sendJoin(topic));
+    this.#clock.after(this.timings.rejoinMs * (0.5 + this.#clock.random()), () => this.#sendJoin(topic));
   }
 
   #welcomed({ protocol, peer: name, member, relaysToAll }: Extract<ServerMessage, { type: 'welcome' }>): void {
@@ -444,7 +445,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
     this.#relaysToAll = relaysToAll === true && member === this.shared?.member;
     this.#isIncompatible = false;
     this.#slowness = 1;
-    this.#welcomedAt = this.#timers.now();
+    this.#welcomedAt = this.#clock.now();
     this.#name = name;
     this.#state = 'connected';
     this.#problem = undefined;

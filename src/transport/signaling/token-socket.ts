@@ -1,5 +1,5 @@
 /** Opens a signaling WebSocket that carries the application's access token. */
-import type { Timers } from '../timers.ts';
+import type { Clock } from '../../clock.ts';
 import type { TokenOptions } from '../transport.ts';
 import { askToken, fitsSubprotocol, tokenFor, withQueryToken } from './access-token.ts';
 import type { WebSocketFactory } from './signaling-client.ts';
@@ -14,7 +14,7 @@ interface PendingSocket {
 
 export interface TokenSocketDeps {
   readonly openWebSocket: WebSocketFactory;
-  readonly timers: Timers;
+  readonly clock: Clock;
 }
 
 /**
@@ -40,14 +40,14 @@ async function dial(
   url: string,
   calls: readonly TokenOptions[],
   attempt: number,
-  { openWebSocket, timers }: TokenSocketDeps,
+  { openWebSocket, clock }: TokenSocketDeps,
 ): Promise<void> {
   const sources = [...new Set(calls.flatMap((call) => tokenFor(call, url) ?? []))];
   const source = sources[attempt % sources.length];
   const cancelled = new AbortController();
   pending.close = () => cancelled.abort();
-  const after: Timers['after'] = (ms, callback) => {
-    const stop = timers.after(ms, callback);
+  const after: Clock['after'] = (ms, callback) => {
+    const stop = clock.after(ms, callback);
     cancelled.signal.addEventListener('abort', stop);
     return stop;
   };

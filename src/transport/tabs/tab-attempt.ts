@@ -24,7 +24,7 @@ export class TabAttempt implements LinkAttempt {
   #stopTimer: () => void = () => undefined;
 
   constructor(init: TabAttemptInit, listener: AttemptListener) {
-    const { number, initiator, channel, locks, timers, timeouts } = init;
+    const { number, initiator, channel, locks, clock, timeouts } = init;
     this.number = number;
     this.initiator = initiator;
     this.#listener = listener;
@@ -45,7 +45,7 @@ export class TabAttempt implements LinkAttempt {
     });
     if (!initiator) return;
     const limit = timeouts.signaling;
-    this.#stopTimer = timers.after(limit, () =>
+    this.#stopTimer = clock.after(limit, () =>
       this.#fail('no-signaling', `the other tab did not respond within ${limit} ms: it may be busy or frozen`),
     );
   }

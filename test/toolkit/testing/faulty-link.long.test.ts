@@ -1,20 +1,21 @@
 import { describe, expect, test } from 'vitest';
+import type { Clock } from '../../../src/clock.ts';
 import { seededRandom } from '../../../src/core/random.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { FaultyLink, type LinkFaults, noFaults } from '../../../toolkit/testing/faulty-link.ts';
 import { linkAcceptance } from '../../../toolkit/testing/link-acceptance.ts';
 import { linkHarness, type OpenLinkPair } from '../../../toolkit/testing/link-pairs.ts';
 import type { LinkEnd, LinkListener } from '../../../src/transport/link.ts';
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
-import { plainTimers, type Timers } from '../../../src/transport/timers.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 function faultyPair(
   listeners: readonly [LinkListener, LinkListener],
   faults: LinkFaults,
-  timers: Timers,
+  clock: Clock,
 ): [FaultyLink, FaultyLink] {
   const layerOn = (link: MemoryLink, listener: LinkListener, seed: number): FaultyLink => {
-    const layer = new FaultyLink(link, { timers, random: seededRandom(seed), faults });
+    const layer = new FaultyLink(link, { clock, random: seededRandom(seed), faults });
     link.listen(layer);
     layer.listen(listener);
     return layer;
@@ -28,7 +29,7 @@ describe.each([
   ['with delay and loss', { ...noFaults, delayMs: 2, loss: 0.0005 }],
   ['with limited bandwidth', { ...noFaults, bytesPerSecond: 50_000_000 }],
 ])('a faulty link %s', (_name, faults) => {
-  const open: OpenLinkPair = (...listeners) => Promise.resolve(faultyPair(listeners, faults, plainTimers));
+  const open: OpenLinkPair = (...listeners) => Promise.resolve(faultyPair(listeners, faults, systemClock));
   for (const accepted of linkAcceptance(() => Promise.resolve(linkHarness(open)))) {
     test(accepted.name, () => accepted.run(), 30_000);
   }
@@ -54,11 +55,11 @@ class End implements LinkListener {
 }
 
 function scene(faults: readonly [Partial<LinkFaults>, Partial<LinkFaults>]) {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const ends = [new End(), new End()] as const;
-  const links = faultyPair(ends, noFaults, timers);
+  const links = faultyPair(ends, noFaults, clock);
   links.forEach((link, i) => link.setFaults({ ...noFaults, ...faults[i] }));
-  return { timers, ends, links };
+  return { clock, ends, links };
 }
 
 /** Waits for in-memory frames, which are delivered in later microtasks. */
@@ -71,7 +72,7 @@ test('a FaultyLink at one end can cut both directions when the other end, such a
   const ends = [new End(), new End()] as const;
   const [one, other] = MemoryLink.pair();
   const faults = { ...noFaults, isSendingCut: true, isReceivingCut: true };
-  const layer = new FaultyLink(one, { timers: new VirtualClock(), random: seededRandom(1), faults });
+  const layer = new FaultyLink(one, { clock: new VirtualClock(), random: seededRandom(1), faults });
   one.listen(layer);
   layer.listen(ends[0]);
   other.listen(ends[1]);
@@ -97,14 +98,14 @@ test('a one-way cut buffers frames in order until it heals, and does not affect 
 });
 
 test('a peer behind a cut does not see the close, and its link fails after a timeout', async () => {
-  const { timers, ends, links } = scene(cutForward);
+  const { clock, ends, links } = scene(cutForward);
   links[0].close();
   await arrive();
   expect(ends.map(({ ends: told }) => told)).toEqual([['closed'], []]);
   expect(links[1].send(frame(1), 'control')).toBe(true);
-  timers.pass(15_000);
+  clock.pass(15_000);
   await arrive();
-  timers.pass(15_000);
+  clock.pass(15_000);
   expect(ends[1].ends).toEqual(['failed']);
 });
 
@@ -118,14 +119,14 @@ test('a peer behind a cut sees the close once the cut heals', async () => {
 });
 
 test('frames arrive after the delay, and keep their order when the delay ends', async () => {
-  const { timers, ends, links } = scene([{ delayMs: 500 }, {}]);
+  const { clock, ends, links } = scene([{ delayMs: 500 }, {}]);
   links[0].send(frame(1), 'bulk');
-  timers.pass(499);
+  clock.pass(499);
   await arrive();
   expect(ends[1].heard).toEqual([]);
   links[0].setFaults(noFaults);
   links[0].send(frame(2), 'bulk');
-  timers.pass(1);
+  clock.pass(1);
   await arrive();
   expect(ends[1].heard).toEqual([1, 2]);
 });
@@ -133,40 +134,40 @@ test('frames arrive after the delay, and keep their order when the delay ends', 
 const throttled = [{ bytesPerSecond: 1000 }, { bytesPerSecond: 1000 }] as const;
 
 test('with limited bandwidth, both ends see a frame progress, and a control frame overtakes it', async () => {
-  const { timers, ends, links } = scene(throttled);
+  const { clock, ends, links } = scene(throttled);
   links[0].send(new Uint8Array(10_000).fill(1), 'bulk');
   await arrive();
-  timers.pass(4000);
+  clock.pass(4000);
   expect(links[0].progress()).toMatchObject({ sentBytes: 10_000, pendingBytes: 6000 });
   expect(links[1].progress()).toMatchObject({ receivedBulkBytes: 4000, isReceiving: true });
   expect(ends[1].progressCount).toBeGreaterThan(10);
   links[0].send(frame(2), 'control');
   await arrive();
-  timers.pass(5900);
+  clock.pass(5900);
   expect(ends[1].heard).toEqual([2]);
-  timers.pass(200);
+  clock.pass(200);
   expect(ends[1].heard).toEqual([2, 1]);
   expect(links[0].progress().pendingBytes).toBe(0);
 });
 
 test('with limited bandwidth, the close arrives after the frames that were sent before it', async () => {
-  const { timers, ends, links } = scene(throttled);
+  const { clock, ends, links } = scene(throttled);
   links[0].send(new Uint8Array(1000).fill(1), 'bulk');
   links[0].close();
   await arrive();
   expect(ends[1]).toMatchObject({ heard: [], ends: [] });
-  timers.pass(1100);
+  clock.pass(1100);
   expect(ends[1]).toMatchObject({ heard: [1], ends: ['closed-by-peer'] });
 });
 
 test('with packet loss, every frame is retransmitted and arrives in order', async () => {
-  const { timers, ends, links } = scene([{ loss: 0.5 }, {}]);
+  const { clock, ends, links } = scene([{ loss: 0.5 }, {}]);
   const numbers = Array.from({ length: 50 }, (_, i) => i);
   for (const number of numbers) links[0].send(frame(number), 'control');
   await arrive();
   expect(ends[1].heard.length).toBeLessThan(50);
   for (let i = 0; i < 1000 && ends[1].heard.length < 50; i++) {
-    timers.pass(100);
+    clock.pass(100);
     await arrive();
   }
   expect(ends[1].heard).toEqual(numbers);

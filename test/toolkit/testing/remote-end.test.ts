@@ -18,7 +18,7 @@ test.each<[string, Partial<LinkFaults>]>([
     (run) => clock.defer(run),
   );
   const faults = { ...noFaults, ...fault };
-  const page: FaultyLink = new FaultyLink(inner, { timers: clock, random: seededRandom(1), faults, isOnlyLayer: true });
+  const page: FaultyLink = new FaultyLink(inner, { clock, random: seededRandom(1), faults, isOnlyLayer: true });
   page.listen(recorder('page'));
 
   for (const end of [page, server]) end.send(new Uint8Array(1000), 'bulk');

@@ -5,10 +5,10 @@ import type { Credentials } from '../../../src/identity/derived-keys.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { ServerTopics } from '../../../src/server/hosting/server-topics.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { encodeSignalingMessage } from '../../../src/transport/signaling/signals.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import { credentialsOf, entryOf, newSigner } from './peers.ts';
 
 const run = 'the server';
@@ -21,7 +21,7 @@ test('a group at its limit of 512 peers does not block the peers of another grou
   const mesh = new Mesh(() => undefined, {
     identity,
     run,
-    timers: plainTimers,
+    clock: systemClock,
     openWebSocket: () => topics.connect(),
     connect,
     configuration: { iceServers: [] },

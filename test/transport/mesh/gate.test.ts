@@ -6,10 +6,10 @@ import { createSignalingServer } from '../../../signaling-server/index.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import { SignalGate } from '../../../src/transport/mesh/signal-gate.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import type { Gate, AdmissionDenial } from '../../../src/transport/transport.ts';
 import { credentialsOf, memberOf, newSigner } from './peers.ts';
 
@@ -69,7 +69,7 @@ async function join(
   const mesh = new Mesh(() => undefined, {
     identity: signer,
     run: `run of ${name}`,
-    timers: plainTimers,
+    clock: systemClock,
     openWebSocket: (address) => new NodeWebSocket(address) as unknown as WebSocket,
     connect,
     configuration: { iceServers: [] },

@@ -11,11 +11,11 @@ import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh, type MeshDeps } from '../../../src/transport/mesh/mesh.ts';
 import { noBinding } from '../../../src/transport/link.ts';
 import { SignalingClient } from '../../../src/transport/signaling/signaling-client.ts';
 import { encodeSignalingMessage, type SignalingMessage } from '../../../src/transport/signaling/signals.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import type { ConnectionProblem, ExclusionReason, PeerLink, RefusalNotice } from '../../../src/transport/transport.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';
@@ -65,7 +65,7 @@ async function join(
   const mesh = new Mesh((_link, frame) => peer.frames.push(frame), {
     identity: signer,
     run,
-    timers: plainTimers,
+    clock: systemClock,
     openWebSocket,
     connect: nodeConnection(webrtc),
     configuration: { iceServers: [] },
@@ -184,10 +184,10 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
       },
       timeouts: { signaling: hour, ice: hour, channels: hour },
       // Timers run ten times faster, and the periodic 10 s connection check is disabled.
-      timers: {
-        ...plainTimers,
-        now: () => plainTimers.now() + sleptMs,
-        after: (ms, act) => (ms === 10_000 ? () => undefined : plainTimers.after(ms / 10, act)),
+      clock: {
+        ...systemClock,
+        now: () => systemClock.now() + sleptMs,
+        after: (ms, act) => (ms === 10_000 ? () => undefined : systemClock.after(ms / 10, act)),
       },
     };
     const a = await join(`ws://127.0.0.1:${proxy.port}`, credentials, { parts });
@@ -215,8 +215,8 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
         destroy: () => undefined,
       };
     };
-    const timers = { ...plainTimers, now: () => 10 * plainTimers.now() };
-    const parts = { connect, timers, isAsking: () => !isAllowed.now };
+    const clock = { ...systemClock, now: () => 10 * systemClock.now() };
+    const parts = { connect, clock, isAsking: () => !isAllowed.now };
     const a = await join(server.url, credentials, { parts });
     await join(server.url, credentials, { parts });
     await until(() => a.problems.at(-1) === 'permission-prompt', 'the advice');
@@ -276,7 +276,7 @@ interface Talker {
 async function speak(server: string, signer: HostSigner, run = 'talker'): Promise<Talker> {
   const credentials = await credentialsOf(7);
   const { topic } = credentials;
-  const client = new SignalingClient(server, openWebSocket, plainTimers);
+  const client = new SignalingClient(server, openWebSocket, systemClock);
   closing.push(client);
   const seals = new Map<HostSigner, SignalingSeal>();
   const answers: string[] = [];

@@ -1,4 +1,5 @@
 /** Helpers for the mesh tests: host identities, group credentials, and links whose frames a test can drop or modify. */
+import type { Clock } from '../../../src/clock.ts';
 import { type Credentials, deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
@@ -6,7 +7,6 @@ import type { ChannelBinding, Lane, Link, LinkEnd } from '../../../src/transport
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import { SecureLink, type SecureLinkInit } from '../../../src/transport/mesh/secure-link.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
-import type { Timers } from '../../../src/transport/timers.ts';
 import type { GroupEntry, RefusalNotice } from '../../../src/transport/transport.ts';
 
 export const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
@@ -82,12 +82,12 @@ function tampered(link: Link, tamper: Tamper, { binding = link.binding, waitingB
 const unchanged: Tamper = (frame) => frame;
 
 /** Wraps `raw` in a `SecureLink`, and returns an `End` that records its events. */
-export function secureEnd(init: EndInit, timers: Timers, raw: Link, tamper: Tamper = unchanged): End {
+export function secureEnd(init: EndInit, clock: Clock, raw: Link, tamper: Tamper = unchanged): End {
   const end = new End();
   const entries = new Map((init.entries ?? []).map((entry) => [entry.credentials.group, entry]));
   end.link = new SecureLink(
     tampered(raw, tamper, init),
-    { role: 'offerer', expected: null, timers, entry: (asked) => entries.get(asked), ...init },
+    { role: 'offerer', expected: null, clock, entry: (asked) => entries.get(asked), ...init },
     {
       authenticated: (link) => {
         end.told.push('proven');
@@ -109,12 +109,12 @@ export function secureEnd(init: EndInit, timers: Timers, raw: Link, tamper: Tamp
 export function connect(
   one: EndInit,
   other: EndInit,
-  timers: Timers = new VirtualClock(),
+  clock: Clock = new VirtualClock(),
   tampers: readonly [Tamper, Tamper] = [unchanged, unchanged],
 ): [End, End] {
   const [near, far] = MemoryLink.pair();
   return [
-    secureEnd({ role: 'offerer', ...one }, timers, near, tampers[0]),
-    secureEnd({ role: 'answerer', ...other }, timers, far, tampers[1]),
+    secureEnd({ role: 'offerer', ...one }, clock, near, tampers[0]),
+    secureEnd({ role: 'answerer', ...other }, clock, far, tampers[1]),
   ];
 }

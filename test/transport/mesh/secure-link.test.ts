@@ -58,11 +58,11 @@ const change =
 
 const unchanged: Tamper = (sent) => sent;
 
-function pair(timers = new VirtualClock(), tampers: readonly [Tamper, Tamper] = [unchanged, unchanged]): [End, End] {
+function pair(clock = new VirtualClock(), tampers: readonly [Tamper, Tamper] = [unchanged, unchanged]): [End, End] {
   const { alice, bob, secret } = cast;
   const one = host(alice, secret, { machineVersion: 2 });
   const other = host(bob, secret, { machineVersion: 3 });
-  return connect(one, other, timers, tampers);
+  return connect(one, other, clock, tampers);
 }
 
 test('two hosts with the group secret admit each other, and exchange member id, access level and machine version', async () => {
@@ -234,11 +234,11 @@ describe('a host is refused with a specific reason when it', () => {
   });
 
   test('does not finish the handshake in time', async () => {
-    const timers = new VirtualClock();
+    const clock = new VirtualClock();
     const hang = change('Enter', () => ({ kind: 'Ping', number: 1 }));
-    const ends = pair(timers, [hang, unchanged]);
+    const ends = pair(clock, [hang, unchanged]);
     await until(() => ends[1].told.includes('proven'), 'the first half');
-    timers.pass(10_000);
+    clock.pass(10_000);
     expect(await refusal(ends)).toBe('handshake-timeout');
   });
 });
@@ -371,15 +371,15 @@ describe('small frames sent in the same task', () => {
 });
 
 test('the handshake does not time out while an admitted peer is slow to confirm with `Entered`', async () => {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   let isLate = true;
   const delay: Tamper = (sent) =>
     isLate && isLinkFrame(sent) && decodeLinkFrame(sent)?.kind === 'Entered' ? null : sent;
-  const [one, other] = pair(timers, [delay, delay]);
+  const [one, other] = pair(clock, [delay, delay]);
   const hasAdmitted = ({ link }: End) => link.admissionTo(group) !== null;
   await until(() => hasAdmitted(one) && hasAdmitted(other), 'both admissions');
   for (let i = 0; i < 20; i++) {
-    timers.pass(500);
+    clock.pass(500);
     for (const { link } of [one, other]) link.tick();
     await new Promise(setImmediate);
   }
@@ -390,12 +390,12 @@ test('the handshake does not time out while an admitted peer is slow to confirm 
 });
 
 test('the handshake does not time out while each of its steps arrives in time', async () => {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const held: Uint8Array[] = [];
   const hold: Tamper = (sent) => (held.push(sent.slice()), null);
   const { alice, bob, secret } = cast;
   // Only Bob's timeout is under test, so Alice has a clock of her own.
-  const [one, other] = connect({ ...host(alice, secret), timers: new VirtualClock() }, host(bob, secret), timers, [
+  const [one, other] = connect({ ...host(alice, secret), clock: new VirtualClock() }, host(bob, secret), clock, [
     hold,
     unchanged,
   ]);
@@ -407,7 +407,7 @@ test('the handshake does not time out while each of its steps arrives in time', 
   ];
   for (const [i, isDone] of effects.entries()) {
     await until(() => held.length > i, 'the next step');
-    timers.pass(4000);
+    clock.pass(4000);
     other.link.tick();
     other.link.received(held[i] ?? new Uint8Array(), 'control');
     await until(() => isDone() || other.reasons.length > 0, 'its effect');
@@ -417,21 +417,21 @@ test('the handshake does not time out while each of its steps arrives in time', 
 
 test('a refused link closes after a delay that lets the peer read the reason', async () => {
   const { alice, bob, secret, other } = cast;
-  const timers = new VirtualClock();
-  const [, end] = connect(host(alice, other), host(bob, secret), timers);
+  const clock = new VirtualClock();
+  const [, end] = connect(host(alice, other), host(bob, secret), clock);
   await until(() => end.refusals.length > 0, 'the refusal');
   expect(end.link.send(frame(), 'bulk')).toBe(false);
-  timers.pass(1000);
+  clock.pass(1000);
   await until(() => end.end !== null, 'the end');
 });
 
 test('two hosts that refuse each other simultaneously both learn the reason', async () => {
   const { alice, bob, secret, other } = cast;
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const kindOf = (sent: Uint8Array) => (isLinkFrame(sent) ? decodeLinkFrame(sent)?.kind : null);
   const [near, far] = MemoryLink.pair();
-  const one = secureEnd(host(alice, other), timers, near);
-  const two = secureEnd({ identity: bob, entries: [entryOf(secret, bob)], role: 'answerer' }, timers, far);
+  const one = secureEnd(host(alice, other), clock, near);
+  const two = secureEnd({ identity: bob, entries: [entryOf(secret, bob)], role: 'answerer' }, clock, far);
   // Alice's `Enter` reaches Bob late, just before her `Refuse`. She must send it before she receives Bob's `Enter`,
   // because a host that has refused a peer sends no further requests.
   const ofAlice: Uint8Array[] = [];
@@ -464,7 +464,7 @@ test('two hosts that refuse each other simultaneously both learn the reason', as
   });
   await until(() => one.refusals.length === 2 && two.refusals.length === 2, 'both refusals');
   for (const { reasons } of [one, two]) expect(reasons).toEqual(['us no-secret', 'them no-secret']);
-  timers.pass(1000);
+  clock.pass(1000);
   await until(() => one.end !== null && two.end !== null, 'the end');
 });
 
@@ -486,19 +486,19 @@ test('messages and fields that a newer minor version adds are ignored', async ()
 });
 
 describe('a link', () => {
-  const tickBoth = (timers: VirtualClock, ends: readonly End[]): void => {
-    timers.every(500, () => {
+  const tickBoth = (clock: VirtualClock, ends: readonly End[]): void => {
+    clock.every(500, () => {
       for (const { link } of ends) link.tick();
     });
   };
 
   test('that is idle sends pings, and stays open', async () => {
-    const timers = new VirtualClock();
-    const ends = pair(timers);
+    const clock = new VirtualClock();
+    const ends = pair(clock);
     await until(() => ends.every(isConnected), 'the connection');
-    tickBoth(timers, ends);
+    tickBoth(clock, ends);
     for (let i = 0; i < 60; i++) {
-      timers.pass(500);
+      clock.pass(500);
       await new Promise(setImmediate);
     }
     expect(ends.map(({ end }) => end)).toEqual([null, null]);
@@ -506,29 +506,29 @@ describe('a link', () => {
   });
 
   test('that gets no answer to its pings closes long before WebRTC would notice', async () => {
-    const timers = new VirtualClock();
+    const clock = new VirtualClock();
     let isFrozen = false;
     const freeze: Tamper = (sent) => (isFrozen ? null : sent);
-    const [alice, bob] = pair(timers, [unchanged, freeze]);
+    const [alice, bob] = pair(clock, [unchanged, freeze]);
     await until(() => isConnected(alice) && isConnected(bob), 'the connection');
     isFrozen = true;
-    timers.every(500, () => alice.link.tick());
-    timers.pass(4500);
+    clock.every(500, () => alice.link.tick());
+    clock.pass(4500);
     expect(alice.end).toBeNull();
-    timers.pass(3000);
+    clock.pass(3000);
     await until(() => alice.end !== null, 'the end');
     expect(alice.end?.reason).toBe('silent');
     expect(alice.told).toContain(`disconnected ${group}`);
   });
 
   test('closes after its own page was frozen, and drops the frames that queued up meanwhile', async () => {
-    const timers = new VirtualClock();
-    const ends = pair(timers);
+    const clock = new VirtualClock();
+    const ends = pair(clock);
     const [alice, bob] = ends;
     await until(() => ends.every(isConnected), 'the connection');
-    timers.every(500, () => alice.link.tick());
-    timers.pass(1000);
-    timers.sleep(60_000);
+    clock.every(500, () => alice.link.tick());
+    clock.pass(1000);
+    clock.sleep(60_000);
     for (let i = 0; i < 50; i++) bob.link.send(frame(), 'control');
     await until(() => alice.end !== null, 'the end');
     expect(alice.end?.reason).toBe('asleep');

@@ -5,8 +5,8 @@ import { WebSocket as NodeWebSocket } from 'ws';
 import { createSignalingServer } from '../../../signaling-server/index.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import type { GroupEntry, SignalingState } from '../../../src/transport/transport.ts';
 import { credentialsOf, entryOf, group, newSigner, until } from './peers.ts';
 
@@ -18,7 +18,7 @@ test('the connection stays open for a group that is between two topics, and clos
   const mesh = new Mesh(() => undefined, {
     identity: signer,
     run: 'run',
-    timers: plainTimers,
+    clock: systemClock,
     openWebSocket: (address) => (sockets[sockets.length] = new NodeWebSocket(address)) as unknown as WebSocket,
     connect: nodeConnection(webrtc),
     configuration: { iceServers: [] },

@@ -31,40 +31,40 @@ class Line implements Connection {
 
 describe('closing a WebRTC link', () => {
   function openLink() {
-    const [line, timers, ends] = [new Line(), new VirtualClock(), [] as LinkEnd[]];
+    const [line, clock, ends] = [new Line(), new VirtualClock(), [] as LinkEnd[]];
     const listener = { received: () => undefined, closed: (end: LinkEnd) => ends.push(end) };
     const channels = { control: line.control, bulk: { send: () => undefined } };
-    const link = new NetworkLink({ connection: line, channels, timers }, listener);
-    return { line, timers, ends, link };
+    const link = new NetworkLink({ connection: line, channels, clock }, listener);
+    return { line, clock, ends, link };
   }
 
   test('sends a goodbye message, and waits for the peer before destroying the connection', () => {
-    const { line, timers, ends, link } = openLink();
+    const { line, clock, ends, link } = openLink();
     link.close();
     link.close();
     expect(ends).toHaveLength(1);
-    timers.pass(1000);
+    clock.pass(1000);
     expect(line.told).toEqual(['goodbye']);
     link.ended({ reason: 'closed-by-peer', detail: 'the connection was closed' });
-    timers.pass(60_000);
+    clock.pass(60_000);
     expect([line.told, ends.length]).toEqual([['goodbye', 'destroy'], 1]);
   });
 
   test.each(['silent', 'asleep'] as const)(
     'with the reason %s destroys the connection immediately, so that no stale frame arrives',
     (reason) => {
-      const { line, timers, ends, link } = openLink();
+      const { line, clock, ends, link } = openLink();
       link.close({ reason, detail: 'it stood still' });
       expect(line.told).toEqual(['destroy']);
-      timers.pass(60_000);
+      clock.pass(60_000);
       expect([line.told, ends.length]).toEqual([['destroy'], 1]);
     },
   );
 
   test('destroys the connection after a timeout if the peer does not respond', () => {
-    const { line, timers, link } = openLink();
+    const { line, clock, link } = openLink();
     link.close();
-    timers.pass(2000);
+    clock.pass(2000);
     expect(line.told).toEqual(['goodbye', 'destroy']);
   });
 
@@ -76,10 +76,10 @@ describe('closing a WebRTC link', () => {
   });
 
   test('from both ends simultaneously treats the goodbye message of the peer as the response', () => {
-    const { line, timers, ends, link } = openLink();
+    const { line, clock, ends, link } = openLink();
     link.close();
     link.handleMessage(closeMessage());
-    timers.pass(60_000);
+    clock.pass(60_000);
     expect(line.told).toEqual(['goodbye', 'destroy']);
     expect(ends).toMatchObject([{ reason: 'closed' }]);
   });

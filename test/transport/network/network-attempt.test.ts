@@ -51,14 +51,14 @@ describe('a connection attempt', { timeout: 40_000 }, () => {
 
 test('an attempt extends its timeout and sets `awaitsUser` while the browser may prompt for local network access', () => {
   for (const isAsking of [true, false]) {
-    const timers = new VirtualClock();
+    const clock = new VirtualClock();
     const failures: Outcome[] = [];
     const made = new NetworkAttempt(
       {
         number: 1,
         initiator: false,
         configuration: {},
-        timers,
+        clock,
         timeouts: defaultStageTimeouts,
         isAsking: () => isAsking,
         connect: () => ({
@@ -75,11 +75,11 @@ test('an attempt extends its timeout and sets `awaitsUser` while the browser may
     );
     made.signal({ type: 'answer', sdp: '' });
     expect(made.awaitsUser).toBe(false);
-    timers.pass(5000);
+    clock.pass(5000);
     expect(made.awaitsUser).toBe(isAsking);
-    timers.pass(10_000);
+    clock.pass(10_000);
     expect(failures).toHaveLength(isAsking ? 0 : 1);
-    timers.pass(60_000);
+    clock.pass(60_000);
     expect(failures).toHaveLength(1);
   }
 });
@@ -91,7 +91,7 @@ test.each([
 ])(
   'with %s, an attempt suspects a permission prompt only if the hosts may share a network',
   (_, ours, theirs, isSuspected) => {
-    const timers = new VirtualClock();
+    const clock = new VirtualClock();
     const failures: Outcome[] = [];
     const listeners: ConnectionListener[] = [];
     const line = (address: string): string => `candidate:1 1 udp 1677729535 ${address} 50000 typ srflx raddr 0.0.0.0`;
@@ -108,7 +108,7 @@ test.each([
         number: 1,
         initiator: true,
         configuration: {},
-        timers,
+        clock,
         timeouts: defaultStageTimeouts,
         isAsking: () => true,
         connect,
@@ -123,9 +123,9 @@ test.each([
     made.signal({ type: 'answer', sdp: '' });
     for (const address of theirs)
       made.signal({ type: 'candidate', candidate: { candidate: line(address), sdpMid: '0', sdpMLineIndex: 0 } });
-    timers.pass(5000);
+    clock.pass(5000);
     expect(made.awaitsUser).toBe(isSuspected);
-    timers.pass(30_000);
+    clock.pass(30_000);
     expect(failures).toHaveLength(isSuspected ? 0 : 1);
   },
 );
@@ -136,7 +136,7 @@ test.each([
 ] as const)(
   'an attempt with iceTransportPolicy %s that gathers no candidates fails with a one-line explanation',
   (policy, line) => {
-    const timers = new VirtualClock();
+    const clock = new VirtualClock();
     const failures: Outcome[] = [];
     const listeners: ConnectionListener[] = [];
     const signals: unknown[] = [];
@@ -150,7 +150,7 @@ test.each([
     };
     const configuration = { iceTransportPolicy: policy };
     new NetworkAttempt(
-      { number: 1, initiator: true, connect, configuration, timers, timeouts: defaultStageTimeouts },
+      { number: 1, initiator: true, connect, configuration, clock, timeouts: defaultStageTimeouts },
       {
         signal: (signal) => signals.push(signal),
         opened: () => ({ received: () => undefined, closed: () => undefined }),
@@ -162,7 +162,7 @@ test.each([
       listener.signal({ type: 'candidate', candidate: endOfCandidates });
       listener.gathered();
     }
-    timers.pass(1000);
+    clock.pass(1000);
     expect(failures).toMatchObject([{ reason: 'no-candidates' }]);
     expect(signals).toEqual([]);
     expect(failures[0]?.detail).toContain(line);

@@ -64,7 +64,7 @@ test('a send error of the channel is reported once, and the queue is discarded',
 });
 
 test('a link delivers all frames to a reading peer with little buffering, and rarely acknowledges short frames', () => {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const arrived = [0, 0];
   const sent = [0, 0];
   const ends = [0, 1].map((i) => {
@@ -77,7 +77,7 @@ test('a link delivers all frames to a reading peer with little buffering, and ra
     const facts = { isReachable: true, binding: noBinding, path: () => Promise.reject(new Error('there is none')) };
     const connection = { facts, signal: () => undefined, destroy: () => undefined };
     const listener = { received: () => (arrived[i] = (arrived[i] ?? 0) + 1), closed: () => undefined };
-    return new NetworkLink({ connection, channels: { control: channel, bulk: channel }, timers }, listener);
+    return new NetworkLink({ connection, channels: { control: channel, bulk: channel }, clock }, listener);
   });
   const [one] = ends;
   for (let i = 0; i < 1000; i++) {

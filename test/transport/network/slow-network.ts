@@ -99,7 +99,9 @@ export async function slowNetwork({ isServerLink = true, released }: SlowNetwork
     const build = released === name ? release : current;
     const facts = { isReachable: true, binding: noBinding, path: () => Promise.reject(new Error('there is none')) };
     const connection = { facts, signal: () => undefined, destroy: () => undefined };
-    const raw = new build.NetworkLink({ connection, channels: { control: out, bulk: out }, timers: clock });
+    // The release calls its clock `timers`.
+    const time = { clock, timers: clock };
+    const raw = new build.NetworkLink({ connection, channels: { control: out, bulk: out }, ...time });
     const releasedRaw = raw as unknown as { take(message: unknown): void };
     into.deliver = (message) => (released === name ? releasedRaw.take(message) : raw.handleMessage(message));
     const [received, stalls]: [Side['received'], boolean[]] = [[], []];
@@ -117,7 +119,7 @@ export async function slowNetwork({ isServerLink = true, released }: SlowNetwork
     const identity = signers[name];
     const role = name === 'client' ? 'offerer' : 'answerer';
     const entry = entryOf(credentials, identity);
-    const init = { identity, role, expected: null, timers: clock, entry: () => entry, isServerLink } as const;
+    const init = { identity, role, expected: null, ...time, entry: () => entry, isServerLink } as const;
     const link = new build.SecureLink(raw, init, listener);
     raw.listen(link);
     clock.every(500, () => {

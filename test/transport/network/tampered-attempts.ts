@@ -2,10 +2,10 @@
  * Attempts to connect over real WebRTC whose signals are tampered with. Tests run them in Node, and in a browser
  * (`e2e/pages/links.ts`).
  */
+import { systemClock } from '../../../src/system-clock.ts';
 import type { Link } from '../../../src/transport/link.ts';
 import { defaultStageTimeouts } from '../../../src/transport/signaling/link-attempt.ts';
 import type { Signal } from '../../../src/transport/signaling/signals.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import { NetworkAttempt } from '../../../src/transport/network/network-attempt.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 
@@ -57,7 +57,7 @@ export async function attempt(connect: Connect, tampering: Tampering): Promise<O
         // Attempts that should fail get short timeouts. The successful attempt needs the defaults on a busy machine.
         const timeouts =
           tampering === 'nothing' ? defaultStageTimeouts : { signaling: 1000, ice: 1000, channels: 1000 };
-        const init = { number: 1, initiator: i === 0, connect, configuration: { iceServers: [] }, timers: plainTimers };
+        const init = { number: 1, initiator: i === 0, connect, configuration: { iceServers: [] }, clock: systemClock };
         attempts[i] = new NetworkAttempt(
           { ...init, timeouts },
           {

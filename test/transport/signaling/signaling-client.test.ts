@@ -3,9 +3,9 @@ import { afterEach, expect, test } from 'vitest';
 import { WebSocket as NodeWebSocket } from 'ws';
 import { createSignalingServer, type SignalingServer } from '../../../signaling-server/index.ts';
 import type { FoundingWish } from '../../../signaling-server/protocol.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import type { SignalingChannelListener } from '../../../src/transport/signaling/signaling-channel.ts';
 import { SignalingClient, type SignalingTimings } from '../../../src/transport/signaling/signaling-client.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import { startSilentProxy } from '../../silent-proxy.ts';
 
@@ -69,7 +69,7 @@ async function start(options: Parameters<typeof createSignalingServer>[0] = {}):
 }
 
 function connect(url: string, others: Partial<SignalingTimings> = {}): SignalingClient {
-  const client = new SignalingClient(url, open, { ...plainTimers, random: () => 0.5 }, { ...pauses, ...others });
+  const client = new SignalingClient(url, open, { ...systemClock, random: () => 0.5 }, { ...pauses, ...others });
   closing.push(client);
   return client;
 }
@@ -179,7 +179,7 @@ test('a message that was buffered before the connection died does not count as t
     sockets.push(socket);
     return socket;
   };
-  const client = new SignalingClient(`ws://127.0.0.1:${proxy.port}`, openAndRecord, plainTimers, {
+  const client = new SignalingClient(`ws://127.0.0.1:${proxy.port}`, openAndRecord, systemClock, {
     ...pauses,
     silentMs: 3_600_000,
     earlyProbeMs: 50,
@@ -253,14 +253,14 @@ test('the client does not throw when the browser blocks the WebSocket with a Sec
     throw new DOMException('insecure', 'SecurityError');
   };
   const recorder = new Recorder();
-  const client = new SignalingClient('ws://x', refusing, { ...plainTimers, random: () => 0.5 }, pauses);
+  const client = new SignalingClient('ws://x', refusing, { ...systemClock, random: () => 0.5 }, pauses);
   client.join('t', recorder);
   client.close();
   expect(recorder.seen).toEqual(['connecting']);
 });
 
 test('the client keeps retrying a server that never responds, until the client is closed', () => {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const made: { onmessage: unknown; onclose: unknown; isClosed: boolean; close(): void }[] = [];
   const mute = (): WebSocket => {
     const socket = { onmessage: null, onclose: null, onerror: null, isClosed: false, close: () => undefined };
@@ -268,17 +268,17 @@ test('the client keeps retrying a server that never responds, until the client i
     return socket as unknown as WebSocket;
   };
   const recorder = new Recorder();
-  const client = new SignalingClient('ws://x', mute, timers, pauses);
+  const client = new SignalingClient('ws://x', mute, clock, pauses);
   client.join('t', recorder);
-  timers.pass(9999);
+  clock.pass(9999);
   expect(made.map(({ isClosed }) => isClosed)).toEqual([false]);
-  timers.pass(100);
+  clock.pass(100);
   // The first socket was abandoned, and its event handlers were removed.
   expect(made).toMatchObject([{ onmessage: null, onclose: null, isClosed: true }, { isClosed: false }]);
-  timers.pass(20_100);
+  clock.pass(20_100);
   expect(made.map(({ isClosed }) => isClosed)).toEqual([true, true, false]);
   client.close();
-  timers.pass(60_000);
+  clock.pass(60_000);
   expect(made).toHaveLength(3);
   // The second event reports that the server is unreachable.
   expect(recorder.seen).toEqual(['connecting', 'connecting']);
@@ -286,7 +286,7 @@ test('the client keeps retrying a server that never responds, until the client i
 
 /** A client in virtual time, whose sockets the test answers and closes. */
 function scripted() {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const sockets: WebSocket[] = [];
   const closed = new Set<unknown>();
   const client = new SignalingClient(
@@ -296,7 +296,7 @@ function scripted() {
       sockets.push(socket);
       return socket;
     },
-    timers,
+    clock,
   );
   client.join('t', new Recorder());
   const hear = (message: object, at = -1): void =>
@@ -310,11 +310,11 @@ function scripted() {
     for (let i = 0; i < times; i++) {
       const before = sockets.length;
       cut();
-      timers.until(() => sockets.length > before, 'the next dial');
+      clock.until(() => sockets.length > before, 'the next dial');
     }
   };
   return {
-    timers,
+    clock,
     client,
     sockets,
     hear,
@@ -326,22 +326,22 @@ function scripted() {
 }
 
 test('the client connects on a network where the `welcome` takes 25 s', () => {
-  const { timers, client, sockets, welcome } = scripted();
-  timers.until(() => sockets.length === 2, 'the second dial');
-  timers.until(() => sockets.length === 3, 'the third dial');
-  timers.pass(25_000);
+  const { clock, client, sockets, welcome } = scripted();
+  clock.until(() => sockets.length === 2, 'the second dial');
+  clock.until(() => sockets.length === 3, 'the third dial');
+  clock.pass(25_000);
   expect(sockets).toHaveLength(3);
   welcome();
   expect(client.isConnected).toBe(true);
 });
 
 test('the first redial after a lasting connection does not use the backoff of an earlier outage', () => {
-  const { timers, sockets, welcome, cut, fail } = scripted();
+  const { clock, sockets, welcome, cut, fail } = scripted();
   fail(8);
   welcome();
-  timers.pass(13_000);
+  clock.pass(13_000);
   cut();
-  timers.pass(250);
+  clock.pass(250);
   expect(sockets).toHaveLength(10);
 });
 
@@ -351,21 +351,21 @@ test.each([
   { reason: '', lastsMs: 900, isReset: false },
   { reason: 'slow-reader: the client does not read', lastsMs: 9000, isReset: false },
 ])('a connection of $lastsMs ms that ends with "$reason" resets the backoff: $isReset', (given) => {
-  const { timers, sockets, welcome, fail } = scripted();
+  const { clock, sockets, welcome, fail } = scripted();
   fail(8);
   welcome();
-  timers.pass(given.lastsMs);
+  clock.pass(given.lastsMs);
   sockets.at(-1)?.onclose?.({ reason: given.reason } as CloseEvent);
-  timers.pass(250);
+  clock.pass(250);
   expect(sockets).toHaveLength(given.isReset ? 10 : 9);
 });
 
 test('a stalled link on the connection causes a spare connection, which is replaced every 1.5 s', () => {
-  const { timers, client, hear, open: areOpen } = scripted();
+  const { clock, client, hear, open: areOpen } = scripted();
   const stallFor = (ms: number, host = 'server'): void => {
     for (let passed = 0; passed < ms; passed += 500) {
       client.linkStalled(host);
-      timers.pass(500);
+      clock.pass(500);
     }
   };
   client.shared = { member: { peer: 'm', host: 'server', run: 'r' }, isOpen: true, send: () => undefined };
@@ -393,53 +393,53 @@ test.each(['online', 'resumed'] as const)('`%s` redials without waiting for the 
 });
 
 test('after a network change, the connection that responds first is kept', () => {
-  const { timers, client, hear, welcome, open: areOpen } = scripted();
+  const { clock, client, hear, welcome, open: areOpen } = scripted();
   welcome();
   client.recheck('online', 200);
   client.recheck('resumed', 1000);
-  timers.pass(200);
+  clock.pass(200);
   expect(areOpen()).toEqual([true, true]);
   hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
   expect(areOpen()).toEqual([true, false]);
 
   client.recheck('online', 200);
-  timers.pass(200);
+  clock.pass(200);
   welcome();
   expect(areOpen()).toEqual([false, false, true]);
   expect(client.isConnected).toBe(true);
 
   client.recheck('online', 200);
-  timers.pass(200);
+  clock.pass(200);
   client.close();
   client.recheck('online', 200);
-  timers.pass(60_000);
+  clock.pass(60_000);
   expect(areOpen()).toEqual([false, false, false, false]);
 });
 
 test('a spare connection takes over only after the probe has had one and a half times the dial time', () => {
-  const { timers, client, hear, welcome, open: areOpen } = scripted();
+  const { clock, client, hear, welcome, open: areOpen } = scripted();
   const overtake = (): void => {
     client.recheck('online', 200);
-    timers.pass(200 + 800);
+    clock.pass(200 + 800);
     welcome();
-    timers.pass(199);
+    clock.pass(199);
   };
   welcome();
   overtake();
   hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
-  timers.pass(1000);
+  clock.pass(1000);
   expect(areOpen()).toEqual([true, false]);
 
   overtake();
   expect(areOpen()).toEqual([true, false, true]);
-  timers.pass(1);
+  clock.pass(1);
   expect(areOpen()).toEqual([false, false, true]);
   expect(client.isConnected).toBe(true);
   client.close();
 });
 
 test('a flood of repeated server messages causes only one rejoin per rejection and one `joined` event', () => {
-  const timers = new VirtualClock();
+  const clock = new VirtualClock();
   const sent: string[] = [];
   const made: WebSocket[] = [];
   const openSocket = (): WebSocket => {
@@ -452,16 +452,16 @@ test('a flood of repeated server messages causes only one rejoin per rejection a
     socket?.onmessage?.({ data: JSON.stringify(message) } as MessageEvent);
   };
   const recorder = new Recorder();
-  const client = new SignalingClient('ws://x', openSocket, timers, pauses);
+  const client = new SignalingClient('ws://x', openSocket, clock, pauses);
   client.join('t', recorder);
   hear({ type: 'welcome', protocol: 1, peer: 'p' });
   for (let i = 0; i < 100; i++) hear({ type: 'error', code: 'topic-full', message: 'no', topic: 't' });
-  timers.pass(1000);
+  clock.pass(1000);
   expect(sent).toHaveLength(2);
   const peers = Array.from({ length: 2000 }, (_, i) => `peer ${i}`);
   for (let i = 0; i < 100; i++) hear({ type: 'joined', topic: 't', peers, founding: { state: 'open' } });
   for (let i = 0; i < 100; i++) hear({ type: 'error', code: 'topic-full', message: 'no', topic: 't' });
-  timers.pass(1000);
+  clock.pass(1000);
   expect(sent).toHaveLength(3);
   expect(recorder.seen).toEqual(['connecting', 'connecting', 'connected', 'joined 512', 'connecting']);
   client.close();

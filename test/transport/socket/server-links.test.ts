@@ -8,10 +8,10 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { createSignalingServer } from '../../../signaling-server/index.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
 import type { HostId } from '../../../src/ids.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../../src/transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../../src/transport/socket/socket-acceptor.ts';
-import { plainTimers } from '../../../src/transport/timers.ts';
 import type { PeerLink } from '../../../src/transport/transport.ts';
 import { encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
 import { credentialsOf, entryOf, group, memberOf, newSigner } from '../mesh/peers.ts';
@@ -85,10 +85,10 @@ async function startHost(signaling: string, door?: SocketAcceptor, speed = 1): P
   const mesh = new Mesh((_link, frame) => frames.push(frame.slice()), {
     identity,
     run: `run of ${identity.id}`,
-    timers: {
-      ...plainTimers,
-      now: () => speed * plainTimers.now(),
-      every: (milliseconds, callback) => plainTimers.every(milliseconds / speed, callback),
+    clock: {
+      ...systemClock,
+      now: () => speed * systemClock.now(),
+      every: (milliseconds, callback) => systemClock.every(milliseconds / speed, callback),
     },
     openWebSocket: (url) => open(url) as never,
     connect: socketConnect({ open, webRtc: null, ...(door && { acceptor: door }) }),

@@ -89,10 +89,10 @@ const agent: PageAgent & TestingHook = {
     random = seededRandom(given.seed);
     agent.setFaults(given);
   },
-  addLayer(link, peer, timers) {
+  addLayer(link, peer, clock) {
     // Only a link to a server is bound to this kind of key. See `message-seal.ts`.
     const isServer = link.binding.remote.startsWith('p-256 ');
-    const layer = new FaultyLink(link, { timers, random, faults: faultsTo(peer, isServer), isOnlyLayer: isServer });
+    const layer = new FaultyLink(link, { clock, random, faults: faultsTo(peer, isServer), isOnlyLayer: isServer });
     layers.push({ peer, isServer, layer });
     return layer;
   },
