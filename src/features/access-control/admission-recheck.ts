@@ -9,6 +9,7 @@
  *   leader may be lost before it has sent the removal.
  */
 import { type HostId, hostOf } from '../../ids.ts';
+import { Backoff } from '../../retry.ts';
 import type { AdmissionDenial, RefusalNotice } from '../../transport/transport.ts';
 import type { ChangeSignal } from './change-signal.ts';
 
@@ -57,7 +58,7 @@ export class AdmissionRecheck {
     const { changes } = this.#replica;
     const isDue = (): boolean =>
       (this.#refusedBy.size > 0 || this.#hasIgnoredDenial) && !this.#replica.member.hasQuorum;
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+    for (const pauseMs of new Backoff(firstPauseMs, longestPauseMs)) {
       await changes.until(isDue);
       if (changes.isClosed) return;
       this.#refusedBy.clear();

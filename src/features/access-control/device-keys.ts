@@ -9,6 +9,7 @@ import type { HostId } from '../../ids.ts';
 import { bufferSource } from '../../identity/crypto.ts';
 import { isMixedOrder, isPoint, verifyPortably } from '../../identity/curve.ts';
 import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
+import { retry } from '../../retry.ts';
 
 interface KnownKey {
   readonly host: HostId;
@@ -73,17 +74,7 @@ export class WebCryptoKeys {
    */
   #withRetries<Result>(operation: () => Promise<Result>, onResult: (answer: Result) => void): void {
     const { pause, failed } = this.#failures;
-    const attempt = async (): Promise<Result> => {
-      for (const pauseMs of retryDelaysMs) {
-        try {
-          return await operation();
-        } catch {
-          await pause(pauseMs);
-        }
-      }
-      return operation();
-    };
-    void attempt().then(onResult, (cause: unknown) => {
+    void retry({ delaysMs: retryDelaysMs, wait: pause }, operation).then(onResult, (cause: unknown) => {
       const remedy = 'reload the page, or restart the browser if that does not help';
       const message = `Web Crypto signing has stopped working in this browser: ${remedy}`;
       failed(new RaftError('NOT_SUPPORTED', message, { cause }));

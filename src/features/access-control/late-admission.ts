@@ -3,6 +3,7 @@
  * operation lists the members that its proposer knew. A browser that was added later has a member and open links, but
  * no entry in the table, so it cannot write. It reconnects, which presents its original link to the other members.
  */
+import { Backoff } from '../../retry.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 /** The delay before the first retry. It doubles, because members of earlier releases ignore the request. */
@@ -17,7 +18,7 @@ export async function requestLateAdmission(replica: ReplicaView, reconnect: () =
   const { changes, device } = replica;
   const isKnown = (): boolean => replica.roleOf(device) !== null || replica.table?.wasRemoved(device) === true;
   const isUnlisted = (): boolean => replica.table?.isEnabled === true && !isKnown();
-  let retryMs = firstRetryMs;
+  const backoff = new Backoff(firstRetryMs, Infinity);
   for (;;) {
     await changes.until(() => isKnown() || (isUnlisted() && replica.canRead));
     if (changes.isClosed || isKnown()) return;
@@ -27,8 +28,7 @@ export async function requestLateAdmission(replica: ReplicaView, reconnect: () =
     }).catch(() => false);
     if (isCurrent && isUnlisted()) {
       reconnect();
-      await changes.until(isKnown, retryMs);
-      retryMs *= 2;
+      await changes.until(isKnown, backoff.next());
     } else {
       await changes.until(isKnown, readRetryMs);
     }

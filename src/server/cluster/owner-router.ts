@@ -6,6 +6,7 @@
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
+import { Backoff } from '../../retry.ts';
 import { type Advise, messageOf } from '../hosting/server-settings.ts';
 import type { NameRegistry, UseOptions } from '../names/name-registry.ts';
 import type { Cluster, RemoteOwner } from '../names/name-store.ts';
@@ -101,8 +102,9 @@ export class OwnerRouter implements OwnerCaller {
     const stopTimer = clock.after(waitMs, () => deadline.abort(new Error('it does not respond')));
     let outcome: RaftError['outcome'] = 'not-done';
     let last = null as Located<FailedAttempt> | null;
+    const backoff = new Backoff(firstRetryMs, longestRetryMs);
     try {
-      for (let retryMs = firstRetryMs; ; retryMs = Math.min(2 * retryMs, longestRetryMs)) {
+      for (;;) {
         this.#checkServing(outcome);
         if (last !== null && deadline.signal.aborted) throw this.#timedOut(name, last, outcome);
         const suspect = last?.kind === 'unreachable' ? last.owner?.process : undefined;
@@ -116,7 +118,7 @@ export class OwnerRouter implements OwnerCaller {
         }
         // An attempt that the deadline has cut short says less than the one before.
         if (last === null || !deadline.signal.aborted) last = attempt;
-        await pause(clock, retryMs);
+        await pause(clock, backoff.next());
       }
     } finally {
       stopTimer();

@@ -3,6 +3,7 @@ import { invalid } from '../../arguments.ts';
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { bufferSource } from '../../identity/crypto.ts';
+import { retry } from '../../retry.ts';
 import { messageOf } from '../hosting/server-settings.ts';
 import { SocketPair } from '../backend/local-socket.ts';
 import { OwnerUnavailable, repeatableCalls } from '../names/attempt.ts';
@@ -66,23 +67,23 @@ export class ObjectClient implements OwnerCaller {
     const key = await checkedKeyOf(env);
     const id = namespace.idFromName(validateEdgeName(name));
     const isRepeatable = action.kind !== 'call' || repeatableCalls.has(action.call);
-    for (let attempt = 0; ; attempt++) {
+    const fail = (cause: unknown): never => {
+      const message = `the object of the name "${name}" failed during a request: ${messageOf(cause)}`;
+      const details = { outcome: 'unknown', cause } as const;
+      throw isRepeatable
+        ? new OwnerUnavailable('TIMEOUT', message, details)
+        : new RaftError('CLOSED', message, details);
+    };
+    const isTransient = (error: unknown): boolean => error instanceof OwnerUnavailable;
+    const wait = (delayMs: number): Promise<void> => pause(clock, delayMs);
+    const attempt = (): Promise<ObjectAnswer> => {
       const request = objectRequest(key, { ...action, name, url: url() }, argument);
       // A stub that has failed stays broken, so each attempt gets a new one.
-      const answer = await namespace
-        .get(id)
-        .fetch(request)
-        .then(answerOf)
-        .catch((cause: unknown) => ({ kind: 'failed', cause }) as const);
-      if (answer.kind === 'done') return answer.value;
-      if (answer.kind === 'error') throw decodeError(answer);
-      const { cause } = answer;
-      const message = `the object of the name "${name}" failed during a request: ${messageOf(cause)}`;
-      if (!isRepeatable) throw new RaftError('CLOSED', message, { outcome: 'unknown', cause });
-      const delayMs = retryMs[attempt];
-      if (delayMs === undefined) throw new OwnerUnavailable('TIMEOUT', message, { outcome: 'unknown', cause });
-      await pause(clock, delayMs);
-    }
+      return namespace.get(id).fetch(request).then(answerOf).catch(fail);
+    };
+    const answer = await retry({ delaysMs: retryMs, wait, isTransient }, attempt);
+    if (answer.kind === 'error') throw decodeError(answer);
+    return answer.value;
   }
 }
 

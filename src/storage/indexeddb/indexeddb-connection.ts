@@ -13,9 +13,12 @@ import {
   type StoreNames,
   unwrap,
 } from 'idb';
+import { pause } from '../../clock.ts';
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
+import { retry } from '../../retry.ts';
+import { systemClock } from '../../system-clock.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import { formatVersion } from '../record-format.ts';
 
@@ -226,18 +229,14 @@ export class IndexedDbConnection {
    * @throws RaftError thrown by the action, or wrapping any other error
    */
   async use<Result>(what: string, action: (database: OpenDatabase) => Promise<Result>): Promise<Result> {
+    const isTransient = (error: unknown): boolean => !this.#isClosed && isLost(error);
+    const wait = async (pauseMs: number): Promise<void> => {
+      if (pauseMs === 0) return;
+      this.#waiting.add(action);
+      await pause(systemClock, pauseMs);
+    };
     try {
-      for (const pauseMs of this.#options.retryPausesMs) {
-        try {
-          return await this.#use(action);
-        } catch (error) {
-          if (this.#isClosed || !isLost(error)) throw error;
-        }
-        if (pauseMs === 0) continue;
-        this.#waiting.add(action);
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      }
-      return await this.#use(action);
+      return await retry({ delaysMs: this.#options.retryPausesMs, wait, isTransient }, () => this.#use(action));
     } catch (cause) {
       throw indexedDbError(what, cause);
     } finally {

@@ -1,6 +1,7 @@
 /** Repeats the steps of `FencedTables` that get no answer, until their caller gives up. */
 import { type Clock, pause } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
+import { Backoff } from '../../../retry.ts';
 import { Unanswered } from './fenced-tables.ts';
 
 const firstDelayMs = 25;
@@ -27,7 +28,8 @@ export class Retries {
     let fail: (error: unknown) => void = () => undefined;
     let problem = 'it may be overloaded, or waiting for a synchronous standby';
     const attempt = async (resolve: (result: Result) => void): Promise<void> => {
-      for (let delayMs = firstDelayMs; this.#pending.has(fail); delayMs = Math.min(2 * delayMs, maxDelayMs)) {
+      const backoff = new Backoff(firstDelayMs, maxDelayMs);
+      while (this.#pending.has(fail)) {
         try {
           resolve(await step());
           return;
@@ -36,7 +38,7 @@ export class Retries {
           problem = error.message;
           onUnanswered?.(error);
         }
-        await pause(this.#clock, delayMs);
+        await pause(this.#clock, backoff.next());
       }
     };
     const timeOut = (): void => fail(new RaftError('STORAGE_FAILED', `the database does not respond: ${problem}`));
