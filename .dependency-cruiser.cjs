@@ -63,7 +63,13 @@ const serverOrder = ['hosting', 'names', 'stores', 'cluster', 'backend', 'assemb
 const serverRuntimes = ['node', 'edge'];
 
 /** Contracts and pure helpers: what the layers above may know of storage and transport. Hosts choose the concrete adapters. */
-const contracts = ['storage/storage', 'transport/transport', 'transport/messages', 'transport/rate-limit'];
+const contracts = [
+  'storage/storage',
+  'transport/transport',
+  'transport/messages',
+  'transport/rate-limit',
+  'transport/wire-minors',
+];
 
 /** The vocabulary that every layer but the core shares. */
 const vocabulary =

@@ -11,9 +11,10 @@ import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
+import { minorWith } from '../transport/wire-minors.ts';
 import { defaultVoterPolicy } from './member-options.ts';
 import type { Storage } from '../storage/storage.ts';
-import { minorWithAccessControl, type Transport } from '../transport/transport.ts';
+import type { Transport } from '../transport/transport.ts';
 
 /** What the local member knows about one member of the group. */
 export interface PeerStatus {
@@ -39,9 +40,6 @@ const maxClockOffsetMs = 60_000;
  * A shift of the wall clock against the monotonic clock by this many milliseconds means a clock change or system sleep.
  */
 const clockStepMs = 1000;
-
-/** Replicas with an earlier minor version time out between slow heartbeats (E22). */
-export const minorWithSlowHeartbeats = 5;
 
 const indexFields: readonly (keyof MemberReport)[] = ['commit', 'applied', 'lastIndex', 'savedCommit'];
 
@@ -142,7 +140,7 @@ export class PeerReports {
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
-  connected(peer: NodeId, machineVersion: number, minor: number = minorWithSlowHeartbeats): void {
+  connected(peer: NodeId, machineVersion: number, minor: number = minorWith.slowHeartbeats): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
     this.arrivals++;
@@ -240,7 +238,7 @@ export class PeerReports {
   }
 
   get #hasOlderPeers(): boolean {
-    for (const { minor } of this.#linked.values()) if (minor < minorWithSlowHeartbeats) return true;
+    for (const { minor } of this.#linked.values()) if (minor < minorWith.slowHeartbeats) return true;
     return false;
   }
 
@@ -444,7 +442,7 @@ export class PeerReports {
     if (configuration.voters.length === 0) return 0;
     const versionOf = (id: NodeId): number => {
       const predatesAccessControl =
-        this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWithAccessControl) < minorWithAccessControl;
+        this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWith.accessControl) < minorWith.accessControl;
       return predatesAccessControl ? this.#init.newestWithoutAccessControl : (this.machineVersionOf(id) ?? 0);
     };
     const { voters, outgoing } = configuration;

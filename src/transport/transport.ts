@@ -163,9 +163,6 @@ export interface TokenOptions {
   readonly signaling?: string | undefined;
 }
 
-/** The first minor version of the wire format that supports access control. */
-export const minorWithAccessControl = 3;
-
 /** Whether this code runs in a dedicated Web Worker. */
 export const isWorker: boolean = 'DedicatedWorkerGlobalScope' in globalThis;
 

@@ -7,7 +7,7 @@
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { anyVersion } from '../../machine/log-command.ts';
-import { minorWithSlowHeartbeats } from '../../member/peer-reports.ts';
+import { minorWith } from '../../transport/wire-minors.ts';
 
 export function trackServerWatermark(context: FeatureContext): GroupFeature {
   return {
@@ -26,7 +26,7 @@ export function trackServerWatermark(context: FeatureContext): GroupFeature {
       for (const peer of connections.links) {
         const { link, admission } = peer;
         // An older server starts an incarnation at its persisted commit index.
-        const isOlder = (link.minor ?? minorWithSlowHeartbeats) < minorWithSlowHeartbeats;
+        const isOlder = (link.minor ?? minorWith.slowHeartbeats) < minorWith.slowHeartbeats;
         if (admission.member === leader && admission.machineVersion === anyVersion && !isOlder)
           lastSeen.reported(peer, stored);
       }

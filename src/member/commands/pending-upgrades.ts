@@ -6,14 +6,12 @@ import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../../machine/log-command.ts';
+import { minorWith } from '../../transport/wire-minors.ts';
 import type { MembershipRequests } from '../membership/membership-requests.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposal } from './proposal.ts';
 import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
-
-/** Leaders with an earlier minor version of the wire format have no `VersionGuard`. */
-const minorWithVersionGuard = 4;
 
 /** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
 export interface UpgradingMember {
@@ -129,7 +127,7 @@ function isLeaderReady(upgrade: Uint8Array, member: UpgradingMember, currentWait
  */
 function leaderForUpgrade(version: number, { raft, peers }: UpgradingMember): NodeId | null {
   const { leader, configuration } = raft;
-  const hasGuard = (id: NodeId): boolean => !peers.linked.includes(id) || peers.minorOf(id) >= minorWithVersionGuard;
+  const hasGuard = (id: NodeId): boolean => !peers.linked.includes(id) || peers.minorOf(id) >= minorWith.versionGuard;
   if (leader === null || hasGuard(leader) || peers.isAlwaysOn(leader)) return null;
   return configuration.voters.find((id) => hasGuard(id) && (peers.machineVersionOf(id) ?? 0) >= version) ?? null;
 }

@@ -13,7 +13,8 @@ import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { anyVersion } from '../../machine/log-command.ts';
 import { carriesRights } from '../../identity/rights-recovery.ts';
-import { type Admission, type GroupEntry, minorWithAccessControl } from '../transport.ts';
+import type { Admission, GroupEntry } from '../transport.ts';
+import { minorWith } from '../wire-minors.ts';
 import type { LinkMessage } from '../wire/link-messages.ts';
 
 export interface GroupAdmissionsInit {
@@ -34,12 +35,6 @@ export interface GroupAdmissionsInit {
   /** Called when either end leaves a group that both shared. */
   readonly peerDisconnected: (group: GroupId) => void;
 }
-
-/**
- * The first minor version of the wire format whose hosts apply the log entry that carries permissions into a new
- * generation after a restore or recovery (rule P18).
- */
-const minorWithCarriedPermissions = 4;
 
 interface AdmissionState {
   /** The remote host's admission to the group; null until we have admitted it. */
@@ -118,7 +113,7 @@ export class GroupAdmissions {
     const scope = { session, host: self };
     // Hosts that predate access control cannot decode the proof of who forced a recovery, so omit it.
     const compatibleGeneration =
-      minor < minorWithAccessControl ? generation.map(({ proof: _proof, ...recovery }) => recovery) : generation;
+      minor < minorWith.accessControl ? generation.map(({ proof: _proof, ...recovery }) => recovery) : generation;
     const { member, tab = member } = entry;
     const claimed = claimAdmission(entry.credentials, scope, owner, { member, tab }).then((claim) => {
       const point = entry.watermark?.() ?? null;
@@ -190,7 +185,7 @@ export class GroupAdmissions {
       await request;
       const known = entry.accessOf?.(browser);
       if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
-      const isLegacyServer = minor < minorWithAccessControl && machineVersion === anyVersion;
+      const isLegacyServer = minor < minorWith.accessControl && machineVersion === anyVersion;
       // An old log-only server accepts any machine, but would not enforce access control.
       if (known !== undefined && isLegacyServer) {
         throw new RefusalError(
@@ -202,7 +197,7 @@ export class GroupAdmissions {
       if (relationOf(entry.generation ?? [], generation) !== 'same') {
         await this.#proveAccess(group);
         const rejectsRecovery =
-          (await entry.onOtherGeneration?.(generation, kind, host)) === true && minor >= minorWithAccessControl;
+          (await entry.onOtherGeneration?.(generation, kind, host)) === true && minor >= minorWith.accessControl;
         if (rejectsRecovery)
           throw new RefusalError(
             'recovered-twice',
@@ -214,7 +209,7 @@ export class GroupAdmissions {
         );
       }
       // Older code would skip the entry that carries permissions into this generation, and diverge (rule P18).
-      if (minor < minorWithCarriedPermissions && generation.some(({ id }) => carriesRights(id))) {
+      if (minor < minorWith.carriedPermissions && generation.some(({ id }) => carriesRights(id))) {
         throw new RefusalError(
           'version',
           'the group was restored by a newer version of Flotilla: update the refused host',

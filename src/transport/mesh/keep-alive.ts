@@ -9,6 +9,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Lane, LinkEnd, LinkProgress } from '../link.ts';
 import { RateLimit } from '../rate-limit.ts';
+import { minorWith } from '../wire-minors.ts';
 
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silenceTimeoutMs = 5000;
@@ -40,8 +41,6 @@ const maxDeadlineMs = 15_000;
 const maxSuspendedMs = 5000;
 /** A longer pause between ticks, in milliseconds, means that this host was busy and may not have read its input. */
 const maxTickMs = 1500;
-/** The first minor version of the wire format that acknowledges early, and counts any bytes as proof of liveness. */
-const minorWithProgress = 5;
 /** The rate limit for the pings within bulk data to earlier versions. It stays well below their own limit. */
 const transferPingRate = { burst: 64, perSecond: 8 };
 /** A link with more pending bytes than this is transferring a large frame. */
@@ -114,7 +113,7 @@ export class KeepAlive {
 
   /** Adapts to the remote host's minor version, and returns the argument for `Link.setPeer`. */
   adaptTo(minor: number): (() => void) | null {
-    this.#needsFrames = minor < minorWithProgress;
+    this.#needsFrames = minor < minorWith.progress;
     if (!this.#needsFrames) return null;
     const { clock, ping } = this.#init;
     const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, clock.now());

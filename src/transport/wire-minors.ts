@@ -1,0 +1,14 @@
+/** The first minor version of the wire format that has each capability. A peer sends its own in the handshake. */
+export const minorWith = {
+  accessControl: 3,
+  /** Applies the log entry that carries permissions into a new generation after a restore or recovery (P18). */
+  carriedPermissions: 4,
+  /** Has a `VersionGuard` as leader. */
+  versionGuard: 4,
+  /** Does not time out between slow heartbeats (E22). */
+  slowHeartbeats: 5,
+  /** Acknowledges early, and counts any bytes as proof of liveness. */
+  progress: 5,
+  /** Knows the `Compression` message. */
+  compression: 6,
+} as const;
