@@ -2,7 +2,7 @@
  * Determines why a tab cannot commit commands, or does not have the group's state yet. `status().cause` and the
  * `waiting` callback report the result, and `cause-sentences.ts` derives the end-user sentences from it.
  */
-import { anyVersion } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log-command.ts';
 import { isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
@@ -63,7 +63,7 @@ export function groupCause(
   }
   if (isMajorityLinked && member.members.length > 0) {
     // A link looks open for a few seconds after the network or the server has gone.
-    const hasServer = member.members.some(({ machineVersion }) => machineVersion === anyVersion);
+    const hasServer = member.members.some(({ machineVersion }) => isLogOnly(machineVersion));
     const isCutOff = connection?.kind === 'offline' || (hasServer && connection?.kind === 'server-unreachable');
     return isCutOff ? connection : { kind: 'electing' };
   }

@@ -6,7 +6,7 @@ import { version } from '../../signaling-server/version.ts';
 import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
-import { anyVersion } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { SignalingStatus } from '../transport/transport.ts';
@@ -137,7 +137,7 @@ export function groupStatus(
 }
 
 function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {
-  const isServer = ({ machineVersion }: PeerStatus): boolean => machineVersion === anyVersion;
+  const isServer = ({ machineVersion }: PeerStatus): boolean => isLogOnly(machineVersion);
   if (!members.some((member) => member.id === leader && isServer(member))) return false;
   const voters = members.filter(({ kind }) => kind === 'voter');
   // The leader reports `votersToSpare` only to members, so a secondary tab or an observer counts the voters itself.

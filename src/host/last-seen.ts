@@ -7,7 +7,7 @@ import type { Clock } from '../clock.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import type { AbsentMember, PeersReview } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
-import { anyVersion } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log-command.ts';
 import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { Sighting, Sightings } from '../storage/database.ts';
@@ -69,7 +69,7 @@ export class LastSeen {
     this.#stopSaving = init.clock.every(saveEveryMs, () => {
       const linked = [...init.links];
       // A server shows no last-seen times to users, so its idle groups need not write to the disk.
-      const isServer = init.member.status().members.some((one) => one.isSelf && one.machineVersion === anyVersion);
+      const isServer = init.member.status().members.some((one) => one.isSelf && isLogOnly(one.machineVersion));
       if (linked.length > 0 && (this.#hasNewReports || !isServer)) this.#save(linked);
       this.#hasNewReports = false;
     });
@@ -134,7 +134,7 @@ export class LastSeen {
       const kept = report?.isInMemory === true ? -1 : applied;
       const point = this.watermarkOf(member);
       const sighting = { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) };
-      this.#seen.set(member, admission.machineVersion === anyVersion ? { ...sighting, isServer: true } : sighting);
+      this.#seen.set(member, isLogOnly(admission.machineVersion) ? { ...sighting, isServer: true } : sighting);
     }
     // A member that is joining meets the server before it has a configuration, and may crash before its next save.
     for (const [id, { isServer }] of this.#seen) {

@@ -4,7 +4,7 @@ import type { PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
-import { anyVersion } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log-command.ts';
 import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
@@ -67,10 +67,9 @@ export async function loadMember(
     const [random = 0] = randomOf(platform)(1);
     const { hardState, entries } = persistent;
     // A server persists its commit index late, so pages may know that any entry of its log is committed (I2).
-    const reached =
-      machine.version === anyVersion
-        ? Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0)
-        : hardState.commit;
+    const reached = isLogOnly(machine.version)
+      ? Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0)
+      : hardState.commit;
     const openings = cloneRules.withOpening(before, reached, clock.wallTime(), random);
     const isRelaxed = shared?.durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };

@@ -171,6 +171,12 @@ export const maxVersion = 0xffff;
  */
 export const anyVersion = 0xffff;
 
+/**
+ * Returns whether a member with this machine version is log-only: a server, or `flotilla member`. False if the version
+ * is unknown. Only `PeerLink.isServerLink` distinguishes the two.
+ */
+export const isLogOnly = (machineVersion: number | null | undefined): boolean => machineVersion === anyVersion;
+
 export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
   /** An access-control operation, which the library applies instead of the machine (`access-control/operations.ts`). */

@@ -21,7 +21,6 @@ import {
 import { type Proof, type CommandPolicy, openCommandPolicy } from './command-policy.ts';
 import { upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
 import {
-  anyVersion,
   decodeCommand,
   type DecodedHeader,
   type DecodedPayload,
@@ -30,6 +29,7 @@ import {
   decodePayload,
   encodeCommand,
   encodeUpgrade,
+  isLogOnly,
   maxVersion,
   minimumOf,
   openedAt,
@@ -143,7 +143,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
 
   /** False on a log-only member, which has no application state and cannot write snapshots. */
   get hasState(): boolean {
-    return this.#definition.version !== anyVersion;
+    return !isLogOnly(this.#definition.version);
   }
 
   /** The machine version that the group runs; null before the first proposal. */

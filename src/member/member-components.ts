@@ -10,7 +10,7 @@ import type { Random } from '../core/random.ts';
 import type { TraceListener } from '../core/trace.ts';
 import type { NodeId, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { anyVersion } from '../machine/log-command.ts';
+import { anyVersion, isLogOnly } from '../machine/log-command.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { Sessions } from '../machine/sessions.ts';
@@ -111,7 +111,7 @@ export function createComponents<State, Command, Result>(
   const machine = new ReplicatedMachine(store?.definition ?? init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
   const raft = startCore(init, transport, {
-    leavesVote: init.machine.version !== anyVersion,
+    leavesVote: !isLogOnly(init.machine.version),
     ...logTailFor(snapshotOptions, init.machine),
     ...settings.raft,
   });

@@ -9,7 +9,7 @@ import { quorumIndex } from '../core/quorum.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
-import { anyVersion } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
 import { minorWith } from '../transport/wire-minors.ts';
 import { defaultVoterPolicy } from './member-options.ts';
@@ -389,7 +389,7 @@ export class PeerReports {
 
   /** Returns whether `id` is an always-on, log-only member, such as a server. False for a disconnected peer. */
   isAlwaysOn(id: NodeId): boolean {
-    return this.machineVersionOf(id) === anyVersion;
+    return isLogOnly(this.machineVersionOf(id));
   }
 
   /** Returns the minor version of the wire format of `id`; 0 if it is not connected. */
@@ -449,7 +449,7 @@ export class PeerReports {
     // A server's backend has no vote, but runs the machine while no page is online.
     const { id: self } = this.#init;
     const backends = this.isAlwaysOn(self) ? this.linked.filter((id) => haveSameHost(id, self)) : [];
-    const versions = [...voters, ...outgoing, ...backends].map(versionOf).filter((version) => version !== anyVersion);
+    const versions = [...voters, ...outgoing, ...backends].map(versionOf).filter((version) => !isLogOnly(version));
     return Math.min(Math.max(0, ...versions), quorumIndex(configuration, versionOf));
   }
 

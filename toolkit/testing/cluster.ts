@@ -10,7 +10,7 @@ import type { Index } from '../../src/core/types.ts';
 import type { GroupMetrics } from '../../src/group/metrics.ts';
 import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
-import { anyVersion } from '../../src/machine/log-command.ts';
+import { isLogOnly } from '../../src/machine/log-command.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 
 /** An injected fault. It stays active until it is undone. */
@@ -127,7 +127,7 @@ export function votersAmong(members: number): number {
 
 /** Returns the members that only store the log: servers and always-on members. */
 const serversIn = ({ member }: GroupStatus): GroupStatus['member']['members'] =>
-  member.members.filter(({ machineVersion }) => machineVersion === anyVersion);
+  member.members.filter(({ machineVersion }) => isLogOnly(machineVersion));
 
 /**
  * Returns whether the group has the voters that the default policy settles on. Beside one server, one browser votes.

@@ -3,7 +3,7 @@ import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import { encodeInvite } from '../../identity/invite.ts';
 import { hostOf, type InviteId, type NodeId } from '../../ids.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { readGroupDate } from './invite-expiry.ts';
 import { noInviteKey } from './invite-key.ts';
@@ -133,7 +133,7 @@ export class ServerInvite {
       const person = author && table?.person(author.id);
       // A server is an owner if its backend has created the group, or if the browser that enabled access control had
       // never been connected to it.
-      return person && (table?.isServer(person) === true || (person.role === 'owner' && machineVersion === anyVersion));
+      return person && (table?.isServer(person) === true || (person.role === 'owner' && isLogOnly(machineVersion)));
     });
   }
 

@@ -10,7 +10,7 @@ import { randomOf } from '../../host/platform.ts';
 import { deleteMember } from '../../host/stored-member.ts';
 import type { Recovery } from '../../identity/group-generation.ts';
 import type { GroupId } from '../../ids.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
@@ -40,7 +40,7 @@ export function replaceRecoveredMember(
   { log, progress }: { readonly log: readonly LogEntry<unknown>[]; readonly progress: LogProgress },
 ): Promise<void> {
   const { database } = platform;
-  const isNeeded = recovery !== undefined && !sharesHistory(recovery, log) && machine.version !== anyVersion;
+  const isNeeded = recovery !== undefined && !sharesHistory(recovery, log) && !isLogOnly(machine.version);
   const retain = async (group: GroupId): Promise<void> => {
     const { retainedLogs = [] } = (await database.group(record.group)) ?? record;
     await database.updateGroup(record.group, { retainedLogs: [...retainedLogs, { ...progress, group }] });

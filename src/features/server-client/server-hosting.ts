@@ -6,7 +6,7 @@ import type { NodeId } from '../../core/types.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import type { GroupHibernation } from './group-hibernation.ts';
 import { registerWithServer } from './server-registration.ts';
 
@@ -108,7 +108,7 @@ export class ServerHosting implements GroupFeature {
 
   get #isConnected(): boolean {
     const { links } = this.#context.attachment.connections;
-    return [...links].some(({ admission }) => admission.machineVersion === anyVersion);
+    return [...links].some(({ admission }) => isLogOnly(admission.machineVersion));
   }
 
   get #leader(): NodeId | null {

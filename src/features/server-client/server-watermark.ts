@@ -6,7 +6,7 @@
  */
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import { minorWith } from '../../transport/wire-minors.ts';
 
 export function trackServerWatermark(context: FeatureContext): GroupFeature {
@@ -27,7 +27,7 @@ export function trackServerWatermark(context: FeatureContext): GroupFeature {
         const { link, admission } = peer;
         // An older server starts an incarnation at its persisted commit index.
         const isOlder = (link.minor ?? minorWith.slowHeartbeats) < minorWith.slowHeartbeats;
-        if (admission.member === leader && admission.machineVersion === anyVersion && !isOlder)
+        if (admission.member === leader && isLogOnly(admission.machineVersion) && !isOlder)
           lastSeen.reported(peer, stored);
       }
     },

@@ -7,7 +7,7 @@ import { defaultRaftOptions, type RaftOptions } from '../../core/options.ts';
 import { type Entry, entryBytes, type Index, type LogStart, type Snapshot } from '../../core/types.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import type { MachineDefinition, Restorer } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { splitIntoChunks, SectionReader } from '../../machine/snapshot-stream.ts';
@@ -43,7 +43,7 @@ export function logTailFor(
   { version, hasPeople }: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople'>,
 ): Partial<RaftOptions> {
   // A log-only member takes no additional snapshots, and the default tail already covers a short interval.
-  if (version === anyVersion || (!hasPeople && entries <= defaultRaftOptions.trailingEntries)) return {};
+  if (isLogOnly(version) || (!hasPeople && entries <= defaultRaftOptions.trailingEntries)) return {};
   return { trailingEntries: entries, trailingBytes: bytes };
 }
 

@@ -2,7 +2,7 @@
 import type { Group } from '../../group/group.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import type { OpeningOptions } from '../../host/opening-options.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import type { PeerStatus } from '../../member/peer-reports.ts';
 
 export type AnyGroup = Group<null, never, null>;
@@ -46,7 +46,7 @@ export function shouldLead(status: GroupStatus, isHub = false): boolean {
   const voters = votersOf(status);
   if (!voters.some(({ isSelf }) => isSelf) || (voters.length !== 2 && !isHub)) return false;
   const leader = voters.find(({ id, isSelf }) => !isSelf && id === status.member.leader);
-  return leader !== undefined && leader.connected && leader.machineVersion !== anyVersion;
+  return leader !== undefined && leader.connected && !isLogOnly(leader.machineVersion);
 }
 
 export const votersOf = ({ member }: GroupStatus): readonly PeerStatus[] =>

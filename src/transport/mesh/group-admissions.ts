@@ -11,7 +11,7 @@ import type { HostSigner } from '../../identity/host-keys.ts';
 import type { Point } from '../../identity/cloned-store.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
-import { anyVersion } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 import { carriesRights } from '../../identity/rights-recovery.ts';
 import type { Admission, GroupEntry } from '../transport.ts';
 import { minorWith } from '../wire-minors.ts';
@@ -185,7 +185,7 @@ export class GroupAdmissions {
       await request;
       const known = entry.accessOf?.(browser);
       if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
-      const isLegacyServer = minor < minorWith.accessControl && machineVersion === anyVersion;
+      const isLegacyServer = minor < minorWith.accessControl && isLogOnly(machineVersion);
       // An old log-only server accepts any machine, but would not enforce access control.
       if (known !== undefined && isLegacyServer) {
         throw new RefusalError(
