@@ -12,7 +12,8 @@
  */
 import { RaftError } from '../errors.ts';
 import { reasonOf } from './committed-command.ts';
-import { type DecodedPayload, minimumOf } from './log-command.ts';
+import { isReservedVersion } from './compatibility.ts';
+import type { DecodedPayload } from './log-command.ts';
 
 /** Creates the error for a member whose machine version (`own`) is older than the `version` that the group runs. */
 export function upgradeRequired(version: number, own: number): RaftError {
@@ -39,7 +40,7 @@ export function migrationFailed(from: number, to: number, cause: unknown): RaftE
  */
 export function versionAfter(running: number | null, limit: number, payload: DecodedPayload): number {
   const version = running ?? limit;
-  const upgrades = payload.kind === 'upgrade' && payload.version <= limit && minimumOf(payload.version) === null;
+  const upgrades = payload.kind === 'upgrade' && payload.version <= limit && !isReservedVersion(payload.version);
   return upgrades ? Math.max(version, payload.version) : version;
 }
 

@@ -6,6 +6,7 @@
 import type { Index, NodeId } from '../core/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/byte-fields.ts';
 import { orInvalid } from '../arguments.ts';
+import { isReservedVersion, versionForMinimum } from './compatibility.ts';
 
 /**
  * Identifies a client session. It ends with `@` and a log index that was committed when the session was opened; see
@@ -228,7 +229,7 @@ export function versionOf(payload: Uint8Array): number {
 }
 
 export function isUpgrade(payload: Uint8Array): boolean {
-  return payload[0] === codes.upgrade && minimumIn(payload) === null;
+  return payload[0] === codes.upgrade && !setsMinimum(payload);
 }
 
 /** Returns whether a payload encoded by `encodePayload` is a command of the application. */
@@ -236,28 +237,14 @@ export function isCommand(payload: Uint8Array): boolean {
   return payload[0] === codes.command;
 }
 
-/** The highest value of `minDurableCopies`. */
-export const maxMinimum = 9;
-
-/**
- * An upgrade to this version plus n sets `minDurableCopies` to n (D16). Released code would acknowledge commands too
- * early, so it must halt at that entry, and it halts only at an upgrade.
- */
-const minimumBase = 0xfff0;
-
 export function encodeMinimum(copies: number): Uint8Array {
-  return encodeUpgrade({ version: minimumBase + copies });
+  return encodeUpgrade({ version: versionForMinimum(copies) });
 }
 
-/** Returns the `minDurableCopies` that an upgrade to `version` sets; null for a real upgrade. */
-export function minimumOf(version: number): number | null {
-  return version >= minimumBase && version <= minimumBase + maxMinimum ? version - minimumBase : null;
-}
-
-/** Returns the `minDurableCopies` that a payload sets, which may be signed; null for any other payload. */
-export function minimumIn(payload: Uint8Array): number | null {
+/** Returns whether a payload, which may be signed, sets `minDurableCopies`. */
+export function setsMinimum(payload: Uint8Array): boolean {
   const at = payload[0] === signedMarker ? 1 + proofBytes : 0;
-  return payload[at] === codes.upgrade ? minimumOf(versionAt(payload, at + 1)) : null;
+  return payload[at] === codes.upgrade && isReservedVersion(versionAt(payload, at + 1));
 }
 
 function versionAt(bytes: Uint8Array, at: number): number {

@@ -19,6 +19,7 @@ import {
   storedReason,
 } from './committed-command.ts';
 import { type Proof, type CommandPolicy, openCommandPolicy } from './command-policy.ts';
+import { haltingForm, minimumOf } from './compatibility.ts';
 import { upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
 import {
   decodeCommand,
@@ -31,7 +32,6 @@ import {
   encodeUpgrade,
   isLogOnly,
   maxVersion,
-  minimumOf,
   openedAt,
   type SessionId,
 } from './log-command.ts';
@@ -384,7 +384,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     const minimum = this.minDurableCopies === null ? [] : [this.minDurableCopies];
     // P20, D16: released code halts at a form that it does not know. The true form then follows the policy's state.
     const halts = this.policy.haltsReleasedCode === true || minimum.length > 0;
-    const rest = halts ? [maxVersion, ...policy, form, ...minimum] : [form, ...policy];
+    const rest = halts ? [haltingForm, ...policy, form, ...minimum] : [form, ...policy];
     const head = encode([snapshotVersion + policy.length, this.#time, this.#version, ...rest]);
     return [head, this.#sessions.encode()];
   }

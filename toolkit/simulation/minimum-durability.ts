@@ -5,7 +5,7 @@
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Index } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
-import { maxMinimum } from '../../src/machine/log-command.ts';
+import { maxMinimum } from '../../src/machine/compatibility.ts';
 import type { AnyGroup } from './faults/fault-context.ts';
 import type { Plan } from './plan.ts';
 

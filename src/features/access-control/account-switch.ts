@@ -4,6 +4,7 @@
  * switch therefore consists of two entries that the leader appends together: an upgrade to the highest version, which
  * current code ignores, and the `accounts` operation.
  */
+import { haltSessionMark } from '../../machine/compatibility.ts';
 import {
   type DecodedPayload,
   encodeLogCommand,
@@ -13,7 +14,7 @@ import {
   signedMarker,
 } from '../../machine/log-command.ts';
 import type { PolicyContext } from '../../member/member-policy.ts';
-import { commandStatement, encodeOperation, haltSessionMark } from './operations.ts';
+import { commandStatement, encodeOperation } from './operations.ts';
 import type { PeopleInit } from './signed-commands.ts';
 
 /** Signs and appends both entries. Does nothing unless this member leads, so repeat it until they apply. */

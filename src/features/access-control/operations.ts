@@ -103,9 +103,6 @@ export const needsAccounts = (operation: Operation): boolean =>
   operation.kind === 'readmit' ||
   ('person' in operation && !idForm.test(operation.person));
 
-/** Follows the device id in the session of the entry that halts released code (P20). */
-export const haltSessionMark = '.halt@';
-
 export const termsFields = ({ id, role, uses, until, label, isForDevice }: InviteTerms): unknown[] => [
   id,
   role,

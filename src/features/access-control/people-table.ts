@@ -9,10 +9,10 @@ import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import type { InviteTerms, Invite } from '../../group/people.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../machine/command-policy.ts';
+import { haltSessionMark } from '../../machine/compatibility.ts';
 import {
   decodeOperation,
   deviceOf,
-  haltSessionMark,
   needsAccounts,
   type Operation,
   peopleLimits,

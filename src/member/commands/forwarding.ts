@@ -10,7 +10,7 @@ import {
   encodeUpgrade,
   maxElapsedMs,
   maxVersion,
-  minimumIn,
+  setsMinimum,
   type SessionId,
   sessionId,
 } from '../../machine/log-command.ts';
@@ -245,7 +245,7 @@ export class Forwarding<Result> {
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
     // The entry that sets `minDurableCopies` has the highest limit, which must not become the group's first version.
-    if (this.#guard.newest === null && fresh.some((payload) => minimumIn(payload) !== null)) {
+    if (this.#guard.newest === null && fresh.some(setsMinimum)) {
       if (this.#setFirstVersion(versionLimit) !== null) return 'busy';
     }
     if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
@@ -263,7 +263,7 @@ export class Forwarding<Result> {
         elapsedMs,
         wallTime,
         // D16: released code halts only at an upgrade within the limit.
-        versionLimit: minimumIn(payload) === null ? versionLimit : maxVersion,
+        versionLimit: setsMinimum(payload) ? maxVersion : versionLimit,
         proposer,
         session,
         sequence: sequence + known + i,
