@@ -5,9 +5,10 @@
  */
 import { type Random, seededRandom } from '../core/random.ts';
 import type { Entry, Index, NodeId, Term } from '../core/types.ts';
-import { orInvalid, validator, type Validator, type Validators, text, integerInRange } from '../arguments.ts';
+import { integerInRange, orInvalid, text, validator, type Validator, type Validators } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { Author, Role } from './author.ts';
+import { isReservedVersion, reservedVersionMessage } from './compatibility.ts';
 import { anyVersion, isVersion } from './log-command.ts';
 import type { DigestWork } from './state-digest.ts';
 
@@ -88,10 +89,18 @@ export const editHint = ' (to edit a reducer, use developmentMode)';
 
 export const maxMachineNameLength = 128;
 
+/** Accepts a reserved version with a warning, because released programs may have created groups with it. */
+const validateVersion: Validator = (given, name) => {
+  const version = integerInRange(1, anyVersion - 1)(given, name) as number;
+  // oxlint-disable-next-line no-console, no-restricted-globals -- the call succeeds, so no error can report this
+  if (isReservedVersion(version)) console.warn(`flotilla: ${reservedVersionMessage(version)}`);
+  return given;
+};
+
 /** Validators for the options that all machines share. */
 export const nameAndVersion: Validators<Pick<MachineDefinition<unknown, unknown, unknown>, 'name' | 'version'>> = {
   name: text(maxMachineNameLength),
-  version: integerInRange(1, anyVersion - 1),
+  version: validateVersion,
 };
 
 /**
@@ -101,7 +110,7 @@ export const nameAndVersion: Validators<Pick<MachineDefinition<unknown, unknown,
 export interface MachineDefinition<State, Command, Result> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
-  /** The version of this code, from 1 to 65,534. */
+  /** The version of this code, from 1 to 65,534. No group can upgrade to 65,520 to 65,529. */
   readonly version: number;
   /** The state before the first command. */
   readonly initial: State;

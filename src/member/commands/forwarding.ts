@@ -5,6 +5,7 @@
  */
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId, Term } from '../../core/types.ts';
+import { isReservedVersion } from '../../machine/compatibility.ts';
 import {
   encodeLogCommands,
   encodeUpgrade,
@@ -298,7 +299,8 @@ export class Forwarding<Result> {
   #setFirstVersion(version: number): ProposeRefusalReason | null {
     const { id, raft } = this.#init;
     const session = sessionId(`version-${raft.term}-${raft.lastIndex}`, raft.commit);
-    const payloads = [encodeUpgrade({ version })];
+    // The entry's limit sets the first version in any case. A reserved version in its payload would set a minimum.
+    const payloads = [encodeUpgrade({ version: isReservedVersion(version) ? 1 : version })];
     return this.#appendAsLeader({ session, sequence: 1, known: 0, payloads, checkedAt: raft.appliedIndex }, id, id);
   }
 
