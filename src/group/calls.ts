@@ -53,7 +53,7 @@ interface WaitingCondition {
 
 export class Calls {
   /** Called when a call starts. */
-  onCall?: () => void;
+  readonly #started: () => void;
   readonly #clock: Clock;
   readonly #replica: () => SomeReplica<'refusal'>;
   readonly #waiting = new Set<WaitingCall>();
@@ -62,7 +62,8 @@ export class Calls {
   #polledAt = 0;
 
   /** @param replica returns the current replica, which can be replaced while the group is open */
-  constructor(clock: Clock, replica: () => SomeReplica<'refusal'>) {
+  constructor(clock: Clock, replica: () => SomeReplica<'refusal'>, started: () => void) {
+    this.#started = started;
     this.#clock = clock;
     this.#replica = replica;
   }
@@ -100,7 +101,7 @@ export class Calls {
     };
     signal?.addEventListener('abort', onAbort);
     this.#add(waiting);
-    this.onCall?.();
+    this.#started();
     return end;
   }
 

@@ -88,13 +88,13 @@ export interface GroupStatus extends GroupFacts {
   readonly server?: ServerStatus;
 }
 
-/** Lets a feature correct the status that follows from the replica. */
-export interface StatusOverride {
-  readonly override?: ((status: GroupStatus) => GroupStatus) | undefined;
+export interface HibernationStatus {
+  /** While the group's server hibernates: the last status with a link to it. The group then counts as available. */
+  readonly beforeHibernation?: GroupStatus | undefined;
 }
 
 /** The inputs to `groupStatus` that do not come from the replica. */
-interface StatusInputs extends Connectivity, StatusOverride, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
+interface StatusInputs extends Connectivity, HibernationStatus, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
   readonly quorum: Pick<QuorumStatus, 'reached' | 'since'>;
   /** The current time, in milliseconds since the Unix epoch. */
   readonly now: number;
@@ -102,7 +102,7 @@ interface StatusInputs extends Connectivity, StatusOverride, Pick<GroupStatus, '
 
 export function groupStatus(
   replica: CauseReplica & SomeReplica<'status'>,
-  { storage, quorum, conflicts, server, now, override, ...connectivity }: StatusInputs,
+  { storage, quorum, conflicts, server, now, beforeHibernation, ...connectivity }: StatusInputs,
 ): GroupStatus {
   const member = replica.member.status();
   const { stopped, durability, storageProblem, versionProblem } = member;
@@ -133,7 +133,29 @@ export function groupStatus(
     conflicts,
     ...(server && { server: { ...server, isKept: server.isKept && canServerContinueAlone(member) } }),
   };
-  return override?.(status) ?? status;
+  return beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation);
+}
+
+/** Returns the status as if the server were still connected. `member` stays the Raft status, without a leader. */
+function asAvailable(status: GroupStatus, before: GroupStatus): GroupStatus {
+  const { cause, server, link, quorum, absent, stopped, signalingProblem } = status;
+  if (stopped !== null || signalingProblem !== undefined || cause?.kind === 'offline') return status;
+  const { leader } = before.member;
+  const isPage = (id: NodeId): boolean => id !== leader;
+  const available = {
+    ...status,
+    link: {
+      connected: [...link.connected, ...link.missing.filter((id) => !isPage(id))],
+      missing: link.missing.filter(isPage),
+    },
+    absent: absent.filter(({ id }) => isPage(id)),
+    copies: Math.max(status.copies, before.copies),
+    quorum: { ...before.quorum, missing: quorum.missing.filter(isPage) },
+    noLeader: null,
+    ...(server && { server: { ...server, isKept: true, isHibernating: true as const } }),
+  };
+  delete available.cause;
+  return available;
 }
 
 function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {

@@ -52,9 +52,12 @@ export interface GroupFeature {
   /** Called after each change of the member that owns the links. */
   onMemberChanged?(): void;
   /** Returns this feature's fields of `group.status()`. Call `group.changed()` when they change. */
-  status?(): Pick<OwnerStatus, 'server' | 'awaitsServer' | 'override'>;
-  /** Wakes a hibernating server, and resolves when it is connected again or has failed to wake up. */
-  wakeServer?(): Promise<void>;
+  status?(): Pick<OwnerStatus, 'server' | 'awaitsServer' | 'beforeHibernation'>;
+  /**
+   * Called when the application starts a call or a job, which may need a leader. If the feature has to fetch one, such as
+   * a hibernating server, it returns a promise that resolves when that has succeeded or failed.
+   */
+  onDemandForLeader?(): Promise<void> | undefined;
   /** Called once, when the group has stopped. The links are still open. */
   close?(reason: RaftError): void;
 

@@ -22,9 +22,9 @@ export const hibernationMutants: readonly ServerMutant[] = [
     focus: 'hibernation',
     edits: [
       {
-        file: 'src/features/server-client/group-hibernation.ts',
-        right: 'group.calls.onCall = () => this.#used();',
-        wrong: '',
+        file: 'src/host/local-group.ts',
+        right: 'feature.onDemandForLeader?.()',
+        wrong: 'feature',
       },
       { file: 'src/features/server-client/group-hibernation.ts', right: 'group.calls.size + ', wrong: '' },
     ],

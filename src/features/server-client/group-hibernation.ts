@@ -2,9 +2,8 @@
  * One group's side of hibernation in a page: tells whether the group is idle, wakes the server when the group needs it,
  * and reports the group as available for as long as that can be expected to work.
  */
-import type { NodeId } from '../../core/types.ts';
 import { hasQuorum } from '../../group/replica.ts';
-import type { GroupStatus, StatusOverride } from '../../group/status.ts';
+import type { GroupStatus, HibernationStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
@@ -30,7 +29,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
   #presence: unknown = null;
   /** Whether a page was unreachable when the server began to hibernate. */
   #lacksPeer = false;
-  /** The resolvers of the pending `wakeServer` calls. */
+  /** The resolvers of the pending calls of `onDemandForLeader`. */
   readonly #waiting: (() => void)[] = [];
 
   /** @param ended called when the server has woken up, or has failed to */
@@ -41,7 +40,6 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
 
   start(): void {
     const { group } = this.#context;
-    group.calls.onCall = () => this.#used();
     // Presence travels between pages directly, so it needs the server only to set up a missing link.
     group.presence
       .select(({ self }) => self)
@@ -59,14 +57,10 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     return this.#state.kind !== 'awake';
   }
 
-  #used(): void {
+  onDemandForLeader(): Promise<void> | undefined {
     this.#wasUsed = true;
     this.#connection?.wake();
-  }
-
-  wakeServer(): Promise<void> {
-    this.#used();
-    return this.isHibernating ? new Promise((resolve) => this.#waiting.push(resolve)) : Promise.resolve();
+    return this.isHibernating ? new Promise((resolve) => this.#waiting.push(resolve)) : undefined;
   }
 
   /** Whether something in this tab depends on a leader. A job of `runInOneTab` runs only while there is one. */
@@ -148,30 +142,8 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     this.onDetached();
   }
 
-  status(): StatusOverride {
+  status(): HibernationStatus {
     const state = this.#state;
-    return { override: state.kind === 'awake' ? undefined : (status) => asAvailable(status, state.before) };
+    return { beforeHibernation: state.kind === 'awake' ? undefined : state.before };
   }
-}
-
-/** Returns the status as if the server were still connected. `member` stays the Raft status, without a leader. */
-function asAvailable(status: GroupStatus, before: GroupStatus): GroupStatus {
-  const { cause, server, link, quorum, absent, stopped, signalingProblem } = status;
-  if (stopped !== null || signalingProblem !== undefined || cause?.kind === 'offline') return status;
-  const { leader } = before.member;
-  const isPage = (id: NodeId): boolean => id !== leader;
-  const available = {
-    ...status,
-    link: {
-      connected: [...link.connected, ...link.missing.filter((id) => !isPage(id))],
-      missing: link.missing.filter(isPage),
-    },
-    absent: absent.filter(({ id }) => isPage(id)),
-    copies: Math.max(status.copies, before.copies),
-    quorum: { ...before.quorum, missing: quorum.missing.filter(isPage) },
-    noLeader: null,
-    ...(server && { server: { ...server, isKept: true, isHibernating: true as const } }),
-  };
-  delete available.cause;
-  return available;
 }
