@@ -11,18 +11,8 @@ import {
 
 type Counter = Group<number, string, number>;
 
-/** The members of `Group` that are marked `@internal`. */
-type InternalMember =
-  | 'adopt'
-  | 'attach'
-  | 'calls'
-  | 'changed'
-  | 'internals'
-  | 'oneTabJobs'
-  | 'proposeSystem'
-  | 'reportConflict'
-  | 'retain'
-  | 'whenLoaded';
+/** The member of `Group` that is marked `@internal`. */
+type InternalMember = 'control';
 
 const counter = {
   name: 'counter',

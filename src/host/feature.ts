@@ -51,7 +51,7 @@ export interface GroupFeature {
   onGroupChanged?(): void;
   /** Called after each change of the member that owns the links. */
   onMemberChanged?(): void;
-  /** Returns this feature's fields of `group.status()`. Call `group.changed()` when they change. */
+  /** Returns this feature's fields of `group.status()`. Call `group.control.changed()` when they change. */
   status?(): Pick<OwnerStatus, 'server' | 'awaitsServer' | 'beforeHibernation'>;
   /**
    * Called when the application starts a call or a job, which may need a leader. If the feature has to fetch one, such as

@@ -107,7 +107,7 @@ export class GroupAttachment implements GroupListener {
   signalingChanged(signaling: SignalingState, problem?: ConnectionProblem): void {
     const hasStateChanged = signaling !== this.signaling.signaling;
     this.signaling = { signaling, problem, isOffline: this.#owner.connector.reach.isOffline?.() };
-    this.#owner.group.changed();
+    this.#owner.group.control.changed();
     if (hasStateChanged) for (const feature of this.#features) feature.onSignalingChanged?.();
   }
 }

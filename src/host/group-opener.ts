@@ -104,7 +104,7 @@ export class GroupOpener {
    */
   async share(opened: Promise<AnyGroup>, { machine, options, given }: OpenRequest): Promise<AnyGroup | null> {
     const shared = await opened;
-    if (!shared.retain()) return null;
+    if (!shared.control.retain()) return null;
     try {
       const stored = given.address === null ? null : await this.#platform.database.group(shared.id);
       if (stored !== null) await this.#storeChange(stored, this.#groups.features.chooseAddress(stored, null, given));

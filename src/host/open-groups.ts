@@ -57,7 +57,7 @@ export class OpenGroups implements GroupContainer {
     this.#owner = owner;
     this.#changing = changing;
     this.#storageWatch = new StorageWatch(estimateStorage, clock, () => {
-      for (const { group } of this.byId.values()) group.changed();
+      for (const { group } of this.byId.values()) group.control.changed();
     });
     this.connector = connector((link, frame, lane) => this.#received(link, frame, lane));
   }

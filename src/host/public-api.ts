@@ -108,7 +108,7 @@ export async function waitForState<State, Command, Result, Value>(
     if (!isSettled) waiting?.(why, cause);
   });
   try {
-    const received = group.whenLoaded(notify);
+    const received = group.control.whenLoaded(notify);
     await unlessAborted(signal, waiting === undefined ? Promise.race([received, enough(group)]) : received, 'unknown');
     return group;
   } catch (error) {

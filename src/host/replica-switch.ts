@@ -109,7 +109,7 @@ export class ReplicaSwitch {
       proposals: owner.proposals.proposals,
       changed: () => {
         if (replica === this.networked) for (const feature of features) feature.onMemberChanged?.();
-        if (replica === this.visible) owner.group.changed();
+        if (replica === this.visible) owner.group.control.changed();
         else this.#makeVisibleIfCaughtUp();
       },
       started: () => this.#transferLinks(replica),
@@ -189,7 +189,7 @@ export class ReplicaSwitch {
   #markStale(): void {
     this.#owner.proposals.proposals.pauseUntilCaughtUp();
     this.visible.isCopy = true;
-    this.#owner.group.changed();
+    this.#owner.group.control.changed();
   }
 
   /**
@@ -281,7 +281,7 @@ export class ReplicaSwitch {
     if (state.kind === 'stopped') return;
     this.#state =
       state.kind === 'starting' ? { ...state, visible: networked } : { kind: 'steady', visible: networked, networked };
-    this.#owner.group.attach(networked);
+    this.#owner.group.control.attach(networked);
     before.replaced();
     this.#announce('visible');
   }

@@ -24,8 +24,8 @@ export class IgnoredChanges {
     this.#edition = edition;
   }
 
-  opened({ internals }: { readonly internals?: { readonly machine: { readonly onEdit?: unknown } } }): void {
-    this.#hasFixedCode = internals?.machine.onEdit === undefined;
+  opened({ control }: { readonly control?: { readonly machine: { readonly onEdit?: unknown } } }): void {
+    this.#hasFixedCode = control?.machine.onEdit === undefined;
   }
 
   /** Compares a render with the one that has opened the group. */

@@ -52,7 +52,6 @@ export function ofGroup(group: List): Subject[] {
         waitFor: { right: [1, later], isAsync: true },
       },
       ends: ['close', asyncDispose],
-      internal: ['adopt', 'attach', 'changed', 'proposeSystem', 'reportConflict', 'retain', 'whenLoaded'],
     },
     {
       name: 'Members',

@@ -18,6 +18,6 @@ test('opening a group completes for a new member that diverges before its first 
   world.hasState = false;
   world.loses = ({ kind }) => kind === 'ReadIndexResponse';
   const newcomer = world.reopen(name);
-  await world.value(newcomer.whenLoaded(() => undefined));
+  await world.value(newcomer.control.whenLoaded(() => undefined));
   expect(newcomer.status().member.outgrown).toMatchObject({ code: 'DIVERGED' });
 });

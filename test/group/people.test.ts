@@ -97,7 +97,7 @@ describe('people', () => {
     const group = groups.group('B.1');
     for (const name of ['B', 'Be', 'Ben']) {
       group.presence.set({ name });
-      group.changed();
+      group.control.changed();
     }
     await groups.until(() => groups.group('A.1').people.list.some(({ name }) => name !== ''), 'a name');
     expect(groups.group('A.1').people.list.map(({ name }) => name)).toEqual(['', 'Ben', '']);

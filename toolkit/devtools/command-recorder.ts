@@ -25,7 +25,7 @@ export interface CommandRow {
 export const maxRows = 50;
 const textLength = 240;
 
-type History = ReturnType<AnyGroup['internals']['replica']>['member']['history'];
+type History = ReturnType<AnyGroup['control']['replica']>['member']['history'];
 type Observer = NonNullable<History['observer']>;
 
 /** The observers of each member, which has room for only one function. */
@@ -61,8 +61,8 @@ export class CommandRecorder {
     this.#subscriptions = [
       // A trace listener receives an event at once whenever the group's replica is replaced, as in a tab takeover.
       group.on('trace', () => this.#followReplica()),
-      group.internals.machine.onEdit?.(() => {
-        this.#editedAt = group.internals.replica().member.appliedIndex;
+      group.control.machine.onEdit?.(() => {
+        this.#editedAt = group.control.replica().member.appliedIndex;
         this.#rows = this.update().map((row) => ({ ...row, isOutdated: true }));
         this.#readEarlier();
       }),
@@ -70,7 +70,7 @@ export class CommandRecorder {
   }
 
   #followReplica(): void {
-    const { history } = this.#group.internals.replica().member;
+    const { history } = this.#group.control.replica().member;
     if (history === this.#observed?.history) return;
     this.#observed?.stop();
     const stop = observe(history, (...given) => {
@@ -96,7 +96,7 @@ export class CommandRecorder {
 
   /** Processes the commands that were applied since the last call, and returns all rows, newest first. */
   update(): readonly CommandRow[] {
-    const { machine } = this.#group.internals;
+    const { machine } = this.#group.control;
     const describe = (command: AppliedCommand, ...states: [unknown, unknown]): SeenCommand => ({
       committed: describeCommand(machine, command),
       states,

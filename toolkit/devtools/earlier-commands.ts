@@ -22,7 +22,7 @@ const sliceMs = 8;
 
 /** Returns up to `count` commands, oldest first. Stops early if `signal` is aborted. */
 export async function earlierCommands(group: AnyGroup, count: number, signal: AbortSignal): Promise<SeenCommand[]> {
-  const { machine, replica } = group.internals;
+  const { machine, replica } = group.control;
   const { member } = replica();
   const { state, appliedIndex } = member;
   function* history(from: number): Generator<AnyCommand> {

@@ -131,8 +131,7 @@ function inspectorClass(): CustomElementConstructor {
       this.disconnectedCallback();
       const group = this.#group;
       this.#record();
-      if (group !== null && 'internals' in group)
-        this.#panel = new StatePanel(group as AnyGroup, () => this.#drawSoon());
+      if (group !== null && 'control' in group) this.#panel = new StatePanel(group as AnyGroup, () => this.#drawSoon());
       const panel = this.#panel === null ? [] : [this.#panel.element];
       this.#root.replaceChildren(element('style', style), this.#summary, ...panel, this.#details);
       this.#draw();

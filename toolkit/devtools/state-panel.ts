@@ -66,7 +66,7 @@ export class StatePanel {
     const lines = diff.changes.map(lineOf);
     if (!diff.isComplete) lines.push(note('The diff is too large to show in full.'));
     if (lines.length === 0) {
-      const isReducer = 'apply' in this.#group.internals.machine;
+      const isReducer = 'apply' in this.#group.control.machine;
       return [note(isReducer ? 'No change.' : 'No change, unless the machine changes its state in place.')];
     }
     const more = lines.splice(shownChanges);

@@ -26,7 +26,7 @@ export const hibernationMutants: readonly ServerMutant[] = [
         right: 'feature.onDemandForLeader?.()',
         wrong: 'feature',
       },
-      { file: 'src/features/server-client/group-hibernation.ts', right: 'group.calls.size + ', wrong: '' },
+      { file: 'src/features/server-client/group-hibernation.ts', right: 'group.control.calls.size + ', wrong: '' },
     ],
   },
 ];

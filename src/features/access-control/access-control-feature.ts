@@ -73,7 +73,8 @@ export class AccessControlFeature implements GroupFeature {
           ...this.access.forGroup(),
           table: () => tableOf(context.replicas.visible.member),
           time: () => context.replicas.visible.member.time,
-          act: (operation, options) => context.group.proposeSystem(encodeOperation(operation), options),
+          act: (operation, options) =>
+            context.group.control.proposing.proposeSystem(encodeOperation(operation), options),
           clock: platform.clock,
           presenceValue: () => context.group.presence.self,
         })
@@ -127,7 +128,7 @@ export class AccessControlFeature implements GroupFeature {
     this.access.recheck.denied(denial);
     const { group } = this.#context;
     const report = (isLeftOut: boolean): void => {
-      if (isLeftOut) group.reportConflict(group.id, new RaftError('RECOVERED_TWICE', leftOutMessage));
+      if (isLeftOut) group.control.reportConflict(group.id, new RaftError('RECOVERED_TWICE', leftOutMessage));
     };
     // After a failure, the peer repeats its denial at the next attempt.
     this.access.isLeftOutBy(denial).then(report, () => undefined);

@@ -85,6 +85,6 @@ export async function replaceStaleStore(
   const stored = (await database.group(record.group)) ?? record;
   await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
     const missing = logComparison.missingCommands(member, progressOf(replicas.visible.member), entries);
-    return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
+    return missing && ((retained) => group.control.reportConflict(retained, cloneConflict(retained, missing)));
   });
 }

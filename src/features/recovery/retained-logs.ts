@@ -67,7 +67,7 @@ export async function compareRetainedLogs(
       if (replicas.isStopped()) return;
       const missing = logComparison.missingCommands(member, log, state?.entries ?? []);
       if (missing === null) await deleteMember(platform, retained);
-      else group.reportConflict(log.group, cloneConflict(log.group, missing));
+      else group.control.reportConflict(log.group, cloneConflict(log.group, missing));
     }
     await database.updateGroup(record.group, { retainedLogs: retainedLogs.slice(position + 1) });
   }

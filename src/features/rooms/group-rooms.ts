@@ -218,6 +218,6 @@ export class GroupRooms implements GroupFeature {
     const message =
       `group ${other} was created under the same room name as this group, ${group.id}, and they cannot be ` +
       'merged: choose one and open it by its id';
-    group.reportConflict(other, new RaftError('ROOM_CONFLICT', message, { cause: [group.id, other], groups }));
+    group.control.reportConflict(other, new RaftError('ROOM_CONFLICT', message, { cause: [group.id, other], groups }));
   }
 }

@@ -67,7 +67,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
   get #needsLeader(): boolean {
     const { group, replicas } = this.#context;
     const { member, hasJoined } = replicas.networked;
-    return group.calls.size + group.oneTabJobs.size + member.proposals.length > 0 || !hasJoined;
+    return group.control.calls.size + group.control.oneTabJobs.size + member.proposals.length > 0 || !hasJoined;
   }
 
   pollIdle(): boolean {
@@ -86,7 +86,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     if (this.#state.kind === 'waking') this.#state.stopTimer();
     this.#state = { kind: 'hibernating', before: group.status() };
     this.#lacksPeer = attachment.signaling.problem === 'peers-unreachable';
-    group.changed();
+    group.control.changed();
   }
 
   serverWakes(): void {
@@ -102,7 +102,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     this.#state = { kind: 'awake' };
     for (const resolve of this.#waiting.splice(0)) resolve();
     this.#context.platform.clock.defer(this.#ended);
-    this.#context.group.changed();
+    this.#context.group.control.changed();
   }
 
   onGroupChanged(): void {

@@ -10,7 +10,7 @@ export function trackServerAdmission(context: FeatureContext): GroupFeature {
   let hadLink = false;
   const reset = (): void => {
     hadLink = [...context.attachment.connections.links].some(({ link }) => link.isServerLink === true);
-    context.group.changed();
+    context.group.control.changed();
   };
   return {
     status: () => ({ awaitsServer: !hadLink && context.attachment.signaling.signaling === 'connected' }),

@@ -159,7 +159,7 @@ export class ServerHosting implements GroupFeature {
     const changed = (server: ServerStatus): void => {
       this.#server = server;
       this.#recheckUntilQuorum();
-      group.changed();
+      group.control.changed();
     };
     const invite = (await this.#invites?.forServer()) ?? (await this.#ordinaryInvite());
     this.#cancelRegistration();

@@ -16,7 +16,7 @@ export function followServerMoves(context: FeatureContext): GroupFeature {
     // The features share this object, and read the address from it whenever they create an invite.
     Object.assign(record, { signaling });
     context.attachment.reattach();
-    context.group.changed();
+    context.group.control.changed();
   };
   return {
     onOptionsMerged: () => void follow(),

@@ -21,7 +21,7 @@ const reported = new WeakMap<GroupReplica, Index>();
 /** See `Group.snapshot`. */
 export async function takeSnapshot(context: FeatureContext, options: CallOptions): Promise<Index> {
   const { group, platform } = context;
-  return group.calls.run<Index>(validateCallOptions(options), (done, failed) => {
+  return group.control.calls.run<Index>(validateCallOptions(options), (done, failed) => {
     const call = new SnapshotCall(context);
     let stopWaiting = (): void => undefined;
     const stopRetrying = platform.clock.every(retryMs, () => advance());
@@ -37,7 +37,7 @@ export async function takeSnapshot(context: FeatureContext, options: CallOptions
     };
     const first = call.advance();
     if (first !== null) end(first);
-    else stopWaiting = group.calls.when(() => false, advance);
+    else stopWaiting = group.control.calls.when(() => false, advance);
     return (_error, { code, reason, cause }) =>
       end(new RaftError(code, `${reason}, and the snapshot may still be taken`, { cause, outcome: 'unknown' }));
   });

@@ -127,7 +127,7 @@ async function load({ groups, host }: ServerDeps, id: GroupId): Promise<CurrentG
 }
 
 const act = (group: AnyGroup, operation: Operation): Promise<unknown> =>
-  group.proposeSystem(encodeOperation(operation), limit);
+  group.control.proposing.proposeSystem(encodeOperation(operation), limit);
 
 async function switchToAccounts({ clock, host }: ServerDeps, { group, replica, table }: CurrentGroup): Promise<void> {
   if (table === null) return;

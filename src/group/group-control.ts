@@ -1,0 +1,201 @@
+/** The state behind a `Group`, and the operations that only its host and the features call. */
+import type { Clock } from '../clock.ts';
+import type { TraceEvent, TraceListener } from '../core/trace.ts';
+import { isMember } from '../core/configuration.ts';
+import { RaftError } from '../errors.ts';
+import type { GroupId } from '../ids.ts';
+import type { Member } from '../member/member.ts';
+import type { RestoredProposal } from '../member/commands/proposal.ts';
+import { callListener, Observable } from '../observable.ts';
+import { Calls } from './calls.ts';
+import type { Cause } from './cause.ts';
+import type { GroupInit, GroupOwner } from './group-init.ts';
+import { OneTabJobs } from './one-tab-jobs.ts';
+import { type PendingCommand, Proposing } from './proposing.ts';
+import { Reading } from './reading.ts';
+import { hasQuorum, QuorumWatch, type Replica } from './replica.ts';
+import { type GroupStatus, groupStatus, type WaitingListener, whyWaiting } from './status.ts';
+
+export class GroupControl<State, Command, Result> {
+  readonly id: GroupId;
+  readonly machine: GroupInit<State, Command, Result>['machine'];
+  readonly clock: Clock;
+  readonly owner: GroupOwner;
+  readonly calls: Calls;
+  readonly proposing: Proposing<Command, Result>;
+  readonly reading: Reading<State>;
+  readonly oneTabJobs: OneTabJobs;
+  readonly observables: {
+    readonly state: Observable<State>;
+    readonly optimistic: Observable<State>;
+    readonly pending: Observable<readonly PendingCommand<Command, Result>[]>;
+    readonly status: Observable<GroupStatus>;
+    readonly conflict: Observable<RaftError | null>;
+    readonly outgrown: Observable<RaftError | null>;
+    readonly stopped: Observable<RaftError | null>;
+  };
+  /** The errors reported through the `conflict` event, keyed by the id of the conflicting group. */
+  readonly #conflicts = new Map<GroupId, RaftError>();
+  #replica: Replica<State, Command, Result>;
+  #status: GroupStatus | null = null;
+  readonly #quorum: QuorumWatch;
+  #hasStopped = false;
+  /** Whether a call of `whenLoaded` has succeeded. */
+  #isLoaded = false;
+  /** The trace listeners, each with the function that unsubscribes it from the current member. */
+  readonly #tracers = new Map<TraceListener, () => void>();
+  /** The reference count: how many callers have opened the group in this tab and not yet closed it. */
+  #refCount = 1;
+
+  constructor(init: GroupInit<State, Command, Result>) {
+    const { clock, machine, owner } = init;
+    this.id = init.id;
+    this.machine = machine;
+    this.clock = clock;
+    this.owner = owner;
+    this.#replica = init.replica;
+    this.#quorum = new QuorumWatch(clock);
+    const { replica } = this;
+    const calls = new Calls(clock, replica, () => owner.demandLeader());
+    this.calls = calls;
+    this.proposing = new Proposing({
+      replica,
+      machine,
+      calls,
+      proposed: () => owner.proposed(),
+      changed: () => this.changed(),
+    });
+    this.proposing.adopt(this.#member.restored);
+    this.oneTabJobs = new OneTabJobs(replica, clock);
+    this.reading = new Reading(() => this.#member, calls);
+    this.observables = {
+      state: new Observable(() => this.#member.state, clock),
+      optimistic: new Observable(() => this.#member.optimistic, clock),
+      pending: new Observable(() => this.proposing.pending, clock),
+      status: new Observable(() => this.status(), clock),
+      conflict: new Observable(() => [...this.#conflicts.values()].at(-1) ?? null, clock),
+      outgrown: new Observable(() => this.#member.outgrown, clock),
+      stopped: new Observable(() => this.#member.stopped, clock),
+    };
+  }
+
+  /** Returns the current replica. */
+  readonly replica = (): Replica<State, Command, Result> => this.#replica;
+
+  get #member(): Member<State, Command, Result> {
+    return this.#replica.member;
+  }
+
+  /**
+   * Increments the reference count when the group is opened again in this tab. Returns false if the group has stopped.
+   */
+  retain(): boolean {
+    if (this.#hasStopped) return false;
+    this.#refCount++;
+    return true;
+  }
+
+  /** Decrements the reference count, and stops the replica when it reaches 0. */
+  release(): void {
+    this.#refCount--;
+    if (this.#refCount > 0) return;
+    this.#replica.stop(new RaftError('CLOSED', 'the group was closed in this tab'));
+  }
+
+  /**
+   * Waits until this tab has loaded the group's state. Called by the functions that open a group.
+   * @param waiting receives the reason for the wait, initially and after each status change
+   * @throws RaftError the error that keeps this tab from loading the state
+   */
+  async whenLoaded(waiting: WaitingListener): Promise<void> {
+    // Check `hasState` only here: a replica that takes over later may start from an incomplete store.
+    this.#isLoaded ||= this.#replica.hasState;
+    if (this.#isLoaded) return;
+    const newcomer = this.#replica.isUnannounced ? this.#replica.member : null;
+    let previous: Cause | undefined;
+    const report = (): void => {
+      const [why, cause] = whyWaiting(this.status(), previous);
+      previous = cause;
+      waiting(why, cause);
+    };
+    const stopReporting = this.observables.status.on(report);
+    this.clock.defer(report);
+    try {
+      const isAdmitted = (): boolean => this.#replica.hasJoined;
+      await new Promise<void>((resolve, reject) => {
+        this.calls.when(isAdmitted, (error) => (error === null ? resolve() : reject(error)));
+      });
+      // A newcomer that has applied its own admission has every command that was committed before this call. Any other
+      // member may still be receiving the log or a snapshot.
+      const { member } = this.#replica;
+      const { id, configuration, appliedIndex, refusal } = member;
+      const isAdded = isMember(configuration, id) && appliedIndex >= configuration.version;
+      const isCurrent = member === newcomer && isAdded && refusal === null;
+      if (!isCurrent) await this.reading.read(() => null, { timeoutMs: Infinity });
+      this.#isLoaded = true;
+    } catch (error) {
+      // These errors do not fail the open call. The `outgrown` event and the status report them, as they would later
+      // on.
+      if (!(error instanceof RaftError && ['DIVERGED', 'MIGRATION_FAILED'].includes(error.code))) throw error;
+    } finally {
+      stopReporting();
+    }
+  }
+
+  /** Switches this group to a replacement replica, for example after a tab takeover. Called by the host. */
+  attach(replica: Replica<State, Command, Result>): void {
+    this.#replica = replica;
+    for (const [listener, end] of this.#tracers) {
+      end();
+      this.#tracers.set(listener, replica.member.observe(listener));
+    }
+    this.changed();
+  }
+
+  /** Adds the proposals that a closed tab of this browser left in its outbox to `restored`. Called by the host. */
+  adopt(left: readonly RestoredProposal<Result>[]): void {
+    this.proposing.adopt(left);
+    this.changed();
+  }
+
+  /** Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history. */
+  reportConflict(other: GroupId, error: RaftError): void {
+    if (this.#conflicts.has(other)) return;
+    this.#conflicts.set(other, error);
+    this.changed();
+  }
+
+  /**
+   * Invalidates the cached status, notifies subscribers, and re-evaluates waiting calls and jobs. Called by the host
+   * whenever the replica or its connections change.
+   */
+  changed(): void {
+    this.#status = null;
+    this.#quorum.update(hasQuorum(this.#replica));
+    if (this.#hasStopped) return;
+    this.#hasStopped = this.#member.stopped !== null;
+    for (const observable of Object.values(this.observables)) observable.changed();
+    this.calls.checkConditions();
+    this.oneTabJobs.reconcile();
+    this.owner.changed();
+  }
+
+  status(): GroupStatus {
+    return (this.#status ??= groupStatus(this.#replica, {
+      ...this.owner.status(),
+      quorum: this.#quorum.update(hasQuorum(this.#replica)),
+      conflicts: [...this.#conflicts.keys()],
+      now: this.clock.wallTime(),
+    }));
+  }
+
+  /** Adds a trace listener, which `attach` moves to any replacement replica. Returns a function that removes it. */
+  trace(call: (event: TraceEvent) => void): () => void {
+    const listener: TraceListener = (event) => callListener(this.clock, call, event);
+    this.#tracers.set(listener, this.#member.observe(listener));
+    return () => {
+      this.#tracers.get(listener)?.();
+      this.#tracers.delete(listener);
+    };
+  }
+}
