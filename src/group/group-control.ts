@@ -65,7 +65,7 @@ export class GroupControl<State, Command, Result> {
       proposed: () => owner.proposed(),
       changed: () => this.changed(),
     });
-    this.proposing.adopt(this.#member.restored);
+    this.proposing.adopt(this.#member.components.proposals.restored);
     this.oneTabJobs = new OneTabJobs(replica, clock);
     this.reading = new Reading(() => this.#member, calls);
     this.observables = {

@@ -26,7 +26,7 @@ export class LeaderContactWatch {
 
   /** Records a contact if a message that `member` has just handled proves one. */
   received(member: AnyMember, { kind, from }: MemberMessage): void {
-    const { contact } = member.log.raft;
+    const { contact } = member.components.raft;
     // The followers of a leader that has stepped down still report it as the leader.
     if (contact === null || (contact.hops > 0 && contact.leader === member.id)) return;
     const isResponse = kind === 'HeartbeatResponse';

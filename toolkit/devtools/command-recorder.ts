@@ -25,7 +25,7 @@ export interface CommandRow {
 export const maxRows = 50;
 const textLength = 240;
 
-type History = ReturnType<AnyGroup['control']['replica']>['member']['history'];
+type History = ReturnType<AnyGroup['control']['replica']>['member']['components']['applier'];
 type Observer = NonNullable<History['observer']>;
 
 /** The observers of each member, which has room for only one function. */
@@ -70,7 +70,7 @@ export class CommandRecorder {
   }
 
   #followReplica(): void {
-    const { history } = this.#group.control.replica().member;
+    const history = this.#group.control.replica().member.components.applier;
     if (history === this.#observed?.history) return;
     this.#observed?.stop();
     const stop = observe(history, (...given) => {

@@ -29,7 +29,8 @@ export async function earlierCommands(group: AnyGroup, count: number, signal: Ab
     for (let next = member.committed(from); next && next.index <= appliedIndex; next = member.committed(next.index + 1))
       yield next;
   }
-  if (member.history.needsReplay(1)) await new Promise<void>((resolve) => member.history.replayHistory(resolve));
+  if (member.components.applier.needsReplay(1))
+    await new Promise<void>((resolve) => member.components.applier.replayHistory(resolve));
   // Entries that are not commands are rare.
   let from = Math.max(1, appliedIndex - 2 * count);
   try {

@@ -94,7 +94,7 @@ class GroupLog implements GroupFeature {
     const { visible } = this.#context.replicas;
     if (visible === this.#replica) return;
     const { isSecondary, member } = visible;
-    const latest = member.log.raft.snapshot;
+    const latest = member.components.raft.snapshot;
     const { snapshotsTaken: taken, snapshotsInstalled: installed } = member.metrics().counters;
     if (this.#replica !== null) this.#emit('group.replica-replaced', { isSecondary });
     if (!isSecondary) this.#emit('storage.opened', { durability, term, lastIndex, snapshotIndex: latest?.index ?? 0 });
@@ -104,7 +104,7 @@ class GroupLog implements GroupFeature {
 
   #logSnapshots(): void {
     const member = this.#replica?.member;
-    const latest = member?.log.raft.snapshot;
+    const latest = member?.components.raft.snapshot;
     const before = this.#snapshots;
     if (!member || !latest || latest === before.latest) return;
     const { snapshotsTaken: taken, snapshotsInstalled: installed } = member.metrics().counters;

@@ -6,7 +6,8 @@ import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 
 /** Returns how far a member has applied its log. */
-export function progressOf({ appliedIndex, savedCommit, machine }: Member<unknown, never, unknown>): LogProgress {
+export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
+  const { machine } = components;
   return { applied: appliedIndex, commit: savedCommit, sessions: machine.sessionProgress };
 }
 
@@ -17,7 +18,7 @@ export function progressOf({ appliedIndex, savedCommit, machine }: Member<unknow
  *   compacted.
  */
 function missingCommands<Command>(
-  { machine }: Member<unknown, Command, unknown>,
+  { components: { machine } }: Member<unknown, Command, unknown>,
   other: LogProgress,
   entries: readonly Entry[],
 ): readonly LogEntry<Command>[] | null {

@@ -3,14 +3,14 @@ import type { NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { checkMayPropose, hasQuorum, notJoinedError, type SomeReplica } from '../../group/replica.ts';
 
-type RecoveringReplica = SomeReplica<'stopped' | 'isEmpty' | 'hasQuorum' | 'reports'>;
+type RecoveringReplica = SomeReplica<'stopped' | 'isEmpty' | 'hasQuorum' | 'components'>;
 
 /**
  * Returns a connected member whose log is more up to date than ours, by last term and then last index (E3). After
  * quorum loss, recovering from the most up-to-date member loses the fewest commands.
  */
 function moreUpToDatePeer({ member }: RecoveringReplica): NodeId | undefined {
-  const { reports } = member;
+  const reports = member.components.peers;
   const { lastTerm, lastIndex } = reports.ownReport;
   return reports.linked.find((id) => {
     const report = reports.reportOf(id);

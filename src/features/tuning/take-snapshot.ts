@@ -54,7 +54,7 @@ class SnapshotCall {
 
   constructor(context: FeatureContext) {
     const { member } = context.replicas.visible;
-    const { attempt } = member.log.snapshots;
+    const { attempt } = member.components.snapshots;
     this.#context = context;
     this.#index = member.appliedIndex;
     this.#earlierFailure = attempt?.error ? attempt : null;
@@ -63,8 +63,8 @@ class SnapshotCall {
   /** Returns the snapshot's index once it is durable, or the call's error. Otherwise requests it, and returns null. */
   advance(): Index | RaftError | null {
     const replica = this.#context.replicas.visible;
-    const { refusal, log } = replica.member;
-    const durable = replica.isSecondary ? (reported.get(replica) ?? 0) : (log.raft.snapshot?.index ?? 0);
+    const { refusal, components } = replica.member;
+    const durable = replica.isSecondary ? (reported.get(replica) ?? 0) : (components.raft.snapshot?.index ?? 0);
     if (refusal !== null && !this.#hasBegun) return refusal;
     if (durable >= this.#index) return durable;
     if (refusal !== null) return new RaftError(refusal.code, refusal.message, { cause: refusal, outcome: 'unknown' });
@@ -73,13 +73,13 @@ class SnapshotCall {
       this.#askPrimary(replica);
       return null;
     }
-    const { attempt } = log.snapshots;
+    const { attempt } = components.snapshots;
     if (attempt?.error && attempt !== this.#earlierFailure) {
       const { code, message } = attempt.error;
       return new RaftError(code, message, { cause: attempt.error, outcome: 'not-done' });
     }
     if (attempt === null || attempt.error || attempt.position.index < this.#index)
-      log.driver.react(() => log.snapshots.take());
+      components.driver.react(() => components.snapshots.take());
     return null;
   }
 
@@ -89,12 +89,16 @@ class SnapshotCall {
     if (now - this.#requestedAt < requestMs) return;
     this.#requestedAt = now;
     watchResponses(replica);
-    const { id: from, log } = replica.member;
+    const { id: from, components } = replica.member;
     // The stored member changes when its store is replaced. After a failed read, the next request reads it again.
     platform.database.group(record.group).then(
       (stored) => {
         const to = (stored ?? record).member;
-        log.transport.send(to, { kind: 'CopySnapshot', from, to, after: this.#index - 1, held: null }, 'control');
+        components.transport.send(
+          to,
+          { kind: 'CopySnapshot', from, to, after: this.#index - 1, held: null },
+          'control',
+        );
       },
       () => undefined,
     );
@@ -113,7 +117,7 @@ function watchResponses(replica: GroupReplica): void {
     if (offset + data.byteLength === snapshot.bytes || member.refusal !== null) return;
     // Skip to the last byte, or the primary tab would postpone its snapshots for a copy that seems to be in progress.
     const held = { id: snapshot.id, offset: snapshot.bytes - 1 };
-    member.log.transport.send(
+    member.components.transport.send(
       to,
       { kind: 'CopySnapshot', from: member.id, to, after: snapshot.index - 1, held },
       'control',

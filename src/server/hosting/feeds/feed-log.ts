@@ -7,11 +7,11 @@ import { checksumOf, type FeedPosition, origin, positionOf } from './feed-positi
 
 export class FeedLog {
   readonly generation: Generation;
-  readonly #log: AnyReplica['member']['log'];
+  readonly #log: AnyReplica['member']['components'];
 
   constructor({ member }: AnyReplica, generation: Generation) {
     this.generation = generation;
-    this.#log = member.log;
+    this.#log = member.components;
   }
 
   get snapshot(): Snapshot | null {

@@ -13,13 +13,13 @@ export function settledState(core: ServerCore): string | null {
   if (status !== 'ok' || problems !== undefined) return null;
   const states = core.groups.map(({ id }) => {
     const replica = core.deps.host.replicaOf(id);
-    return replica !== null && isSettled(replica) ? `${id} ${replica.member.log.raft.lastIndex}` : null;
+    return replica !== null && isSettled(replica) ? `${id} ${replica.member.components.raft.lastIndex}` : null;
   });
   return states.includes(null) ? null : states.join();
 }
 
 function isSettled({ member }: GroupReplica): boolean {
-  const { raft } = member.log;
+  const { raft } = member.components;
   const { configuration, lastIndex } = raft;
   // W6: in a pair, `hasVoteToLeave` means that the store records that the server may lead alone.
   const leadsAgain = isOnlyVoter(configuration, member.id) || (isPair(configuration) && raft.hasVoteToLeave);

@@ -13,7 +13,8 @@ const namesOf = ({ flotilla }: Mounted): NodeServer['names'] =>
   flotilla instanceof NodeServer ? flotilla.names : expect.unreachable();
 const memberOf = (server: Mounted, group: GroupId) =>
   namesOf(server).find(name)?.core.deps.host.replicaOf(group)?.member;
-const snapshotOf = (server: Mounted, { id }: Page): number => memberOf(server, id)?.log.raft.snapshot?.index ?? 0;
+const snapshotOf = (server: Mounted, { id }: Page): number =>
+  memberOf(server, id)?.components.raft.snapshot?.index ?? 0;
 const feedsOf = (server: Mounted, group: GroupId) =>
   namesOf(server).use(name, async ({ core }) => (await core.deps.index.entry(group))?.feeds);
 
@@ -61,7 +62,7 @@ test('keeps a cursor valid when the log is compacted behind rejected commands', 
   const stop = table.follow(server, { machine: picky });
   await page.propose('first');
   for (let i = 0; i < 60; i++) await expect(page.propose('bad'.padEnd(100_000))).rejects.toThrow('refused');
-  await expect.poll(() => memberOf(server, page.id)?.log.raft.startIndex, polling).toBeGreaterThan(10);
+  await expect.poll(() => memberOf(server, page.id)?.components.raft.startIndex, polling).toBeGreaterThan(10);
   await stop();
   const next = await server.restart();
   await page.propose('second');
@@ -72,7 +73,7 @@ test('keeps a cursor valid when the log is compacted behind rejected commands', 
 test('drops a feed beyond maxFeedBytes, logs it, and resyncs from the state', async () => {
   const [server, page, table] = await start({ maxFeedBytes: 1e6 });
   await writeLarge(page, 60);
-  await expect.poll(() => memberOf(server, page.id)?.log.raft.startIndex, polling).toBeGreaterThan(10);
+  await expect.poll(() => memberOf(server, page.id)?.components.raft.startIndex, polling).toBeGreaterThan(10);
   const subject = `feed sql of group ${page.id}`;
   expect(server.log).toContainEqual({ name, subject, problem: expect.stringContaining('maxFeedBytes') as unknown });
   await expect(table.consume(server, 61)).rejects.toMatchObject({ code: 'COMPACTED' });
