@@ -81,7 +81,14 @@ const protocol = '^signaling-server/protocol\\.ts$';
 const featureFiles = (feature, ...names) => `^src/features/${feature}/(${names.join('|')})\\.ts$`;
 
 /** The feature files that run inside the deterministic apply loop. */
-const replicated = featureFiles('access-control', 'operations', 'people-table', 'records', 'rules');
+const replicated = featureFiles(
+  'access-control',
+  'operations',
+  '(account|invite|user)-operations',
+  'people-table',
+  'records',
+  'rules',
+);
 
 /** The feature files that run inside a member. Like the member, they are synchronous and free of I/O. */
 const inMember = featureFiles(

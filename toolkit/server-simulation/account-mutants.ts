@@ -1,7 +1,7 @@
 /** Bugs in the handling of accounts. */
 import type { ServerMutant } from './server-mutant.ts';
 
-const table = 'src/features/access-control/people-table.ts';
+const accounts = 'src/features/access-control/account-operations.ts';
 
 export const accountMutants: readonly ServerMutant[] = [
   {
@@ -9,7 +9,7 @@ export const accountMutants: readonly ServerMutant[] = [
     bug: 'a removed user signs in again, because `authorize` still accepts them',
     breaks: ['rights'],
     focus: 'stale authorize',
-    edits: [{ file: table, right: 'removedAt: before.removedAt ?? at.index', wrong: 'removedAt: null' }],
+    edits: [{ file: accounts, right: 'removedAt: before.removedAt ?? at.index', wrong: 'removedAt: null' }],
   },
   {
     name: 'stale-role-wins',
@@ -17,8 +17,12 @@ export const accountMutants: readonly ServerMutant[] = [
     breaks: ['rights'],
     focus: 'stale authorize',
     edits: [
-      { file: table, right: 'isChanged ? authorizedRole : (before.role ?? authorizedRole)', wrong: 'authorizedRole' },
-      { file: table, right: 'return owner !== id ||', wrong: 'return true ||' },
+      {
+        file: accounts,
+        right: 'isChanged ? authorizedRole : (before.role ?? authorizedRole)',
+        wrong: 'authorizedRole',
+      },
+      { file: accounts, right: 'return owner !== id ||', wrong: 'return true ||' },
     ],
   },
   {

@@ -4,6 +4,7 @@
  */
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
+import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import type { Role } from '../../machine/author.ts';
 import type { InviteTerms } from '../../group/people.ts';
@@ -260,3 +261,12 @@ export function commandStatement(
 
 /** Returns the device that opened a session. With access control, session ids start with the device id and a dot. */
 export const deviceOf = (session: string): HostId => session.slice(0, Math.max(0, session.indexOf('.'))) as HostId;
+
+/**
+ * The error for an operation that access control rejects. Its message is for end users: it says why, and whom to ask.
+ */
+export class NotAllowed extends RaftError {
+  constructor(message: string) {
+    super('NOT_ALLOWED', message);
+  }
+}

@@ -5,32 +5,42 @@
  */
 import type { Index } from '../../core/types.ts';
 import { encode } from '../../encoding/msgpack.ts';
-import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import type { InviteTerms, Invite } from '../../group/people.ts';
+import type { Invite } from '../../group/people.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../machine/command-policy.ts';
 import { haltSessionMark } from '../../machine/compatibility.ts';
+import {
+  checkFounder,
+  checkSignIn,
+  isAccountId,
+  removeAccount,
+  requireBackend,
+  setAccountRole,
+  signIn,
+} from './account-operations.ts';
+import { addInvite, checkInvite } from './invite-operations.ts';
 import {
   decodeOperation,
   deviceOf,
   needsAccounts,
+  NotAllowed,
   type Operation,
   peopleLimits,
   type SignIn,
-  type Successors,
 } from './operations.ts';
 import type { Author, Role } from '../../machine/author.ts';
-import { type AccountRecord, PeopleRecords, type Person } from './records.ts';
-import { ranksBelow, type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
-
-/**
- * The error for an operation that access control rejects. Its message is for end users: it says why, and whom to ask.
- */
-export class NotAllowed extends RaftError {
-  constructor(message: string) {
-    super('NOT_ALLOWED', message);
-  }
-}
+import { PeopleRecords, type Person } from './records.ts';
+import { type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
+import {
+  addPerson,
+  changePerson,
+  join,
+  protectBackend,
+  removeDevice,
+  removePerson,
+  requirePerson,
+  setRole,
+} from './user-operations.ts';
 
 /** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
 const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
@@ -49,8 +59,6 @@ const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right
   readmit: 'manage',
 };
 
-const newAccount: AccountRecord = { role: null, authorizedRole: null, authorizedName: '', removedAt: null };
-
 /**
  * Returns whether an operation counts as user activity, which blocks a takeover (P7). Automatic `secret` and `join`
  * operations do not.
@@ -60,12 +68,10 @@ const isUserActivity = ({ kind }: Operation): boolean => kind !== 'secret' && ki
 const minuteMs = 60_000;
 
 export class PeopleTable extends PeopleRecords implements CommandPolicy {
-  readonly rules: PeopleRules;
   readonly canRestore = true;
 
   constructor(rules: PeopleRules = standardPeopleRules) {
-    super();
-    this.rules = rules;
+    super(rules);
   }
 
   /** Released code cannot restore a table with accounts (P20). */
@@ -148,7 +154,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   applySystem(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
     const operation = decodeOperation(body);
     if (this.backend === null && needsAccounts(operation)) throw new NotAllowed('this user is not in the group');
-    if (operation.kind === 'accounts') this.#checkFounder(author);
+    if (operation.kind === 'accounts') checkFounder(this, author);
     if (operation.kind === 'join' && proof !== 'device-and-invite') {
       throw new NotAllowed('this invite link could not be verified: ask for a new one');
     }
@@ -179,24 +185,13 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
       throw new NotAllowed('access control can be enabled only once, and needs at least one owner');
     }
     for (const { device, role } of first) {
-      this.#addPerson(device, { role, name: '', cameBy: null, invitedBy: null }, at);
+      addPerson(this, device, { role, name: '', cameBy: null, invitedBy: null }, at);
     }
     for (const terms of invites.slice(0, peopleLimits.invites)) {
       this.invitesById.set(terms.id, { ...terms, isForDevice: false, by: null, endedBy: null });
     }
     this.isSecretDue = this.rules.isSecretDue('begin');
     this.changes++;
-  }
-
-  #addPerson(device: HostId, person: Pick<Person, 'role' | 'name' | 'cameBy' | 'invitedBy'>, at: Moment): void {
-    const wasRemoved = this.removedDevices.has(device);
-    const isTaken = this.persons.has(device as string as PersonId);
-    const isFirst = this.rules.isFirstDevice({ wasRemoved, isTaken });
-    let id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
-    while (this.accounts.has(id)) id = `${id}-${at.index}` as PersonId;
-    this.persons.set(id, { id, ...person, seen: at.time, lastSeen: at.wallTime, demotedAt: null });
-    this.setDevice(device, { person: id, since: at.index });
-    this.removedDevices.delete(device);
   }
 
   /**
@@ -251,43 +246,53 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     );
   }
 
+  /** See `checkInvite` in `invite-operations.ts`. */
+  checkInvite(id: InviteId, at: Omit<Moment, 'index'>): Invite {
+    return checkInvite(this, id, at);
+  }
+
+  /** See `checkSignIn` in `account-operations.ts`. */
+  checkSignIn(operation: SignIn): boolean {
+    return checkSignIn(this, operation);
+  }
+
   #do(operation: Exclude<Operation, { kind: 'begin' }>, author: Author, at: Moment): unknown {
     switch (operation.kind) {
       case 'join':
-        return this.#join(operation, at);
+        return join(this, operation, at);
       case 'name':
-        this.#change(author.id, { name: operation.name });
+        changePerson(this, author.id, { name: operation.name });
         return undefined;
       case 'role':
-        this.#protectBackend(operation.person);
-        return this.#isAccountId(operation.person)
-          ? this.#setAccountRole(operation, author, at)
-          : this.#setRole(operation, author, at);
+        protectBackend(this, operation.person);
+        return isAccountId(this, operation.person)
+          ? setAccountRole(this, operation, author, at)
+          : setRole(this, operation, author, at);
       case 'remove':
-        this.#protectBackend(operation.person);
-        return this.#isAccountId(operation.person) && operation.person !== author.id
-          ? this.#removeAccount(operation, author, at)
-          : this.#remove(this.#requirePerson(operation.person), author, at, operation.successors);
+        protectBackend(this, operation.person);
+        return isAccountId(this, operation.person) && operation.person !== author.id
+          ? removeAccount(this, operation, author, at)
+          : removePerson(this, requirePerson(this, operation.person), author, at, operation.successors);
       case 'accounts':
         this.backend = author.id;
         return undefined;
       case 'sign-in':
-        this.#requireBackend(author);
-        this.#signIn(operation, author, at);
+        requireBackend(this, author);
+        signIn(this, operation, author, at);
         return undefined;
       case 'readmit': {
-        this.#requireBackend(author);
+        requireBackend(this, author);
         const account = this.accounts.get(operation.person);
         if (account !== undefined) this.accounts.set(operation.person, { ...account, removedAt: null });
         return undefined;
       }
       case 'remove-device':
-        return this.#removeDevice(operation, author, at);
+        return removeDevice(this, operation, author, at);
       case 'invite':
         if (operation.invite.isForDevice && this.accounts.has(author.id)) {
           throw new NotAllowed('an account needs no device link: sign in on the other device');
         }
-        this.#addInvite(operation.invite, author);
+        addInvite(this, operation.invite, author);
         return undefined;
       case 'revoke': {
         const invite = this.invitesById.get(operation.invite);
@@ -303,7 +308,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
             'only an editor can take over, and only after all owners have been inactive for 30 days',
           );
         }
-        this.#change(author.id, { role: 'owner', demotedAt: null });
+        changePerson(this, author.id, { role: 'owner', demotedAt: null });
         return undefined;
       }
       case 'recover':
@@ -316,269 +321,4 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
         return undefined;
     }
   }
-
-  /** Throws `NotAllowed` unless `author` is the backend, or may become it: one of the initial owners. */
-  #checkFounder({ id, role }: Author): void {
-    const isFounder = this.backend === null ? this.persons.get(id)?.cameBy === null : id === this.backend;
-    if (!isFounder || role !== 'owner') throw new NotAllowed('only the creator of a group can enable accounts');
-  }
-
-  #requireBackend({ id }: Author): void {
-    if (id !== this.backend) throw new NotAllowed("only the application's backend may do this");
-  }
-
-  /** P24. */
-  #protectBackend(id: PersonId): void {
-    if (id === this.backend) throw new NotAllowed("the application's backend cannot be removed or demoted");
-  }
-
-  /** Returns whether an id is, or can become, that of an account. Ids that are derived from a device cannot (P21). */
-  #isAccountId(id: PersonId): boolean {
-    const device = id as string as HostId;
-    const isDerived = this.persons.has(id) || this.devices.has(device) || this.removedDevices.has(device);
-    return this.backend !== null && (this.accounts.has(id) || !isDerived);
-  }
-
-  /** Returns the record of an account, or a new one that the caller has to store. */
-  #accountFor(id: PersonId): AccountRecord {
-    const account = this.accounts.get(id);
-    if (account !== undefined) return account;
-    if (this.accounts.size < peopleLimits.people) return newAccount;
-    throw new NotAllowed(`the group has reached its limit of ${peopleLimits.people} accounts`);
-  }
-
-  /**
-   * Returns whether a `sign-in` operation would change the table.
-   * @throws NotAllowed if the group would reject it
-   */
-  checkSignIn({ person: id, role, name, device }: SignIn): boolean {
-    if (!this.#isAccountId(id)) throw new NotAllowed('this user id belongs to a user who has no account');
-    const { removedAt, authorizedRole, authorizedName } = this.#accountFor(id);
-    if (removedAt !== null) throw new NotAllowed('this user was removed from the group');
-    checkAccountRole(role);
-    const owner = device === null ? id : this.devices.get(device)?.person;
-    if (owner !== undefined) this.#protectBackend(owner);
-    return owner !== id || role !== authorizedRole || (name !== '' && name !== authorizedName);
-  }
-
-  #signIn(operation: SignIn, author: Author, at: Moment): void {
-    this.checkSignIn(operation);
-    const { person: id, role: authorizedRole, name, device } = operation;
-    const before = this.#accountFor(id);
-    // P22: a role that an owner has set stays until `authorize` returns another role than before.
-    const isChanged = before.authorizedRole !== null && before.authorizedRole !== authorizedRole;
-    const role = isChanged ? authorizedRole : (before.role ?? authorizedRole);
-    const authorizedName = name === '' ? before.authorizedName : name;
-    this.#setAccountRole({ kind: 'role', person: id, role }, author, at);
-    this.accounts.set(id, { role, authorizedRole, authorizedName, removedAt: null });
-    if (authorizedName !== before.authorizedName) this.#change(id, { name });
-    if (device === null || this.devices.get(device)?.person === id) return;
-    if (!this.persons.has(id)) {
-      const times = { seen: at.time, lastSeen: at.wallTime, demotedAt: null };
-      this.persons.set(id, { id, role, name: authorizedName, cameBy: null, invitedBy: null, ...times });
-    }
-    const previous = this.devices.get(device)?.person;
-    this.setDevice(device, { person: id, since: at.index });
-    this.removedDevices.delete(device);
-    if (previous !== undefined && !this.accounts.has(previous) && this.devicesOf(previous).length === 0) {
-      this.persons.delete(previous);
-    }
-    for (const oldest of this.devicesOf(id).slice(0, -peopleLimits.devicesOfPerson)) {
-      this.#drop(oldest, at.index);
-      this.isSecretDue ||= this.rules.isSecretDue('removal');
-    }
-  }
-
-  #setAccountRole(operation: Extract<Operation, { kind: 'role' }>, author: Author, at: Moment): readonly InviteId[] {
-    const { person: id, role, successors } = operation;
-    checkAccountRole(role);
-    const before = this.#accountFor(id);
-    this.accounts.set(id, { ...before, role });
-    if (this.persons.has(id)) return this.#setRole(operation, author, at);
-    return this.#revokeKnownInvites(before, role, author, at, successors);
-  }
-
-  /** Removes an account until the backend readmits it (P23). */
-  #removeAccount(
-    { person: id, successors }: Extract<Operation, { kind: 'remove' }>,
-    author: Author,
-    at: Moment,
-  ): readonly InviteId[] {
-    const before = this.#accountFor(id);
-    const person = this.persons.get(id);
-    this.accounts.set(id, { ...before, removedAt: before.removedAt ?? at.index });
-    if (person !== undefined) return this.#remove(person, author, at, successors);
-    return this.#revokeKnownInvites(before, null, author, at, successors);
-  }
-
-  /** Applies P8 to an account that is not in the group. One that has left may still know invites. */
-  #revokeKnownInvites(
-    { role, authorizedRole, removedAt }: AccountRecord,
-    left: Role | null,
-    author: Author,
-    at: Moment,
-    successors?: Successors,
-  ): readonly InviteId[] {
-    const hasLeft = role !== null && authorizedRole !== null && removedAt === null;
-    return hasLeft ? this.#revokeInvites(role, left, author, at, successors) : [];
-  }
-
-  #requirePerson(id: PersonId): Person {
-    const person = this.persons.get(id);
-    if (person === undefined) throw new NotAllowed('this user is not in the group');
-    return person;
-  }
-
-  #change(id: PersonId, change: Partial<Pick<Person, 'name' | 'role' | 'demotedAt'>>): void {
-    const person = this.persons.get(id);
-    if (person !== undefined) this.persons.set(id, { ...person, ...change });
-  }
-
-  /**
-   * Returns the invite if it can be used at the given time.
-   * @throws NotAllowed if it is unknown, revoked, expired or used up, or is a device link whose creator is no longer in
-   *   the group
-   */
-  checkInvite(id: InviteId, at: Omit<Moment, 'index'>): Invite {
-    const invite = this.invitesById.get(id);
-    if (invite === undefined) throw new NotAllowed('this invite is not known in the group: ask for a new one');
-    const { by, uses, until, endedBy, isForDevice } = invite;
-    const [revoker, maker] = [endedBy, by].map((one) => (one === null ? undefined : this.persons.get(one)));
-    if (endedBy !== null || !this.rules.letsIn({ usesLeft: uses, until, ...at })) {
-      const whom = maker === undefined || maker.name === '' ? 'the person who sent it' : maker.name;
-      const how = uses === 0 ? 'was used up' : `was valid until ${isoDate(until)}`;
-      const why = endedBy === null ? how : `was revoked${revoker?.name ? ` by ${revoker.name}` : ''}`;
-      throw new NotAllowed(`this invite ${why}: ask ${whom} for a new one`);
-    }
-    if (isForDevice && maker === undefined)
-      throw new NotAllowed('the user who created this device link is no longer in the group');
-    return invite;
-  }
-
-  #join({ invite: id, device, name }: Extract<Operation, { kind: 'join' }>, at: Moment): Role {
-    const invite = this.checkInvite(id, at);
-    const { by, uses, role, isForDevice } = invite;
-    if (this.devices.has(device)) throw new NotAllowed('this browser is already in the group');
-    const person = isForDevice && by !== null ? this.#requirePerson(by) : null;
-    if (person !== null) {
-      if (this.devicesOf(person.id).length >= peopleLimits.devicesOfPerson) {
-        throw new NotAllowed(`a user can have at most ${peopleLimits.devicesOfPerson} devices: remove one first`);
-      }
-      this.setDevice(device, { person: person.id, since: at.index });
-      this.removedDevices.delete(device);
-    } else {
-      if (this.persons.size >= peopleLimits.people)
-        throw new NotAllowed(`the group has reached its limit of ${peopleLimits.people} users`);
-      this.#addPerson(device, { role, name, cameBy: id, invitedBy: by }, at);
-    }
-    if (uses !== null) this.invitesById.set(id, { ...invite, uses: uses - 1 });
-    return person?.role ?? role;
-  }
-
-  #setRole(
-    { person, role, successors }: Extract<Operation, { kind: 'role' }>,
-    author: Author,
-    at: Moment,
-  ): readonly InviteId[] {
-    const { id, role: before, demotedAt } = this.#requirePerson(person);
-    if (before === 'owner' && role !== 'owner') this.#checkOwners('be demoted');
-    this.#change(id, { role, demotedAt: role === 'owner' ? null : ranksBelow(role, before) ? at.index : demotedAt });
-    return this.#revokeInvites(before, role, author, at, successors);
-  }
-
-  /** Throws `NotAllowed` if there is only one owner, who cannot leave, be removed or be demoted (P6). */
-  #checkOwners(what: string): void {
-    const owners = [...this.persons.values()].filter(({ role }) => role === 'owner').length;
-    if (!this.rules.mayLoseOwner({ owners })) {
-      throw new NotAllowed(`the last owner cannot ${what}: make another user an owner first`);
-    }
-  }
-
-  /**
-   * Revokes the invites that grant more than a removed or demoted user's new role (P8), and returns their ids. If the
-   * author is still an owner, each revoked invite listed in `successors` is replaced by one with the same remaining
-   * terms, except for expired invites and device links.
-   */
-  #revokeInvites(
-    before: Role,
-    left: Role | null,
-    author: Author,
-    at: Moment,
-    successors: Successors = [],
-  ): readonly InviteId[] {
-    const { id: endedBy } = author;
-    const ended = [...this.invitesById.values()].filter((invite) => {
-      const maker = invite.isForDevice && invite.by !== null ? this.persons.get(invite.by) : undefined;
-      const { role } = maker ?? invite;
-      return invite.endedBy === null && invite.uses !== 0 && this.rules.endsInvite({ role, before, left });
-    });
-    for (const invite of ended) this.invitesById.set(invite.id, { ...invite, endedBy });
-    const next = new Map(successors);
-    const role = this.persons.get(endedBy)?.role ?? null;
-    for (const { id: before, isForDevice, ...terms } of this.rules.hasRight({ role, right: 'manage' }) ? ended : []) {
-      const id = next.get(before);
-      const { uses: usesLeft, until } = terms;
-      if (id === undefined || isForDevice || !this.rules.letsIn({ usesLeft, until, ...at })) continue;
-      if (!this.invitesById.has(id)) this.#addInvite({ ...terms, id, isForDevice }, author);
-    }
-    return ended.map(({ id }) => id);
-  }
-
-  #remove({ id, role }: Person, author: Author, at: Moment, successors?: Successors): readonly InviteId[] {
-    const isLeaving = id === author.id;
-    if (role === 'owner') this.#checkOwners(isLeaving ? 'leave' : 'be removed');
-    for (const device of this.devicesOf(id)) this.#drop(device, at.index);
-    this.persons.delete(id);
-    this.isSecretDue ||= this.rules.isSecretDue(isLeaving ? 'leave' : 'removal');
-    return isLeaving ? [] : this.#revokeInvites(role, null, author, at, successors);
-  }
-
-  #removeDevice(
-    { device: id, successors }: Extract<Operation, { kind: 'remove-device' }>,
-    author: Author,
-    at: Moment,
-  ): readonly InviteId[] {
-    const device = this.devices.get(id);
-    if (device === undefined) throw new NotAllowed('this device is not in the group');
-    const person = this.#requirePerson(device.person);
-    // Removing a user's last device removes the user, except for an account, which can sign in again.
-    const isLast = this.devicesOf(person.id).length === 1;
-    if (isLast || id === (person.id as string)) this.#protectBackend(person.id);
-    if (isLast && !this.accounts.has(person.id)) return this.#remove(person, author, at, successors);
-    this.#drop(id, at.index);
-    this.isSecretDue ||= this.rules.isSecretDue('removal');
-    return this.#revokeInvites(person.role, null, author, at, successors);
-  }
-
-  #drop(device: HostId, index: Index): void {
-    const { name = '' } = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId)) ?? {};
-    this.deleteDevice(device);
-    this.removedDevices.set(device, { index, name });
-    const [oldest] = this.removedDevices.keys();
-    if (this.removedDevices.size > peopleLimits.gone && oldest !== undefined) this.removedDevices.delete(oldest);
-  }
-
-  #addInvite(terms: InviteTerms, author: Author): void {
-    if (this.invitesById.has(terms.id)) throw new NotAllowed('an invite with this key already exists');
-    // A new device link replaces the author's previous one, so that users without other permissions cannot fill the
-    // table.
-    const before = this.invites.filter(({ by, isForDevice }) => terms.isForDevice && isForDevice && by === author.id);
-    for (const { id } of before) this.invitesById.delete(id);
-    if (this.invitesById.size >= peopleLimits.invites) {
-      const over = [...this.invitesById.values()].find(({ endedBy, uses }) => endedBy !== null || uses === 0);
-      if (over === undefined)
-        throw new NotAllowed(`the group has reached its limit of ${peopleLimits.invites} invites: revoke one first`);
-      this.invitesById.delete(over.id);
-    }
-    this.invitesById.set(terms.id, { ...terms, by: author.id, endedBy: null });
-  }
 }
-
-function checkAccountRole(role: Role): void {
-  if (role === 'server') throw new NotAllowed('an account cannot have the role server');
-}
-
-/**
- * Formats a time as a UTC date, independent of the locale, because rejection reasons are part of the replicated state.
- */
-const isoDate = (time: number | null): string => new Date(time ?? 0).toISOString().slice(0, 10);

@@ -1,6 +1,6 @@
 /**
  * The records of the access-control table (users, devices and invites), and their encoding in snapshots.
- * `people-table.ts` applies the operations that change them.
+ * Only `people-table.ts` and its `*-operations.ts` change them, in the apply loop.
  */
 import type { Index } from '../../core/types.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
@@ -10,6 +10,7 @@ import { isInvite } from '../../identity/stored-keys.ts';
 import { isDevice, isName, isPerson, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
 import type { Author, Role } from '../../machine/author.ts';
 import type { Invite } from '../../group/people.ts';
+import type { PeopleRules } from './rules.ts';
 
 export interface Person extends Author {
   /** The user's latest display name; empty if there is none. */
@@ -59,14 +60,15 @@ const tableVersion = 1;
 const maxDepth = 4;
 
 export class PeopleRecords {
-  protected persons: Map<PersonId, Person> = new Map();
+  readonly rules: PeopleRules;
+  persons: Map<PersonId, Person> = new Map();
   #devices: Map<HostId, Device> = new Map();
   /** An index of `#devices` by person, in the same order. */
   #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
   /** The devices that were removed and have not rejoined, limited to the latest `peopleLimits.gone`. */
-  protected removedDevices: Map<HostId, RemovedDevice> = new Map();
-  protected invitesById: Map<InviteId, Invite> = new Map();
-  protected accounts: Map<PersonId, AccountRecord> = new Map();
+  removedDevices: Map<HostId, RemovedDevice> = new Map();
+  invitesById: Map<InviteId, Invite> = new Map();
+  accounts: Map<PersonId, AccountRecord> = new Map();
   /** The user of the application's backend; null unless the group uses accounts. */
   backend: PersonId | null = null;
   /**
@@ -83,17 +85,21 @@ export class PeopleRecords {
    */
   changes = 0;
 
-  protected get devices(): ReadonlyMap<HostId, Device> {
+  constructor(rules: PeopleRules) {
+    this.rules = rules;
+  }
+
+  get devices(): ReadonlyMap<HostId, Device> {
     return this.#devices;
   }
 
-  protected setDevice(id: HostId, device: Device): void {
+  setDevice(id: HostId, device: Device): void {
     this.#unindex(id);
     this.#devices.set(id, device);
     this.#devicesByPerson.set(device.person, [...this.devicesOf(device.person), id]);
   }
 
-  protected deleteDevice(id: HostId): void {
+  deleteDevice(id: HostId): void {
     this.#unindex(id);
     this.#devices.delete(id);
   }

@@ -16,8 +16,8 @@ import { randomBytes } from '../../../src/identity/crypto.ts';
 import { nameOf, newGroupSecret, proofOf } from '../../../src/features/access-control/group-secret.ts';
 import type { GroupId, HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
 import type { InviteTerms } from '../../../src/group/people.ts';
-import type { SecretName } from '../../../src/features/access-control/operations.ts';
-import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { NotAllowed, type SecretName } from '../../../src/features/access-control/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { CountingClock } from '../../../toolkit/testing/counting-clock.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 

@@ -7,11 +7,16 @@ import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import type { InviteTerms } from '../../../src/group/people.ts';
-import { encodeOperation, type Operation, type SecretName } from '../../../src/features/access-control/operations.ts';
+import {
+  encodeOperation,
+  NotAllowed,
+  type Operation,
+  type SecretName,
+} from '../../../src/features/access-control/operations.ts';
 import type { Role } from '../../../src/machine/author.ts';
 import type { PeopleRules } from '../../../src/features/access-control/rules.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { PeopleJudge } from '../../../toolkit/simulation/checkers/people-judge.ts';
 
 export class Wrong extends Error {}

@@ -5,6 +5,7 @@ import type { InviteTerms } from '../../../src/group/people.ts';
 import {
   decodeOperation,
   encodeOperation,
+  NotAllowed,
   type Operation,
   peopleLimits,
   type SecretName,
@@ -12,7 +13,7 @@ import {
 } from '../../../src/features/access-control/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
