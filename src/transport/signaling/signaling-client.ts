@@ -10,7 +10,6 @@
  */
 import {
   type ClientMessage,
-  type Founding,
   type PeerName,
   protocolVersion,
   type ServerMessage,
@@ -20,7 +19,9 @@ import { serverKeyOf } from '../../identity/invite.ts';
 import { Backoff } from '../../retry.ts';
 import type { NetworkEvent } from '../network-events.ts';
 import type { ConnectionProblem, SignalingControl, SignalingExtension, SignalingState } from '../transport.ts';
+import { parseServerMessage } from './parse-server-message.ts';
 import type { SharedSocket, SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
+import { problemOf, SignalingTopics, type TopicConnection } from './signaling-topics.ts';
 
 /**
  * The retry delays and timeouts of the signaling client, in milliseconds. Retry delays are jittered; timeouts are not.
@@ -53,10 +54,6 @@ const defaultTimings: SignalingTimings = {
 
 export type WebSocketFactory = (url: string, protocols?: string[]) => WebSocket;
 
-/** The maximum length of a server message, in characters. Longer messages are ignored. */
-const maxTextLength = 256 * 1024;
-/** The maximum number of peers accepted from a `joined` message. The rest are ignored. */
-const maxPeers = 512;
 /** The longest head start that a slow dial gives a probe over the spare connection, in milliseconds. */
 const maxHeadStartMs = 1000;
 /** The shortest interval between two spare connections for a stalled link, in milliseconds. */
@@ -66,25 +63,13 @@ const newFailureMs = 1000;
 /** The limit of `SignalingClient.#slowness`. */
 const maxSlowness = 4;
 
-/** @param text an error code of the server, optionally followed by a colon and details, as in a close reason */
-const problemOf = (text: string): ConnectionProblem => (text ? `refused:${text}` : 'server-unreachable');
-
-interface Topic {
-  readonly listener: SignalingChannelListener;
-  hasToken: boolean;
-  isHosted: boolean;
-  /** Whether we have joined the topic. `asking` means that the join request is awaiting a response. */
-  joinState: 'out' | 'asking' | 'in';
-}
-
-export class SignalingClient implements SignalingChannel, SignalingControl {
+export class SignalingClient implements SignalingChannel, SignalingControl, TopicConnection {
   extension?: SignalingExtension;
   readonly #url: string;
   readonly #open: WebSocketFactory;
   readonly #clock: Clock;
-  readonly #topics = new Map<string, Topic>();
-  /** The name that the server assigned to our connection in its `welcome`; null before the first one. */
-  #name: PeerName | null = null;
+  readonly #topics: SignalingTopics;
+  name: PeerName | null = null;
   #socket: WebSocket | null = null;
   shared: SharedSocket | undefined;
   /** Cancels the spare connection, or the delay before it is dialed; null if there is neither. */
@@ -98,7 +83,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
   #dialedAt = 0;
   /** The factor by which a dial may exceed `welcomeMs`. */
   #slowness = 1;
-  #relaysToAll = false;
+  relaysToAll = false;
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
   #hasReceived = false;
@@ -115,6 +100,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
     this.#url = url;
     this.#open = open;
     this.#clock = clock;
+    this.#topics = new SignalingTopics(this, clock);
     this.#connect();
   }
 
@@ -122,40 +108,26 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
     return this.#state === 'connected';
   }
 
-  /** Whether the server has accepted all joins, and no topic is waiting for its group to be found or created. */
   get isSettled(): boolean {
-    return [...this.#topics.values()].every(
-      ({ joinState, listener }) => joinState === 'in' && listener.founding?.() !== 'ask',
-    );
+    return this.#topics.isSettled;
   }
 
   /** Forgets the peers of all topics, and ends the link that the connection carries. The next `welcome` rejoins. */
   forgetPeers(): void {
-    for (const { listener } of this.#topics.values()) listener.peerLeft(null);
+    this.#topics.forgetPeers();
     this.#endShared();
   }
 
   join(topic: string, listener: SignalingChannelListener): void {
-    this.#topics.set(topic, { listener, hasToken: false, isHosted: false, joinState: 'out' });
-    listener.stateChanged('connecting', this.#problem);
-    this.#sendJoin(topic);
-  }
-
-  #sendJoin(topic: string): void {
-    const known = this.#topics.get(topic);
-    if (!this.isConnected || known === undefined) return;
-    known.joinState = 'asking';
-    const founding = known.listener.founding?.();
-    this.#send({ type: 'join', topic, ...(founding && { founding }) });
-    known.listener.joining?.(this.shared?.member, this.#relaysToAll);
+    this.#topics.join(topic, listener, this.#problem);
   }
 
   leave(topic: string): void {
-    if (this.#topics.delete(topic) && this.isConnected) this.#send({ type: 'leave', topic });
+    this.#topics.leave(topic);
   }
 
   relay(topic: string, to: PeerName, data: string): void {
-    if (this.isConnected) this.#send({ type: 'relay', topic, to, data });
+    this.send({ type: 'relay', topic, to, data });
   }
 
   /**
@@ -163,7 +135,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
    * the current result of the listener's `founding`.
    */
   founded(topic: string): void {
-    if (this.isConnected && this.#topics.has(topic)) this.#send({ type: 'founded', topic });
+    if (this.#topics.has(topic)) this.send({ type: 'founded', topic });
   }
 
   close(): void {
@@ -270,7 +242,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
       // The new network may not have been ready. Once the old connection is lost, the usual retries take over.
       spare.onclose = () => (this.isConnected ? this.#dialSpareAfter(this.#backoff.next()) : this.#dropSpare());
       spare.onmessage = (event) => {
-        if (typeof event.data !== 'string' || parse(event.data)?.type !== 'welcome') return;
+        if (typeof event.data !== 'string' || parseServerMessage(event.data)?.type !== 'welcome') return;
         const switchOver = (): void => {
           // The spare may have been discarded or adopted in the meantime.
           if (spare.onmessage === null || this.#socket === spare) return;
@@ -325,9 +297,9 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
    * false if the server has refused all topics; those are retried soon anyway.
    */
   #probe(): boolean {
-    const [topic] = [...this.#topics].find(([, { joinState }]) => joinState === 'in') ?? [];
-    if (topic !== undefined && this.#name !== null) this.relay(topic, this.#name, '');
-    return [...this.#topics.values()].some(({ joinState }) => joinState !== 'out');
+    const topic = this.#topics.accepted;
+    if (topic !== undefined && this.name !== null) this.relay(topic, this.name, '');
+    return this.#topics.isAnyActive;
   }
 
   /**
@@ -352,25 +324,11 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
     if (state === this.#state && problem === this.#problem) return;
     this.#state = state;
     this.#problem = problem;
-    for (const [topic, { listener }] of this.#topics) {
-      this.#updateToken(topic, undefined);
-      listener.stateChanged(state, problem);
-    }
+    this.#topics.disconnected(state, problem);
   }
 
-  #updateToken(topic: string, founding: Founding | undefined): void {
-    const known = this.#topics.get(topic);
-    if (known === undefined) return;
-    const hasToken = founding?.state === 'held' && founding.by === this.#name;
-    const isHosted = founding?.state === 'founded' && founding.isHosted === true;
-    if (hasToken === known.hasToken && isHosted === known.isHosted) return;
-    Object.assign(known, { hasToken, isHosted });
-    if (isHosted) known.listener.tokenChanged?.(false, true);
-    else known.listener.tokenChanged?.(hasToken);
-  }
-
-  #send(message: ClientMessage): void {
-    if (!this.extension?.intercept(message)) this.sendText(JSON.stringify(message));
+  send(message: ClientMessage): void {
+    if (this.isConnected && !this.extension?.intercept(message)) this.sendText(JSON.stringify(message));
   }
 
   sendText(text: string): void {
@@ -379,51 +337,12 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
 
   #receive(text: string): void {
     this.extension?.received(text);
-    const message = text.length > maxTextLength ? null : parse(text);
-    switch (message?.type) {
-      case 'welcome':
-        this.#welcomed(message);
-        break;
-      case 'joined': {
-        const topic = this.#topics.get(message.topic);
-        if (topic?.joinState !== 'asking') break;
-        topic.joinState = 'in';
-        topic.listener.stateChanged('connected');
-        topic.listener.joined(message.peers.slice(0, maxPeers));
-        this.#updateToken(message.topic, message.founding);
-        break;
-      }
-      case 'peer-joined':
-        this.#topics.get(message.topic)?.listener.peerJoined(message.peer);
-        break;
-      case 'peer-left':
-        this.#topics.get(message.topic)?.listener.peerLeft(message.peer);
-        break;
-      case 'relay':
-        // An empty message is our own liveness probe.
-        if (message.data === '') this.#isProbingEarly = false;
-        else this.#topics.get(message.topic)?.listener.relayed(message.from, message.data);
-        break;
-      case 'error':
-        if (message.topic !== null) this.#refused(message.topic, message.code);
-        break;
-      case 'founding':
-        this.#updateToken(message.topic, message.founding);
-        break;
-      case undefined:
-        break;
-    }
-  }
-
-  /** Handles a refused join or an eviction from a topic: reports the problem and schedules a rejoin. */
-  #refused(topic: string, code: string): void {
-    const known = this.#topics.get(topic);
-    if (known === undefined || known.joinState === 'out') return;
-    known.joinState = 'out';
-    if (this.shared !== undefined) known.listener.peerLeft(this.shared.member.peer);
-    this.#updateToken(topic, undefined);
-    known.listener.stateChanged('connecting', problemOf(code));
-    this.#clock.after(this.timings.rejoinMs * (0.5 + this.#clock.random()), () => this.#sendJoin(topic));
+    const message = parseServerMessage(text);
+    if (message === null) return;
+    const isOwnProbe = message.type === 'relay' && message.data === '';
+    if (message.type === 'welcome') this.#welcomed(message);
+    else if (isOwnProbe) this.#isProbingEarly = false;
+    else this.#topics.receive(message);
   }
 
   #welcomed({ protocol, peer: name, member, relaysToAll }: Extract<ServerMessage, { type: 'welcome' }>): void {
@@ -442,65 +361,18 @@ export class SignalingClient implements SignalingChannel, SignalingControl {
       this.shared ??= { member, isOpen: true, send: (message) => socket.send(message) };
     }
     // A greeting to all peers omits the server's own host, so it suffices only if we contact that host separately.
-    this.#relaysToAll = relaysToAll === true && member === this.shared?.member;
+    this.relaysToAll = relaysToAll === true && member === this.shared?.member;
     this.#isIncompatible = false;
     this.#slowness = 1;
     this.#welcomedAt = this.#clock.now();
-    this.#name = name;
+    this.name = name;
     this.#state = 'connected';
     this.#problem = undefined;
-    for (const topic of this.#topics.keys()) this.#sendJoin(topic);
+    this.#topics.rejoinAll();
   }
 }
 
 function discard(socket: WebSocket): void {
   socket.onmessage = socket.onclose = null;
   socket.close();
-}
-
-/** Parses and validates a message from the server, which is not trusted. Returns null if the message is invalid. */
-function parse(text: string): ServerMessage | null {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return null;
-  }
-  const message = Object(value) as Readonly<Record<string, unknown>>;
-  const isText = (...names: readonly string[]): boolean => names.every((name) => typeof message[name] === 'string');
-  const isValid = (): boolean => {
-    switch (message.type) {
-      case 'welcome':
-        return typeof message.protocol === 'number' && isText('peer') && isMember(message.member);
-      case 'joined':
-        return (
-          isText('topic') &&
-          Array.isArray(message.peers) &&
-          message.peers.every((peer) => typeof peer === 'string') &&
-          isFounding(message.founding)
-        );
-      case 'founding':
-        return isText('topic') && isFounding(message.founding);
-      case 'peer-joined':
-      case 'peer-left':
-        return isText('topic', 'peer');
-      case 'relay':
-        return isText('topic', 'from', 'data');
-      case 'error':
-        return isText('code', 'message') && (message.topic === null || isText('topic'));
-      default:
-        return false;
-    }
-  };
-  return isValid() ? (value as ServerMessage) : null;
-}
-
-function isMember(value: unknown): boolean {
-  const { peer, host, run } = Object(value) as Readonly<Record<string, unknown>>;
-  return value === undefined || [peer, host, run].every((text) => typeof text === 'string');
-}
-
-function isFounding(value: unknown): boolean {
-  const { state, by } = Object(value) as Readonly<Record<string, unknown>>;
-  return state === 'open' || state === 'founded' || (state === 'held' && typeof by === 'string');
 }
