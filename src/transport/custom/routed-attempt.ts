@@ -25,8 +25,7 @@ export interface RoutedAttemptInit extends AttemptInit {
 const path: LinkPath = { kind: 'custom', local: null, remote: null, rttMs: null };
 
 export class RoutedAttempt implements LinkAttempt {
-  /** To the mesh, this is a link that needs no server, like one between tabs. */
-  readonly kind = 'tab';
+  readonly kind = 'direct';
   readonly stage = 'signaling';
   readonly number: number;
   readonly initiator: boolean;

@@ -21,6 +21,8 @@ import {
   defaultStageTimeouts,
   type DirectLinks,
   type LinkAttempt,
+  type LinkKind,
+  linkTraits,
   type StageTimeouts,
 } from '../signaling/link-attempt.ts';
 import type { SignalPath } from '../signaling/peer-discovery.ts';
@@ -99,7 +101,7 @@ export interface MeshPeerDeps extends ConnectionDeps {
 /** A link, its transport, and the id of the remote host instance that it was opened with. */
 interface OpenedLink {
   readonly link: SecureLink;
-  readonly kind: LinkAttempt['kind'];
+  readonly kind: LinkKind;
   readonly run: string | null;
 }
 
@@ -265,6 +267,12 @@ export class MeshPeer {
     return usable.find(({ kind }) => kind === 'tab') ?? usable[0];
   }
 
+  /** The current link, if a change of the network can break it. */
+  get #networkLink(): SecureLink | null {
+    const linked = this.#linked;
+    return linked !== null && linkTraits[linked.kind].usesNetwork ? linked.link : null;
+  }
+
   get #isLinked(): boolean {
     return this.link?.isOpen === true && this.#linked?.run === this.#run;
   }
@@ -276,7 +284,7 @@ export class MeshPeer {
 
   /** Whether a new link would have to repeat a transfer that is worth waiting for. */
   get isTransferring(): boolean {
-    const progress = this.#linked?.kind === 'tab' ? null : this.link?.progress();
+    const progress = this.#networkLink?.progress();
     return progress?.isReceiving === true || (progress?.pendingBytes ?? 0) > maxRepeatedBytes;
   }
 
@@ -293,14 +301,14 @@ export class MeshPeer {
   }
 
   #probeLink(ms: number): void {
-    const linked = this.#linked;
-    // A link between tabs does not use the network. An overdue link is already being replaced.
-    if (linked === null || linked.kind === 'tab') return;
+    const link = this.#networkLink;
+    if (link === null) return;
+    // An overdue link is already being replaced.
     if (this.#probe?.isOverdue === true) {
       this.#redial();
       return;
     }
-    const probe = new LinkProbe(linked.link, ms, () => {
+    const probe = new LinkProbe(link, ms, () => {
       // The first probe that expires counts, so that later events cannot postpone the replacement.
       this.#probe = probe;
       this.#redial();
@@ -325,7 +333,7 @@ export class MeshPeer {
     if (possible?.isOurs !== true) return;
     const { kind } = possible;
     const isGoodEnough = (made: Pick<OpenedLink, 'kind'> | null): boolean =>
-      made?.kind === 'tab' || made?.kind === kind;
+      made !== null && (made.kind === kind || linkTraits[made.kind].rank > linkTraits[kind].rank);
     // A link on the signaling connection is replaced together with that connection.
     const isReplacing = this.#probe?.isOverdue === true && this.#shared?.isOpen !== true;
     if (
@@ -348,7 +356,7 @@ export class MeshPeer {
       number,
       kind,
       true,
-      kind === 'tab' ? `${this.#deps.run}.${number}` : path.discovery.signalingUrl,
+      kind === 'direct' ? `${this.#deps.run}.${number}` : path.discovery.signalingUrl,
     );
   }
 
@@ -356,7 +364,7 @@ export class MeshPeer {
    * Creates the connection attempt for the given transport.
    * @param target the channel name for a link between tabs, or the signaling URL of the server to connect to
    */
-  #startAttempt(number: number, kind: LinkAttempt['kind'], initiator: boolean, target: string | null): void {
+  #startAttempt(number: number, kind: LinkKind, initiator: boolean, target: string | null): void {
     const { connect, configuration, clock, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#deps;
     const { direct } = this.#deps;
     const listener: AttemptListener = {
@@ -377,7 +385,7 @@ export class MeshPeer {
     const stretched = { signaling: factor * signaling, ice: factor * ice, channels: factor * channels };
     const common = { number, initiator, clock, timeouts: stretched, isAsking };
     let made: LinkAttempt;
-    if (kind !== 'tab')
+    if (kind !== 'direct')
       made = new NetworkAttempt(
         { ...common, kind, signalingUrl: target, shared: this.#shared, connect, configuration },
         listener,

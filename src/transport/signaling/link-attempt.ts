@@ -47,13 +47,29 @@ export interface AttemptListener {
   failed(failure: AttemptFailure): void;
 }
 
+/** `direct`: a link that needs no server, between the tabs of a browser or over a custom transport. */
+export type LinkKind = 'direct' | 'webrtc' | 'socket';
+
+interface LinkTraits {
+  /** Whether the mesh has opened it over the network, and therefore probes it after a network change. */
+  readonly usesNetwork: boolean;
+  /** A link is never replaced by one of a lower rank. */
+  readonly rank: number;
+}
+
+export const linkTraits: Readonly<Record<LinkKind, LinkTraits>> = {
+  direct: { usesNetwork: false, rank: 2 },
+  webrtc: { usesNetwork: true, rank: 1 },
+  socket: { usesNetwork: true, rank: 1 },
+};
+
 /** One attempt to connect to another host. It emits no event before its constructor has returned. */
 export interface LinkAttempt {
   /** The attempt number, assigned by the offering side. */
   readonly number: number;
   readonly initiator: boolean;
   /** The transport of the link being opened. */
-  readonly kind: 'tab' | 'webrtc' | 'socket';
+  readonly kind: LinkKind;
   readonly stage: AttemptStage;
   /**
    * Whether the attempt appears to be waiting for the user to grant local network access. See `AttemptInit.isAsking`.

@@ -14,7 +14,7 @@ export interface TabAttemptInit extends AttemptInit {
 }
 
 export class TabAttempt implements LinkAttempt {
-  readonly kind = 'tab';
+  readonly kind = 'direct';
   readonly stage: AttemptStage = 'signaling';
   readonly number: number;
   readonly initiator: boolean;
