@@ -4,7 +4,7 @@
  */
 import type { GroupObserver } from '../host/platform.ts';
 import type { HostId } from '../ids.ts';
-import type { AddLayer } from '../transport/mesh/mesh-peer.ts';
+import type { AddLayer } from '../transport/mesh/dialer.ts';
 
 export interface TestingHook extends GroupObserver {
   /** Called before this tab's host opens any link. The host waits for the returned promise. */

@@ -9,7 +9,8 @@ import type {
   SignalingTopic,
   TransportDiagnosis,
 } from '../transport.ts';
-import type { ConnectionDeps, MeshPeer } from './mesh-peer.ts';
+import type { ConnectionDeps } from './dialer.ts';
+import type { MeshPeer } from './mesh-peer.ts';
 
 /** How long after joining a topic its hosts may take to reply to our hello. Until then, none counts as absent. */
 const greetingMs = 2000;

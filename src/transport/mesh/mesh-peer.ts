@@ -10,35 +10,19 @@
  * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a
  * link that stays silent after a network change is replaced by a parallel attempt, unless it responds first.
  */
-import type { Clock } from '../../clock.ts';
 import type { GroupId, HostId } from '../../ids.ts';
 import { Backoff } from '../../retry.ts';
-import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
+import type { Link, LinkEnd, LinkListener } from '../link.ts';
 import { graceMs, type NetworkEvent } from '../network-events.ts';
-import {
-  type AttemptFailure,
-  type AttemptListener,
-  defaultStageTimeouts,
-  type DirectLinks,
-  type LinkAttempt,
-  type LinkKind,
-  linkTraits,
-  type StageTimeouts,
-} from '../signaling/link-attempt.ts';
+import { type AttemptFailure, type LinkAttempt, type LinkKind, linkTraits } from '../signaling/link-attempt.ts';
 import type { SignalPath } from '../signaling/peer-discovery.ts';
-import {
-  type ConnectionSignal,
-  type TransportCapability,
-  type SignalingMessage,
-  type TabOffer,
-} from '../signaling/signals.ts';
-import { TabAttempt } from '../tabs/tab-attempt.ts';
+import type { ConnectionSignal, TabOffer, TransportCapability } from '../signaling/signals.ts';
 import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transport.ts';
-import { NetworkAttempt } from '../network/network-attempt.ts';
-import type { Connect, ConnectionConfiguration } from '../network/connection.ts';
-import type { SharedSocket } from '../signaling/signaling-channel.ts';
+import { diagnosePeer, noPath, type PeerFailure } from './diagnose-peer.ts';
+import { type ConnectionDeps, type DialedPeer, Dialer } from './dialer.ts';
 import { LinkProbe } from './link-probe.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
+import { SignalPaths } from './signal-paths.ts';
 import { mayOffer, offered, selectTransport, type TransportChoice } from './transport-choice.ts';
 
 const firstRetryMs = 250;
@@ -51,38 +35,6 @@ const refusedRetryMs = 30_000;
 
 /** Up to this many unacknowledged bytes are cheap to send again. A few small commands add up to that. */
 const maxRepeatedBytes = 8192;
-
-/** The limit of `MeshPeer.#slowness`. */
-const maxSlowness = 8;
-
-const noPath = 'no signaling server or other peer can relay signaling messages to this peer';
-
-type Failure = AttemptFailure['reason'] | 'handshake-refused' | 'version-mismatch';
-
-/** Wraps a newly opened link to `peer` in a `LinkLayer`. */
-export type AddLayer = (link: Link, peer: HostId, clock: Clock) => LinkLayer;
-
-/** The dependencies and settings for connecting to other hosts. */
-export interface ConnectionDeps {
-  /** The random id of this instance of the host. */
-  readonly run: string;
-  readonly clock: Clock;
-  /**
-   * The Web Locks through which the tabs of this browser discover each other. If absent, tabs connect like remote
-   * hosts.
-   * @internal
-   */
-  readonly tabLocks?: LockManager;
-  /** The host's custom transport, which also handles `tabLocks`. @internal */
-  readonly direct?: DirectLinks;
-  readonly connect: Connect;
-  readonly configuration: ConnectionConfiguration;
-  readonly timeouts?: StageTimeouts;
-  /** Returns whether the browser prompts the user for local network access. See `AttemptInit.isAsking`. */
-  readonly isAsking?: () => boolean;
-  /** Wraps every new link, so that tests can inject faults. */
-  readonly addLayer?: AddLayer;
-}
 
 export interface MeshPeerDeps extends ConnectionDeps {
   readonly link: Omit<SecureLinkInit, 'role' | 'expected'>;
@@ -105,41 +57,27 @@ interface OpenedLink {
   readonly run: string | null;
 }
 
-export class MeshPeer {
+export class MeshPeer implements DialedPeer {
   readonly id: HostId;
   /** The peer through which we first learned of this host; null if we discovered it on a signaling channel. */
   readonly introducedBy: HostId | null;
+  readonly paths: SignalPaths = new SignalPaths();
+  readonly #dialer: Dialer;
   readonly #deps: MeshPeerDeps;
   readonly #backoff: Backoff;
   /** The most recently seen instance id of the remote host; null before its first message. */
   #run: string | null = null;
   #capability: TransportCapability = 'webrtc';
-  /** The known signaling paths to this host, most recently seen first. */
-  paths: readonly SignalPath[] = [];
   /** The current authenticated link; null if there is none. */
   #linked: OpenedLink | null = null;
   /** The latest probe of a link; null if there was none. */
   #probe: LinkProbe | null = null;
-  #attempt: LinkAttempt | null = null;
-  /** The recipient of the current attempt's signals, if `offerEarly` has started it; otherwise null. */
-  #early: { readonly path: SignalPath; readonly run: string } | null = null;
-  /** The signaling connection that our last attempt has asked to carry its link. */
-  #shared: SharedSocket | undefined;
-  /** The path on which our last offer was sent. */
-  #offeredOn: SignalPath | null = null;
   /** A newly opened link whose handshake is still in progress; null if there is none. */
   #authenticating: OpenedLink | null = null;
   /** The highest attempt number in an offer from the remote instance; 0 if it has sent none. */
   #lastOffered = 0;
-  #failure: { readonly reason: Failure; readonly detail: string } | null = null;
+  #failure: PeerFailure | null = null;
   #failures = 0;
-  /**
-   * The factor by which the stages of an attempt may exceed their timeouts. It grows if signals arrive too late,
-   * because retrying on a congested network only adds to the congestion.
-   */
-  #slowness = 1;
-  /** The number of our last attempt that failed; 0 once a late answer has been counted. */
-  #failedOffer = 0;
   #wasRefused = false;
   #stopRetry: () => void = () => undefined;
   #isClosed = false;
@@ -148,7 +86,12 @@ export class MeshPeer {
     this.id = id;
     this.introducedBy = introducedBy;
     this.#deps = parts;
+    this.#dialer = new Dialer(this, parts);
     this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => parts.clock.random());
+  }
+
+  get #attempt(): LinkAttempt | null {
+    return this.#dialer.state.attempt;
   }
 
   get #hasSmallerId(): boolean {
@@ -182,7 +125,7 @@ export class MeshPeer {
    */
   problemIn(group: GroupId): ConnectionProblem | undefined {
     if (this.link?.shares(group) === true) return this.link.isStalled ? 'server-unreachable' : undefined;
-    const path = this.paths.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
+    const path = this.paths.all.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
     // Hosts without a common transport only meet in a group with a server, through which they communicate.
     if (path === undefined || this.#selectTransport(path) === null) return undefined;
     const attempt = this.#attempt;
@@ -199,7 +142,9 @@ export class MeshPeer {
   }
 
   get isUnreachable(): boolean {
-    return this.paths.length === 0 && this.#linked === null && this.#attempt === null && this.#authenticating === null;
+    return (
+      this.paths.all.length === 0 && this.#linked === null && this.#attempt === null && this.#authenticating === null
+    );
   }
 
   get links(): readonly SecureLink[] {
@@ -212,38 +157,27 @@ export class MeshPeer {
    */
   seen(path: SignalPath, run: string, way: TransportCapability = this.#capability): void {
     this.#capability = way;
-    if ((this.#early?.run ?? this.#run) !== run) this.#abandon();
+    if (this.#isAttemptOutdated(path, run)) this.#dialer.abandon();
     if (this.#run !== run) this.#lastOffered = 0;
     this.#run = run;
-    if (this.#isOfferLost(path)) this.#abandon();
-    this.paths = [path, ...this.paths.filter((known) => !isSameRoute(known, path))];
+    this.paths.add(path);
     if (this.#isLinked) this.link?.requestAdmission(path.discovery.group);
     this.offer();
   }
 
-  /**
-   * Returns whether our unanswered offer must have been lost, given a new hello on `path`. A host sends one hello on a
-   * path each time that either side joins the topic. An earlier offer on the same path, or on a path that no longer
-   * exists, was therefore sent while one side was absent. An attempt that has passed the signaling stage is
-   * lost only if a side has reconnected to the signaling server, because its candidates may belong to the old network.
-   */
-  #isOfferLost(path: SignalPath): boolean {
-    const on = this.#offeredOn;
-    if (on === null || this.#attempt?.initiator !== true) return false;
-    if (this.#attempt.stage !== 'signaling') {
-      const isRenamed = on.kind === 'server' && path.kind === 'server' && on.name !== path.name;
-      return (
-        isSameRoute(on, path) &&
-        (isRenamed || (on.kind === 'server' && !this.paths.some((known) => isSameRoute(known, on))))
-      );
-    }
-    return !this.paths.includes(on) || isSameRoute(on, path);
+  /** Returns whether a hello shows that the current attempt is for another instance, or that its offer was lost. */
+  #isAttemptOutdated(hello: SignalPath, run: string): boolean {
+    const { state } = this.#dialer;
+    if (state.kind === 'offering-early') return state.run !== run;
+    if (this.#run !== run) return true;
+    return state.kind === 'offering' && this.paths.isOfferLost(state.path, state.attempt.stage !== 'signaling', hello);
   }
 
   removePaths(isLost: (path: SignalPath) => boolean): void {
-    this.paths = this.paths.filter((path) => !isLost(path));
-    if (this.#early === null || !isLost(this.#early.path)) return;
-    this.#abandon();
+    this.paths.remove(isLost);
+    const { state } = this.#dialer;
+    if (state.kind !== 'offering-early' || !isLost(state.path)) return;
+    this.#dialer.abandon();
     this.offer();
   }
 
@@ -255,16 +189,12 @@ export class MeshPeer {
     const isServer = this.#run === null || (this.#run === run && this.#capability === 'door');
     if (!isServer || this.#attempt !== null || this.links.length > 0) return;
     this.#capability = 'door';
-    this.#offeredOn = null;
-    this.#early = { path, run };
-    this.#shared = path.discovery.sharedWith(this.id);
-    this.#startAttempt(this.#deps.nextAttempt(), 'socket', true, path.discovery.signalingUrl);
+    this.#dialer.offer(this.#deps.nextAttempt(), 'socket', { kind: 'offering-early', path, run });
   }
 
-  /** The best usable signaling path, if any. A tab-to-tab path is preferred because it needs no third party. */
+  /** The best usable signaling path, if any. */
   get path(): SignalPath | undefined {
-    const usable = this.paths.filter((path) => this.#deps.isUsable(path));
-    return usable.find(({ kind }) => kind === 'tab') ?? usable[0];
+    return this.paths.best(this.#deps.isUsable);
   }
 
   /** The current link, if a change of the network can break it. */
@@ -327,7 +257,7 @@ export class MeshPeer {
 
   /** Starts a connection attempt if this host is the offering side and has no suitable link or attempt yet. */
   offer(): void {
-    if (this.#isClosed || this.#run === null || this.paths.length === 0) return;
+    if (this.#isClosed || this.#run === null || this.paths.all.length === 0) return;
     const { path } = this;
     const possible = this.#selectTransport(path);
     if (possible?.isOurs !== true) return;
@@ -335,75 +265,21 @@ export class MeshPeer {
     const isGoodEnough = (made: Pick<OpenedLink, 'kind'> | null): boolean =>
       made !== null && (made.kind === kind || linkTraits[made.kind].rank > linkTraits[kind].rank);
     // A link on the signaling connection is replaced together with that connection.
-    const isReplacing = this.#probe?.isOverdue === true && this.#shared?.isOpen !== true;
+    const isReplacing = this.#probe?.isOverdue === true && !this.#dialer.sharesSignaling;
     if (
       (this.#isLinked && !isReplacing && isGoodEnough(this.#linked)) ||
       isGoodEnough(this.#attempt) ||
       this.#authenticating !== null
     )
       return;
-    this.#abandon();
+    this.#dialer.abandon();
     this.#stopRetry();
     if (path === undefined) {
       this.#deps.seek(this.id);
       this.#failed('no-signaling', noPath);
       return;
     }
-    const number = this.#deps.nextAttempt();
-    this.#offeredOn = path;
-    this.#shared = path.discovery.sharedWith(this.id);
-    this.#startAttempt(
-      number,
-      kind,
-      true,
-      kind === 'direct' ? `${this.#deps.run}.${number}` : path.discovery.signalingUrl,
-    );
-  }
-
-  /**
-   * Creates the connection attempt for the given transport.
-   * @param target the channel name for a link between tabs, or the signaling URL of the server to connect to
-   */
-  #startAttempt(number: number, kind: LinkKind, initiator: boolean, target: string | null): void {
-    const { connect, configuration, clock, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#deps;
-    const { direct } = this.#deps;
-    const listener: AttemptListener = {
-      signal: (signal) => this.#signal({ kind: 'signal', attempt: number, signal }),
-      opened: (link) => this.#opened(made, link),
-      failed: ({ reason, detail }) => {
-        if (this.#attempt !== made) return;
-        this.#attempt = this.#early = null;
-        // The answering side cannot tell that its answer was late, but can wait: a new offer ends its attempt.
-        if (initiator) this.#failedOffer = number;
-        else this.#slowDown();
-        // The remote host abandons its offer if the old link turns out to work.
-        if (initiator || !this.isResponsive) this.#failed(reason, detail);
-      },
-    };
-    const { signaling, ice, channels } = timeouts;
-    const factor = this.#slowness;
-    const stretched = { signaling: factor * signaling, ice: factor * ice, channels: factor * channels };
-    const common = { number, initiator, clock, timeouts: stretched, isAsking };
-    let made: LinkAttempt;
-    if (kind !== 'direct')
-      made = new NetworkAttempt(
-        { ...common, kind, signalingUrl: target, shared: this.#shared, connect, configuration },
-        listener,
-      );
-    else if (direct && target && this.#run) made = direct.attempt(common, target, this.#run, listener);
-    else if (locks && target) made = new TabAttempt({ ...common, channel: target, locks }, listener);
-    else return;
-    this.#attempt = made;
-  }
-
-  #slowDown(): void {
-    this.#slowness = Math.min(maxSlowness, 2 * this.#slowness);
-    this.#failedOffer = 0;
-  }
-
-  #signal(message: SignalingMessage): void {
-    const { path, run } = this.#early ?? this;
-    if (path !== undefined && run !== null) path.discovery.send(path, run, message);
+    this.#dialer.offer(this.#deps.nextAttempt(), kind, { kind: 'offering', path });
   }
 
   /** Handles a signal from the remote host. An offer starts a new attempt; other signals go to the current attempt. */
@@ -414,18 +290,21 @@ export class MeshPeer {
       // Ignore an offer if the remote host is not allowed to send it, or if it is stale.
       if (!isAllowed || number <= this.#lastOffered || this.#isClosed) return;
       this.#lastOffered = number;
-      this.#abandon();
-      this.#startAttempt(number, kind, false, signal.type === 'tab-offer' ? signal.channel : null);
+      this.#dialer.abandon();
+      this.#dialer.answer(number, kind, signal.type === 'tab-offer' ? signal.channel : null);
     }
     // Abandon a replacement if the old link has responded in the meantime.
     if (this.#attempt?.initiator === true && this.#attempt.kind === this.#linked?.kind && this.isResponsive)
-      this.#abandon();
-    if (this.#attempt?.number === number) this.#attempt.signal(signal);
-    else if (number <= this.#failedOffer && signal.type.endsWith('answer')) this.#slowDown();
+      this.#dialer.abandon();
+    this.#dialer.receive(number, signal);
   }
 
-  #opened(attempt: LinkAttempt, link: Link): LinkListener {
-    if (this.#attempt === attempt) this.#attempt = this.#early = null;
+  attemptFailed({ initiator }: LinkAttempt, { reason, detail }: AttemptFailure): void {
+    // The remote host abandons its offer if the old link turns out to work.
+    if (initiator || !this.isResponsive) this.#failed(reason, detail);
+  }
+
+  attemptOpened(attempt: LinkAttempt, link: Link): LinkListener {
     const { link: parts, linkListener } = this.#deps;
     const role = attempt.initiator ? 'offerer' : 'answerer';
     this.#authenticating?.link.close();
@@ -450,7 +329,7 @@ export class MeshPeer {
     this.#linked = this.#authenticating;
     this.#authenticating = null;
     older?.close({ reason: 'closed', detail: 'replaced by a newer link to the same host' });
-    for (const { discovery } of this.paths) link.requestAdmission(discovery.group);
+    for (const { discovery } of this.paths.all) link.requestAdmission(discovery.group);
     // A better transport may have become available during the handshake.
     this.offer();
   }
@@ -459,7 +338,7 @@ export class MeshPeer {
     this.#backoff.reset();
     this.#failure = null;
     this.#failures = 0;
-    this.#slowness = 1;
+    this.#dialer.resetTimeouts();
     this.#wasRefused = false;
   }
 
@@ -480,7 +359,7 @@ export class MeshPeer {
     else this.#failed(null, end.detail);
   }
 
-  #failed(reason: Failure | null, detail: string): void {
+  #failed(reason: PeerFailure['reason'] | null, detail: string): void {
     if (reason !== null) this.#failure = { reason, detail };
     this.#scheduleRetry();
   }
@@ -494,45 +373,22 @@ export class MeshPeer {
     this.#stopRetry = this.#deps.clock.after(pause, () => this.offer());
   }
 
-  #abandon(): void {
-    this.#attempt?.abandon();
-    this.#attempt = this.#early = null;
-  }
-
   close(): void {
     this.#isClosed = true;
     this.#stopRetry();
-    this.#abandon();
+    this.#dialer.abandon();
     this.#authenticating?.link.close();
     this.link?.close();
   }
 
   async diagnose(): Promise<PeerDiagnosis> {
-    const { path } = this;
-    const signaling = path === undefined ? null : path.kind;
-    const common = { host: this.id, failures: this.#failures, signaling, link: null };
-    if (this.link?.isOpen === true) {
-      return { ...common, state: 'connected', detail: 'the link is open', link: await this.link.diagnose() };
+    const { path, link } = this;
+    const common = { host: this.id, failures: this.#failures, signaling: path?.kind ?? null, link: null };
+    if (link?.isOpen === true) {
+      return { ...common, state: 'connected', detail: 'the link is open', link: await link.diagnose() };
     }
-    if (this.#attempt !== null || this.#authenticating !== null) {
-      const stage = this.#attempt?.stage ?? 'handshake';
-      const before = this.#failure === null ? '' : `; previous failure: ${this.#failure.detail}`;
-      return { ...common, state: 'connecting', detail: `connecting, at stage "${stage}"${before}` };
-    }
-    if (this.#failure !== null) return { ...common, state: this.#failure.reason, detail: this.#failure.detail };
-    if (path === undefined) return { ...common, state: 'no-signaling', detail: noPath };
-    const possible = this.#selectTransport(path);
-    if (possible === null) {
-      return { ...common, state: 'no-webrtc', detail: 'one side has no WebRTC, and neither side is a server' };
-    }
-    if (!possible.isOurs)
-      return { ...common, state: 'waiting-for-offer', detail: "waiting for the peer's connection offer" };
-    return { ...common, state: 'connecting', detail: 'a connection attempt is about to start' };
+    const stage = this.#attempt?.stage ?? (this.#authenticating === null ? null : 'handshake');
+    const transport = this.#selectTransport(path);
+    return { ...common, ...diagnosePeer({ stage, transport, failure: this.#failure, hasPath: path !== undefined }) };
   }
-}
-
-function isSameRoute(one: SignalPath, other: SignalPath): boolean {
-  if (one.discovery !== other.discovery || one.kind !== other.kind) return false;
-  // Ignore connection names: the signaling server may still list a dead connection, so the newest replaces it.
-  return one.kind !== 'mesh' || (other.kind === 'mesh' && one.via === other.via);
 }

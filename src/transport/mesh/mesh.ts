@@ -26,8 +26,9 @@ import type {
   Reach,
   RefusalNotice,
 } from '../transport.ts';
+import type { ConnectionDeps } from './dialer.ts';
 import { discoveriesOf, droppedIn, type JoinedGroup, problemOf, signalingOf } from './joined-group.ts';
-import { type ConnectionDeps, MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
+import { MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
 import type { SecureLink, SecureLinkListener } from './secure-link.ts';
 import { SignalRelay } from './signal-relay.ts';
 
@@ -382,7 +383,7 @@ export class Mesh implements Connector {
     const { discovery, kind, name } = path;
     const isTheSame = (known: SignalPath): boolean =>
       known.kind !== 'mesh' && known.discovery === discovery && known.kind === kind && known.name === name;
-    return [...this.#peers.values()].some((other) => other.id !== host && other.paths.some(isTheSame));
+    return [...this.#peers.values()].some((other) => other.id !== host && other.paths.all.some(isTheSame));
   }
 
   #peerOf(path: SignalPath, host: HostId, isServer: boolean): MeshPeer | null {
@@ -411,7 +412,7 @@ export class Mesh implements Connector {
   /** Returns the peers that share `group` with this host or have a signaling path in it. */
   #peersIn(group: GroupId): readonly MeshPeer[] {
     return [...this.#peers.values()].filter(
-      ({ paths, link }) => paths.some((path) => path.discovery.group === group) || link?.shares(group) === true,
+      ({ paths, link }) => paths.all.some((path) => path.discovery.group === group) || link?.shares(group) === true,
     );
   }
 
@@ -460,7 +461,7 @@ export class Mesh implements Connector {
     const concerned =
       group === null
         ? [...this.#groups.values()].filter(({ publicDiscovery }) =>
-            peer?.paths.some((path) => path.discovery.group === publicDiscovery.group),
+            peer?.paths.all.some((path) => path.discovery.group === publicDiscovery.group),
           )
         : [this.#groups.get(group)].filter((joined) => joined !== undefined);
     for (const { refusals, listener } of concerned) {
