@@ -47,6 +47,7 @@ export interface OpeningOptions<Value> {
   /**
    * The minimum durability of a group that this call creates: the number of disks, from 0 to 9, that must store a
    * command before it is acknowledged. Default: 0, no minimum. Use `group.setMinDurableCopies` for an existing group.
+   * A server counts as one disk.
    */
   readonly minDurableCopies?: number | undefined;
   /**
@@ -174,3 +175,21 @@ export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOpt
   token: (given, name) => validateFunction(typeof given === 'string' ? '...' : given, name) as typeof given,
 };
 export const validateOpenOptions: Validator = object(connectingValidators);
+
+type OptionName = keyof OpeningOptions<unknown>;
+
+/** The opening options of a call that cannot use all of them. */
+export interface OptionSubset<Excluded extends OptionName> {
+  readonly validators: Validators<Omit<OpeningOptions<unknown>, Excluded>>;
+  /** Returns only these options of a call, for its host. */
+  pick(given: Omit<OpeningOptions<unknown>, Excluded>): OpeningOptions<unknown>;
+}
+
+/** Selects options by exclusion, so that a new option works everywhere unless a caller opts out of it. */
+export function openingOptionsExcept<Excluded extends OptionName>(
+  excluded: readonly Excluded[],
+): OptionSubset<Excluded> {
+  const names = Object.keys(openOptionValidators).filter((name) => !excluded.includes(name as Excluded));
+  const pick = (from: object): object => Object.fromEntries(names.map((name) => [name, Reflect.get(from, name)]));
+  return { validators: pick(openOptionValidators) as OptionSubset<Excluded>['validators'], pick };
+}

@@ -8,11 +8,11 @@ import { RaftError } from '../../errors.ts';
 import { tableOf } from '../../features/access-control/access-policy.ts';
 import type { AnyGroup, AnyMachine } from '../../host/feature.ts';
 import type { Host } from '../../host/host.ts';
+import type { OpeningOptions } from '../../host/opening-options.ts';
 import type { StoreLocks } from '../../host/platform.ts';
 import { type HostIdentity, identityOf } from '../../identity/host-keys.ts';
 import { signalingOf } from '../../identity/invite.ts';
 import { type GroupId, type HostId, hostOf, type PersonId } from '../../ids.ts';
-import type { MemberOptions } from '../../member/member-options.ts';
 import type { InviteKeys } from '../hosting/group-index.ts';
 import type { GroupChange } from '../../storage/database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
@@ -26,7 +26,7 @@ export interface BackendReplicaInit {
   readonly owner: OwnerCaller;
   readonly name: string;
   readonly machine: AnyMachine;
-  readonly settings: Partial<MemberOptions> | undefined;
+  readonly options: OpeningOptions<unknown>;
   readonly connect: () => WebSocket;
   /** Returns the name's address for pages. Throws while that is not known. */
   readonly address: () => string;
@@ -69,7 +69,7 @@ export class BackendReplica {
     init: BackendReplicaInit,
     { hostKey, record: stored, firstVoters, isOwned }: FoundGroup,
   ): Promise<BackendReplica> {
-    const { clock, owner, name, machine, settings, connect } = init;
+    const { clock, owner, name, machine, options, connect } = init;
     const record = { ...stored, signaling: signalingOf(unknownAddress) };
     const database = new ReplicaDatabase(await identityOf(hostKey), (keys) =>
       owner.call(name, 'storeInviteKeys', { group: record.group, keys }),
@@ -78,7 +78,7 @@ export class BackendReplica {
     const shared = { database, durability: 'strict', locks: lockedForever } as const;
     const host = await openBackendHost({ database, shared, clock, connect, isGuest: !isOwned });
     try {
-      return new BackendReplica(init, host, await host.open(machine, record, { settings }), isOwned);
+      return new BackendReplica(init, host, await host.open(machine, record, options), isOwned);
     } catch (error) {
       host.close();
       throw error;

@@ -16,7 +16,12 @@ import type { FoundGroup, GroupLookup } from '../names/backend-calls.ts';
 import { BackendReplica } from './backend-replica.ts';
 import { groupHandle } from './group-handle.ts';
 import { newGroup } from './new-group.ts';
-import { type AnyOpenOptions, type BackendOpenOptions, validateBackendOpenOptions } from './open-options.ts';
+import {
+  type AnyOpenOptions,
+  backendOpeningOptions,
+  type BackendOpenOptions,
+  validateBackendOpenOptions,
+} from './open-options.ts';
 import { SharedReplica } from './shared-replica.ts';
 
 /** One run of `onOpen`. The groups that are opened in it close with its signal. */
@@ -201,7 +206,8 @@ export class Backend {
     const found = await this.findOrCreate(call, signal, ({ message }) => this.#outages.set(signal, message));
     throwIfAborted(signal);
     const links = { connect: () => connect(name, scope?.name === name), address: () => address(name) };
-    return BackendReplica.open({ ...links, clock, owner, name, machine, settings }, found);
+    const options = { ...backendOpeningOptions.pick(call), settings };
+    return BackendReplica.open({ ...links, clock, owner, name, machine, options }, found);
   }
 
   /**
@@ -209,11 +215,12 @@ export class Backend {
    * @param onUnavailable called each time that no process has served the name, before the next attempt
    */
   async findOrCreate(
-    { name, id, machine, create, minDurableCopies }: AnyOpenOptions,
+    options: AnyOpenOptions,
     signal: AbortSignal,
     onUnavailable?: (error: RaftError) => void,
   ): Promise<FoundGroup> {
     const { clock, owner } = this.#init;
+    const { name, id, machine, create } = options;
     const pending = (error: unknown): GroupLookup => {
       if (!(error instanceof OwnerUnavailable)) throw error;
       onUnavailable?.(error);
@@ -226,7 +233,7 @@ export class Backend {
       if (found.kind === 'pending') await pause(clock, pollMs);
       else if (found.kind === 'empty' && create === true) {
         // The owner refuses the group if another caller was first, or if the name was discarded and has a new key.
-        const created = await newGroup(machine, found.hostKey, clock, signal, minDurableCopies);
+        const created = await newGroup(machine, found.hostKey, clock, signal, backendOpeningOptions.pick(options));
         await owner.call(name, 'createGroup', created).catch(pending);
       } else if (found.kind === 'several') {
         const message = `the name "${name}" has ${found.count} groups: pass the \`id\` of the one to open`;

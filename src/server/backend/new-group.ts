@@ -5,6 +5,7 @@
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { AnyMachine } from '../../host/feature.ts';
+import type { OpeningOptions } from '../../host/opening-options.ts';
 import { identityOf, type KeyBytes } from '../../identity/host-keys.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
@@ -21,14 +22,14 @@ export async function newGroup(
   hostKey: KeyBytes,
   clock: Clock,
   signal: AbortSignal,
-  minDurableCopies?: number,
+  options: OpeningOptions<unknown> = {},
 ): Promise<NewGroup> {
   const database = new MemoryDatabase(await identityOf(hostKey));
   const host = await openBackendHost({ database, clock, connect: refuseToConnect });
   try {
     // This member is temporary, so it must not open the database of a persistent machine.
     const temporary = 'openStore' in machine ? { ...machine, openStore: undefined } : machine;
-    const group = await host.create(temporary, null, { minDurableCopies });
+    const group = await host.create(temporary, null, options);
     // Commit the machine version. With `may`, this also waits until access control is enabled.
     await group.upgrade({ signal });
     if (machine.hasPeople?.(machine.version) === true) {

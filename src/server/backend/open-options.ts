@@ -1,13 +1,29 @@
 /** The options of `FlotillaServer.open`, and their validation. */
 import { callOptions, flag, type Validator, type Validators } from '../../arguments.ts';
 import { type CallOptions, callValidators } from '../../group/calls.ts';
-import { validateMinimum } from '../../group/proposing.ts';
+import { type OpeningOptions, openingOptionsExcept, type OptionSubset } from '../../host/opening-options.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { type MachineDefinition, validateMachine } from '../../machine/machine.ts';
 import { validateName } from '../names/names.ts';
 
+/** The backend's replica is in memory, does not vote, and is invisible to pages. The server has its own `logger`. */
+const notForBackends = [
+  'settings',
+  'presence',
+  'outbox',
+  'autopilot',
+  'logger',
+  'timing',
+  'snapshots',
+  'compression',
+] as const;
+type NotForBackends = (typeof notForBackends)[number];
+
+export const backendOpeningOptions: OptionSubset<NotForBackends> = openingOptionsExcept(notForBackends);
+
 /** Options of `FlotillaServer.open`. `timeoutMs` (default: 10,000) and `signal` apply to the call, not to the group. */
-export interface BackendOpenOptions<State, Command, Result> extends CallOptions {
+export interface BackendOpenOptions<State, Command, Result>
+  extends CallOptions, Omit<OpeningOptions<unknown>, NotForBackends> {
   /** The name of the document or tenant: up to 128 letters, digits, `-` and `_`. */
   readonly name: string;
   /** The group's state machine, as the pages have it. */
@@ -16,8 +32,6 @@ export interface BackendOpenOptions<State, Command, Result> extends CallOptions 
   readonly id?: GroupId | undefined;
   /** Whether to create the group if the name has none. With false, the call fails with NO_SUCH_GROUP. Default: true. */
   readonly create?: boolean | undefined;
-  /** The minimum durability of a group that this call creates, from 0 to 9 disks. The server is one. Default: 0. */
-  readonly minDurableCopies?: number | undefined;
 }
 
 export type AnyOpenOptions = BackendOpenOptions<unknown, never, unknown>;
@@ -28,7 +42,7 @@ const validators: Validators<AnyOpenOptions> = {
   machine: validateMachine,
   id: validateGroupId,
   create: flag,
-  minDurableCopies: validateMinimum,
+  ...backendOpeningOptions.validators,
 };
 
 export const validateBackendOpenOptions: Validator = callOptions<AnyOpenOptions>(validators, 'name', 'machine');

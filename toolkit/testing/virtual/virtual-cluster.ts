@@ -3,13 +3,13 @@
  * stores that survive a restart. Time advances only while a test waits for a call, so minutes of virtual time take
  * milliseconds.
  */
-import { validateFunction, anything, object, integerInRange } from '../../../src/arguments.ts';
+import { integerInRange, object, validateFunction } from '../../../src/arguments.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { isCompressing } from '../../../src/encoding/gzip.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
-import type { OpeningOptions } from '../../../src/host/opening-options.ts';
+import { type OpeningOptions, openingOptionsExcept } from '../../../src/host/opening-options.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { bufferSource, keyPairOf } from '../../../src/identity/crypto.ts';
 import { type HostIdentity, hostIdOf, makeIdentity } from '../../../src/identity/host-keys.ts';
@@ -23,10 +23,14 @@ import { VirtualDatabase, VirtualStores } from './virtual-database.ts';
 import { VirtualLocks } from './virtual-locks.ts';
 import { VirtualMember } from './virtual-member.ts';
 
+/** A cluster has no type for presence values, and waits for the voters that the default autopilot chooses. */
+const notForClusters = ['presence', 'autopilot'] as const;
+const openingOptions = openingOptionsExcept(notForClusters);
+
 /** Options of `openCluster`. */
-export interface VirtualClusterOptions<State, Command, Result> extends Pick<
+export interface VirtualClusterOptions<State, Command, Result> extends Omit<
   OpeningOptions<unknown>,
-  'settings' | 'outbox' | 'logger' | 'minDurableCopies' | 'timing' | 'snapshots' | 'compression'
+  (typeof notForClusters)[number]
 > {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
@@ -60,19 +64,12 @@ const maxMembers = 26;
 const maxBrowsers = 2 * maxMembers;
 
 const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
-  // The host validates the options that are `anything` here when it opens the group.
   {
     machine: validateMachine,
     members: integerInRange(1, maxMembers),
     tabs: integerInRange(1, maxMembers),
     seed: integerInRange(0),
-    settings: anything,
-    outbox: anything,
-    minDurableCopies: anything,
-    logger: anything,
-    timing: anything,
-    snapshots: anything,
-    compression: anything,
+    ...openingOptions.validators,
     trace: validateFunction,
   },
   'machine',
@@ -225,9 +222,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
-    const { machine, settings, outbox, logger, minDurableCopies, timing, snapshots, compression, trace } =
-      this.#options;
-    const options = { settings, outbox, logger, minDurableCopies, timing, snapshots, compression };
+    const { machine, trace } = this.#options;
+    const options = openingOptions.pick(this.#options);
     const tab = this.#newTab();
     return new VirtualMember<State, Command, Result>({
       name,
