@@ -11,6 +11,7 @@ import { hostOf } from '../../ids.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';
+import type { HostingDeps } from './hosting-context.ts';
 import type { AnyGroup } from './leadership.ts';
 import type { HostLinks } from '../../node/node-host.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
@@ -136,17 +137,21 @@ export class ServerCore {
     };
     const isLazy = (settings.name ?? '') !== '';
     const backups = folder && new Backups({ ...folder, key, clock, database, index, advise, isLazy });
-    const common = { settings, clock, host, database, index, backups };
-    const sizeLimit = new SizeLimit(database, settings.maxGroupBytes);
-    const groups: HostedGroups = new HostedGroups({
-      ...common,
+    const hosting: HostingDeps = {
+      settings,
+      clock,
+      host,
+      database,
+      index,
+      backups,
       topics,
-      sizeLimit,
+      sizeLimit: new SizeLimit(database, settings.maxGroupBytes),
       loadLimit: platform.loadLimit ?? new LoadLimit(),
       url: () => platform.url(),
       recoverLost: (group) => recoverLostGroup(deps, group),
-    });
-    const deps: ServerDeps = { ...common, key, files, groups, sizeLimit };
+    };
+    const groups = new HostedGroups(hosting);
+    const deps: ServerDeps = { ...hosting, key, files, groups };
     database.onGroupUpdated = (group, change) => {
       const isRelevant = 'rooms' in change || 'keys' in change || 'generation' in change;
       if (isRelevant) groups.recordChanged(group, change.generation);
