@@ -21,7 +21,7 @@ import { describeEvent, type ServerLog } from '../server/names/problem-log.ts';
 import { type AdminRequest, runAdminRequest } from '../server/node/admin-requests.ts';
 import { sendAdminRequest } from '../server/node/admin-socket.ts';
 
-type Settings = Omit<ServerSettings, 'advise'>;
+type Settings = Omit<ServerSettings, 'logProblem'>;
 
 const warn: ServerLog = (event) => writeLines(process.stderr, describeEvent(event));
 

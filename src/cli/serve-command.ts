@@ -228,12 +228,15 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
       describeEvent(event),
     );
   };
-  const advise = problemLog(logProblem, '');
+  const logOwnProblem = problemLog(logProblem, '');
   const extras = await loadExtras({ ...given, redisPrefix: '', redisTtlMs: 0 }, host, (problem) =>
-    advise('certificate', problem && `keeping the previous certificate: ${problem}`),
+    logOwnProblem('certificate', problem && `keeping the previous certificate: ${problem}`),
   );
   if (url !== undefined && allowedOrigins === null && tokenFile === undefined) {
-    advise('access', 'any website can store groups here: restrict that with --allowed-origins, or use --token-file');
+    logOwnProblem(
+      'access',
+      'any website can store groups here: restrict that with --allowed-origins, or use --token-file',
+    );
   }
   const secrets = [
     options.postgres === undefined ? options.data : undefined,
@@ -244,14 +247,15 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
   ].filter((path) => path !== undefined);
   return {
     url,
-    files: files === undefined ? undefined : await openSite(files, secrets, (problem) => advise('files', problem)),
+    files:
+      files === undefined ? undefined : await openSite(files, secrets, (problem) => logOwnProblem('files', problem)),
     signaling: { host, port, allowedOrigins, ...extras.options },
     log: logProblem,
     logger: options.logLevel && loggerTo(log, options.logLevel),
   };
 }
 
-function settingsIn(options: ServeOptions): Omit<ServerSettings, 'advise'> {
+function settingsIn(options: ServeOptions): Omit<ServerSettings, 'logProblem'> {
   const { backup, forgetAfter } = options;
   const timing = timingIn(options);
   return settingsOf({

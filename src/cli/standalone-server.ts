@@ -12,7 +12,7 @@ import type { ServerLog } from '../server/names/problem-log.ts';
 import { ServerUrl } from '../server/node/server-url.ts';
 import { listenForAdmin } from '../server/node/admin-socket.ts';
 
-export interface ServerInit extends Omit<ServerSettings, 'advise'> {
+export interface ServerInit extends Omit<ServerSettings, 'logProblem'> {
   /** The public address, such as `wss://sync.example.org`. If undefined, the listening address is used. */
   readonly url: string | undefined;
   /** The folder with the application's static files. */

@@ -136,7 +136,7 @@ export const validateServerOptions: Validator = callOptions<ServerOptions>(valid
 export const defaultDirectory = 'flotilla-data';
 
 /** @throws RaftError INVALID_ARGUMENT if the limits contradict each other */
-export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'advise'> {
+export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'logProblem'> {
   const { store, backup, maxGroupBytes = 256e6, maxFeedBytes } = options;
   // The log of a lagging feed can grow to twice the limit, and the server gives up a group that is too large.
   if (maxFeedBytes !== undefined && 3 * maxFeedBytes > maxGroupBytes) {

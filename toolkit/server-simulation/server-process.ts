@@ -73,7 +73,7 @@ async function openStore(init: ServerProcessInit, log: ServerLog): Promise<NameS
   return LeasedStore.open({ tables: database.connect(process), clock: process, randomId, address: null, log });
 }
 
-const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'advise'> => ({
+const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'logProblem'> => ({
   ...plan,
   data: 'data',
   maxGroups: 10,

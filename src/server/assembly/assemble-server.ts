@@ -7,7 +7,7 @@ import { OwnerRouter } from '../cluster/owner-router.ts';
 import type { PeerTransport, Target } from '../cluster/peer-client.ts';
 import { PeerServer } from '../cluster/peer-server.ts';
 import { SocketRouter } from '../cluster/socket-router.ts';
-import type { Advise } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/server-settings.ts';
 import type { Attempt } from '../names/attempt.ts';
 import { NameRegistry, type NameRegistryInit } from '../names/name-registry.ts';
 import { NameSweep } from '../names/name-sweep.ts';
@@ -38,7 +38,7 @@ export interface AssemblyInit<Adapter> extends NameRegistryInit, Pick<BackendIni
   readonly access: VisitorAccess;
   readonly transport: PeerTransport;
   /** Logs a problem with requests or connections. */
-  readonly warn: Advise;
+  readonly warn: ProblemLog;
   readonly createAdapter: (routing: ServerRouting) => Adapter;
 }
 
@@ -84,7 +84,7 @@ export async function assembleServer<Adapter extends SocketAdapter>(
         : connectToOwner(owners, clock, name, (target, pair) => adapter.forwardBackend(target, pair)),
   });
   const upkeep = { clock, files, store, owners, settings };
-  const sweep = new NameSweep({ ...upkeep, advise: problemLog(log, '') });
+  const sweep = new NameSweep({ ...upkeep, logProblem: problemLog(log, '') });
   const operations = new Operations(upkeep, () => sweep.recount());
   // Resume in a later task, when the application has the server that `onOpen` refers to.
   if (onOpen !== undefined) clock.later(() => void names.resume());

@@ -1,26 +1,26 @@
 /** Warnings about requests and connections. No event resolves one, so it is resolved when it has not recurred. */
 import type { Clock } from '../../clock.ts';
-import type { Advise } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/server-settings.ts';
 
 /** A warning is logged as resolved after this long without another one about its subject. */
 const settledMs = 60_000;
 
 export class ExpiringWarnings {
   readonly #clock: Clock;
-  readonly #advise: Advise;
+  readonly #logProblem: ProblemLog;
   readonly #timers = new Map<string, () => void>();
   #isClosed = false;
 
-  constructor(clock: Clock, advise: Advise) {
+  constructor(clock: Clock, logProblem: ProblemLog) {
     this.#clock = clock;
-    this.#advise = advise;
+    this.#logProblem = logProblem;
   }
 
-  readonly warn: Advise = (subject, problem) => {
+  readonly warn: ProblemLog = (subject, problem) => {
     if (this.#isClosed) return;
-    this.#advise(subject, problem);
+    this.#logProblem(subject, problem);
     this.#timers.get(subject)?.();
-    const settle = (): void => this.#advise(subject, null);
+    const settle = (): void => this.#logProblem(subject, null);
     this.#timers.set(subject, this.#clock.after(settledMs, settle));
   };
 

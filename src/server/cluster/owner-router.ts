@@ -7,7 +7,7 @@ import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { Backoff } from '../../retry.ts';
-import { type Advise, messageOf } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
 import type { NameRegistry, UseOptions } from '../names/name-registry.ts';
 import type { Cluster, RemoteOwner } from '../names/name-store.ts';
 import type { NamedServer } from '../names/named-server.ts';
@@ -33,7 +33,7 @@ export interface OwnerRouterInit {
   readonly clock: Clock;
   readonly transport: PeerTransport;
   /** Logs that another process cannot be reached. */
-  readonly warn: Advise;
+  readonly warn: ProblemLog;
 }
 
 /** What to do at the owner of a name, if that is this process and if it is another. */

@@ -29,7 +29,7 @@ export interface EdgeConfig extends Required<Pick<Options, 'binding' | 'addressO
   readonly logger: Options['logger'];
   readonly allowedOrigins: readonly string[] | null;
   readonly signaling: SignalingServerOptions;
-  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly settings: Omit<ServerSettings, 'logProblem'>;
 }
 
 const placeholder = 'ws://localhost';

@@ -3,7 +3,7 @@ import { networkOf, unauthorized } from '../../../signaling-server/admission.ts'
 import { RaftError } from '../../errors.ts';
 import { encodeResponse, requestIn, requestProtocol } from '../../features/server-client/socket-request.ts';
 import { systemClock } from '../../system-clock.ts';
-import type { Advise } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/server-settings.ts';
 import { pathOfName, routeOf } from '../names/names.ts';
 import { type PageHandshake, PageRouter } from '../names/page-router.ts';
 import { problemLog } from '../names/problem-log.ts';
@@ -37,13 +37,13 @@ const notFound = (): Response => plain(404, 'a name has an address such as /g/bo
 export class WorkerRouter {
   readonly #config: EdgeConfig;
   readonly #clock = systemClock;
-  readonly #advise: Advise;
+  readonly #logProblem: ProblemLog;
   /** The access check for each `env`. It outlives a request, because it limits the rate of its warnings. */
   readonly #access = new WeakMap<object, VisitorAccess>();
 
   constructor(config: EdgeConfig) {
     this.#config = config;
-    this.#advise = problemLog(config.log, '');
+    this.#logProblem = problemLog(config.log, '');
   }
 
   async fetch(request: Request, env: unknown): Promise<Response> {
@@ -55,7 +55,7 @@ export class WorkerRouter {
     const pages = new PageRouter({
       access: this.#accessFor(env),
       owners: objects,
-      warn: this.#advise,
+      warn: this.#logProblem,
       explain: (error) => this.#explain(error),
     });
     const exchange = { request, env, name: route.name, pages, objects };
@@ -76,7 +76,7 @@ export class WorkerRouter {
       new VisitorAccess({
         clock: this.#clock,
         allowedOrigins,
-        warn: this.#advise,
+        warn: this.#logProblem,
         authorize: authorize && ((request, name) => authorize(request, name, env)),
       });
     this.#access.set(Object(env) as object, access);
@@ -120,7 +120,7 @@ export class WorkerRouter {
   /** Logs a mistake in the configuration, and returns its message for the page. */
   #explain(error: unknown): string | null {
     if (!(error instanceof RaftError) || error.code !== 'INVALID_ARGUMENT') return null;
-    this.#advise('configuration', error.message);
+    this.#logProblem('configuration', error.message);
     return error.message;
   }
 }

@@ -27,7 +27,7 @@ export async function deleteGroup(deps: ServerDeps, group: GroupId): Promise<str
     await index.tombstones.add(group, entry.topics);
     await backups?.saveTombstones().catch(report('The backup folder does not record the deletion yet'));
     await erase(deps, group);
-    settings.advise(`group ${group}`, null);
+    settings.logProblem(`group ${group}`, null);
     notes.push(
       saved === null ? 'No backup was made' : `To undo this, run: ${suggestCommand(settings, 'restore', saved)}`,
     );

@@ -28,7 +28,7 @@ export class GroupExpiry {
   /** Deletes the expired groups now, or waits for the sweep that is running. Logs its failures. */
   sweep(): Promise<void> {
     return (this.#sweeping ??= this.#sweep()
-      .catch((error: unknown) => this.#deps.settings.advise('data', messageOf(error)))
+      .catch((error: unknown) => this.#deps.settings.logProblem('data', messageOf(error)))
       .finally(() => (this.#sweeping = null)));
   }
 
@@ -41,7 +41,7 @@ export class GroupExpiry {
       await groups
         .whileUnloaded(group, () => deleteExpiredGroup(this.#deps, group))
         .catch((error: unknown) => {
-          settings.advise(`group ${group}`, `it has expired, but cannot be deleted: ${messageOf(error)}`);
+          settings.logProblem(`group ${group}`, `it has expired, but cannot be deleted: ${messageOf(error)}`);
         });
     }
   }

@@ -64,7 +64,7 @@ export class GroupSlot {
   /** Sets or clears the group's problem, and logs `advice` for the operator. */
   report(problem: GroupProblem | null, advice: string | null = problem?.advice ?? null): void {
     this.problem = problem;
-    this.#context.deps.settings.advise(`group ${this.id}`, advice);
+    this.#context.deps.settings.logProblem(`group ${this.id}`, advice);
   }
 
   /** Reports a problem, and prevents the group from being loaded again for `delayMs`. */

@@ -207,7 +207,7 @@ export class HostedGroups {
       this.storageProblem ??= status.storageProblem ?? null;
       this.#upkeep.tick(slot, state.hosted, status, pins.get(id) ?? null);
     }
-    settings.advise('data', this.storageProblem);
+    settings.logProblem('data', this.storageProblem);
   }
 
   /**

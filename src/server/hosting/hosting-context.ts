@@ -40,7 +40,7 @@ export class HostingContext {
   /** Logs the failure of a background step as a database problem instead of rejecting. Ignores it during shutdown. */
   inBackground(step: Promise<unknown>): void {
     step.catch((error: unknown) => {
-      if (!this.isClosing) this.deps.settings.advise('data', messageOf(error));
+      if (!this.isClosing) this.deps.settings.logProblem('data', messageOf(error));
     });
   }
 }

@@ -91,7 +91,7 @@ export class ServerCore {
     this.feeds = new FeedReads(deps);
     this.#registration = new GroupRegistration(deps, quota);
     this.#expiry = forgetAfterMs === null ? null : new GroupExpiry(deps, forgetAfterMs);
-    this.#adviseRestore();
+    this.#logPendingRestore();
   }
 
   /**
@@ -105,9 +105,9 @@ export class ServerCore {
     keyFolder: string | null = settings.backups?.directory ?? null,
   ): Promise<ServerCore> {
     const { clock, database, files } = platform;
-    const { advise } = settings;
+    const { logProblem } = settings;
     const index = await GroupIndex.open(database, Math.floor(clock.wallTime()), (group, { message }) =>
-      advise(`group ${group}`, message),
+      logProblem(`group ${group}`, message),
     );
     const key = (await storedServerKey(database)) ?? (await initialize(platform, index, keyFolder));
     const topics = new ServerTopics({
@@ -136,7 +136,7 @@ export class ServerCore {
       folder: new BackupFolder(files, settings.backups.directory),
     };
     const isLazy = (settings.name ?? '') !== '';
-    const backups = folder && new Backups({ ...folder, key, clock, database, index, advise, isLazy });
+    const backups = folder && new Backups({ ...folder, key, clock, database, index, logProblem, isLazy });
     const hosting: HostingDeps = {
       settings,
       clock,
@@ -156,7 +156,7 @@ export class ServerCore {
       const isRelevant = 'rooms' in change || 'keys' in change || 'generation' in change;
       if (isRelevant) groups.recordChanged(group, change.generation);
     };
-    await finishDeletions(deps).catch((error: unknown) => advise('deleted groups', messageOf(error)));
+    await finishDeletions(deps).catch((error: unknown) => logProblem('deleted groups', messageOf(error)));
     return new ServerCore(deps, topics, acceptor, platform.quota);
   }
 
@@ -183,11 +183,11 @@ export class ServerCore {
     };
   }
 
-  #adviseRestore(): void {
+  #logPendingRestore(): void {
     const { index, settings } = this.deps;
     const command = suggestCommand(settings, 'restore', settings.backups?.directory ?? 'BACKUP_FOLDER');
     const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
-    settings.advise('restore', index.awaitedCount === 0 ? null : advice);
+    settings.logProblem('restore', index.awaitedCount === 0 ? null : advice);
   }
 
   /**
@@ -195,12 +195,12 @@ export class ServerCore {
    * @throws RaftError with the reason why nothing was restored
    */
   restore(path: string): Promise<RestoreResult> {
-    return restore(this.deps, path).finally(() => this.#adviseRestore());
+    return restore(this.deps, path).finally(() => this.#logPendingRestore());
   }
 
   /** Like `restore` for a folder, with a result that can be combined with those of other names. */
   restoreFolder(path: string): Promise<FolderOutcome> {
-    return restoreFolder(this.deps, new BackupFolder(this.deps.files, path)).finally(() => this.#adviseRestore());
+    return restoreFolder(this.deps, new BackupFolder(this.deps.files, path)).finally(() => this.#logPendingRestore());
   }
 
   /**
@@ -208,7 +208,7 @@ export class ServerCore {
    * @returns a report for the operator; null if the server does not have the group
    */
   delete(group: GroupId): Promise<string | null> {
-    return deleteGroup(this.deps, group).finally(() => this.#adviseRestore());
+    return deleteGroup(this.deps, group).finally(() => this.#logPendingRestore());
   }
 
   /** Makes the backups that are due and deletes the expired groups, without waiting for their timers. */
@@ -223,7 +223,7 @@ export class ServerCore {
    * @throws RaftError with the reason why it was not recovered
    */
   recover(group: string): Promise<string> {
-    return recoverGroup(this.deps, group).finally(() => this.#adviseRestore());
+    return recoverGroup(this.deps, group).finally(() => this.#logPendingRestore());
   }
 
   /**

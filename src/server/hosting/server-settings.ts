@@ -2,7 +2,7 @@
 import type { TimingOptions } from '../../member/timing-option.ts';
 
 /** Reports a problem about `subject` that needs an operator's attention. Null reports that it is resolved. */
-export type Advise = (subject: string, advice: string | null) => void;
+export type ProblemLog = (subject: string, advice: string | null) => void;
 
 export interface BackupSettings {
   readonly directory: string;
@@ -38,7 +38,7 @@ export interface ServerSettings {
   /** Whether the server stays the leader of its groups when it shuts down, instead of transferring leadership. */
   readonly keepsVote: boolean;
   readonly backups: BackupSettings | null;
-  readonly advise: Advise;
+  readonly logProblem: ProblemLog;
 }
 
 export function suggestCommand(

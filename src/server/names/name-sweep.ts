@@ -8,14 +8,14 @@ import { BackupFolder } from '../hosting/backup/backup-folder.ts';
 import { backupCheckMs, needsBackup } from '../hosting/backup/backups.ts';
 import { expiryCheckMs, isExpired } from '../hosting/group-expiry.ts';
 import { isIncomplete } from '../hosting/group-index.ts';
-import { type Advise, messageOf, suggestCommand } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf, suggestCommand } from '../hosting/server-settings.ts';
 import { backedUpNames, backupFolderOf } from './backup-layout.ts';
 import { forEachName } from './for-each-name.ts';
 import type { CatalogEntry } from './name-store.ts';
 import type { OperationsInit } from './operations.ts';
 
 export interface NameSweepInit extends OperationsInit {
-  readonly advise: Advise;
+  readonly logProblem: ProblemLog;
 }
 
 /** The interval between sweeps without backups and expiry, which only count the groups that await a restore. */
@@ -75,7 +75,7 @@ export class NameSweep {
       .then((problem) => {
         this.#sweeping = null;
         this.#onCounted();
-        this.#advise('maintenance', problem && `not every name is backed up and checked for expiry: ${problem}`);
+        this.#logProblem('maintenance', problem && `not every name is backed up and checked for expiry: ${problem}`);
       }));
   }
 
@@ -84,8 +84,8 @@ export class NameSweep {
     for (const stop of this.#timers) stop();
   }
 
-  #advise(subject: string, problem: string | null): void {
-    if (!this.#isStopped) this.#init.advise(subject, problem);
+  #logProblem(subject: string, problem: string | null): void {
+    if (!this.#isStopped) this.#init.logProblem(subject, problem);
   }
 
   /** @returns the first problem, or null */
@@ -149,7 +149,7 @@ export class NameSweep {
     this.#awaited = awaited;
     const command = suggestCommand(settings, 'restore', settings.backups?.directory ?? 'BACKUP_FOLDER');
     const advice = `${total} groups of ${awaited.size} names are only in the backup folder. Run: ${command}`;
-    this.#advise('restore of names', total === 0 ? null : advice);
+    this.#logProblem('restore of names', total === 0 ? null : advice);
     return catalog;
   }
 

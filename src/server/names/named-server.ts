@@ -29,7 +29,7 @@ export interface NamedServerInit {
   readonly isShared: boolean;
   /** Returns the server's URL, without a name or key. */
   readonly url: () => string;
-  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly settings: Omit<ServerSettings, 'logProblem'>;
   readonly log: ServerLog;
   /** Receives the events of the hosted groups. */
   readonly logger?: Logger | undefined;
@@ -76,7 +76,7 @@ export class NamedServer {
             run: (signal) => onOpen(name, signal),
             hasGroup: () => index.size > 0,
             markActive: (isActive) => claim.markActive(isActive),
-            advise: settings.advise,
+            logProblem: settings.logProblem,
           });
   }
 
@@ -97,7 +97,7 @@ export class NamedServer {
     const log = problemLog(init.log, name);
     const logger = init.logger && loggerOfName(init.logger, name);
     // `NameSweep` logs the names that await a restore in one line.
-    const advise: typeof log = (subject, problem) => {
+    const logProblem: typeof log = (subject, problem) => {
       if (lost.aborted || released.signal.aborted) return;
       log(subject, subject === 'restore' && name !== '' ? null : problem);
     };
@@ -114,7 +114,7 @@ export class NamedServer {
           openHost: (links) => openHostWith(database, { ...links, logger }),
           url: () => init.url() + pathOfName(name),
         },
-        { ...settings, name, backups, advise },
+        { ...settings, name, backups, logProblem },
         init.restoreFrom === undefined ? undefined : backupFolderOf(init.restoreFrom, name),
       );
       return new NamedServer(name, core, { database, lost, release, markActive: (is) => claim.markActive(is) }, init);

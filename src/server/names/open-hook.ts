@@ -5,7 +5,7 @@
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { Backoff } from '../../retry.ts';
-import { type Advise, messageOf } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
 
 export interface OpenHookInit {
   readonly clock: Clock;
@@ -13,7 +13,7 @@ export interface OpenHookInit {
   readonly hasGroup: () => boolean;
   /** See `Claim.markActive`. */
   readonly markActive: (isActive: boolean) => Promise<void>;
-  readonly advise: Advise;
+  readonly logProblem: ProblemLog;
 }
 
 type HookState =
@@ -48,10 +48,10 @@ export class OpenHook {
 
   /** Records whether the name is in use, and starts or ends the run accordingly. */
   setActive(isActive: boolean): void {
-    const { markActive, advise } = this.#init;
+    const { markActive, logProblem } = this.#init;
     if (this.#use === 'closed' || isActive === this.isActive) return;
     this.#use = isActive ? 'active' : 'idle';
-    markActive(isActive).catch((error: unknown) => advise('data', messageOf(error)));
+    markActive(isActive).catch((error: unknown) => logProblem('data', messageOf(error)));
     this.reconcile();
   }
 
@@ -90,7 +90,7 @@ export class OpenHook {
   }
 
   #failed(error: unknown): void {
-    const { clock, advise, hasGroup } = this.#init;
+    const { clock, logProblem, hasGroup } = this.#init;
     const retry = (): void => {
       this.#enter({ kind: 'stopped' });
       this.reconcile();
@@ -99,13 +99,13 @@ export class OpenHook {
     // A run is expected to fail when its group is deleted.
     if (!hasGroup()) return;
     this.isFailing = true;
-    advise('onOpen', `it has thrown, and is called again: ${messageOf(error)}`);
+    logProblem('onOpen', `it has thrown, and is called again: ${messageOf(error)}`);
   }
 
   #recovered(): void {
     this.isFailing = false;
     this.#backoff.reset();
-    this.#init.advise('onOpen', null);
+    this.#init.logProblem('onOpen', null);
   }
 
   #untilReturned(): Promise<void> {

@@ -60,7 +60,7 @@ export interface OperationsInit {
   readonly files: ServerFiles;
   readonly store: Pick<NameStore, 'hasPermanentRoot' | 'listGroups'>;
   readonly owners: OwnerCaller;
-  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly settings: Omit<ServerSettings, 'logProblem'>;
 }
 
 const validateDelete = callOptions<DeleteOptions>({ name: validateName, id: validateGroupId }, 'name');

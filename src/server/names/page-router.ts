@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { originRefused, type Refusal, unauthorized } from '../../../signaling-server/admission.ts';
-import { type Advise, messageOf } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
 import type { RequestRoute } from './names.ts';
 import type { OwnerCaller } from './owner-calls.ts';
 import { handlePageRequest, type PageRequest, type PageResponse, refusal } from './page-requests.ts';
@@ -13,7 +13,7 @@ import type { VisitorAccess } from './visitor-access.ts';
 export interface PageRouterInit {
   readonly access: VisitorAccess;
   readonly owners: OwnerCaller;
-  readonly warn: Advise;
+  readonly warn: ProblemLog;
   /** Returns the page's message for an error that this runtime expects, and null for any other. */
   readonly explain: (error: unknown) => string | null;
 }

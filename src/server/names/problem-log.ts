@@ -1,5 +1,5 @@
 /** Turns the problems that a server's components report repeatedly into one log event for each change. */
-import type { Advise } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/server-settings.ts';
 
 /** A problem that needs an operator's attention, or the end of one. */
 export interface ServerLogEvent {
@@ -13,7 +13,7 @@ export interface ServerLogEvent {
 
 export type ServerLog = (event: ServerLogEvent) => void;
 
-export function problemLog(log: ServerLog, name: string): Advise {
+export function problemLog(log: ServerLog, name: string): ProblemLog {
   const current = new Map<string, string>();
   return (subject, problem) => {
     if ((current.get(subject) ?? null) === problem) return;

@@ -8,7 +8,7 @@ import type { Clock } from '../../clock.ts';
 import { orInvalid, validator } from '../../arguments.ts';
 import type { RestoreResult } from '../hosting/backup/restore.ts';
 import type { Group } from '../../group/group.ts';
-import { type Advise, messageOf, type ServerSettings } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf, type ServerSettings } from '../hosting/server-settings.ts';
 import type { DeleteResult } from '../names/delete-call.ts';
 import type { Change, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
 import { assembleServer, type ServerAssembly } from '../assembly/assemble-server.ts';
@@ -38,7 +38,7 @@ export interface NodeServerInit {
   readonly url: ServerUrl;
   /** Opens the store, after the other options have been checked. The store is closed with the server. */
   readonly openStore: () => Promise<NameStore>;
-  readonly settings: Omit<ServerSettings, 'advise'>;
+  readonly settings: Omit<ServerSettings, 'logProblem'>;
   readonly authorize: Authorize | undefined;
   readonly onOpen?: ServerOptions['onOpen'];
   readonly signaling: Partial<Omit<SignalingServerOptions, 'authorize' | 'report'>>;
@@ -58,7 +58,7 @@ export class NodeServer implements FlotillaServer {
   readonly backend: Backend;
   readonly operations: Operations;
   /** Logs a warning for a minute, unless another about the same subject replaces it. */
-  readonly warn: Advise;
+  readonly warn: ProblemLog;
   readonly #url: ServerUrl;
   readonly #assembly: ServerAssembly<HttpRouter>;
   readonly #router: HttpRouter;
@@ -86,8 +86,8 @@ export class NodeServer implements FlotillaServer {
     this.#router = router;
     this.#peerRoutes = peerServer && new PeerRoutes({ sockets, clock, peers: peerServer, router });
     const load = new ProcessorLoad();
-    const advise = problemLog(init.log, '');
-    this.onClose(clock.every(loadSampleMs, () => advise('processor', load.sample(clock.now()))));
+    const logProblem = problemLog(init.log, '');
+    this.onClose(clock.every(loadSampleMs, () => logProblem('processor', load.sample(clock.now()))));
     this.onClose(() => warnings.close());
     const { forwarder, signaling } = router;
     this.#monitored = { names, sweep, forwarder, load, signaling, isClosing: () => this.#closing !== null };

@@ -46,8 +46,8 @@ async function faultyDatabase() {
 
 test('reports a full disk while no group is loaded', async () => {
   const { database, faults } = await faultyDatabase();
-  const [clock, advise] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
-  const core = await openCore(database, { advise }, clock);
+  const [clock, logProblem] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
+  const core = await openCore(database, { logProblem }, clock);
   const statusAfterTick = (): string => {
     clock.tick(1000);
     return core.readiness().status;
@@ -56,7 +56,7 @@ test('reports a full disk while no group is loaded', async () => {
   const kept = core.keep({ group: groupId('A'), access: fullAccess(), signaling: null }, null);
   await expect.poll(statusAfterTick, polling).toBe('not-storing');
   expect(core.groups).toEqual([]);
-  expect(advise).toHaveBeenCalledWith('data', expect.stringContaining('the disk is full'));
+  expect(logProblem).toHaveBeenCalledWith('data', expect.stringContaining('the disk is full'));
   faults.isFull = false;
   expect(await kept).toBeNull();
   expect(statusAfterTick()).toBe('ok');
@@ -137,13 +137,13 @@ test('indexes a new room when its index entry is readable again', async () => {
   const { database, faults } = await faultyDatabase();
   const group = await addGroup(database);
   const index = await openIndex(database);
-  const [clock, advise] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
-  await openCore(database, { advise }, clock);
+  const [clock, logProblem] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
+  await openCore(database, { logProblem }, clock);
   const room = { id: groupId('Q'), access: fullAccess(), changes: 0 };
   const topic = await deriveTopic(room.id, room.access);
   faults.unreadable = topic;
   await database.updateGroup(group, { rooms: [room] });
-  await expect.poll(() => advise, polling).toHaveBeenCalledWith('data', expect.stringContaining('IO error'));
+  await expect.poll(() => logProblem, polling).toHaveBeenCalledWith('data', expect.stringContaining('IO error'));
   faults.unreadable = null;
   expect(await index.groupIn(topic)).toBeNull();
   clock.tick(1000);

@@ -151,7 +151,7 @@ export const defaultSettings: ServerSettings = {
   forgetAfterMs: null,
   keepsVote: true,
   backups: null,
-  advise: () => undefined,
+  logProblem: () => undefined,
 };
 
 export async function openCore(

@@ -82,8 +82,8 @@ test('marks the backup of a deleted group, so that a restore skips it', async ()
   const group = await addGroup(database);
   const backups = { directory, everyMs: hourMs, kept: 2 };
   const subjects: string[] = [];
-  const advise = (subject: string): void => void subjects.push(subject);
-  const { sweep } = await start(database, group, { usedAt: expired }, { backups, advise });
+  const logProblem = (subject: string): void => void subjects.push(subject);
+  const { sweep } = await start(database, group, { usedAt: expired }, { backups, logProblem });
   await expect.poll(() => subjects, polling).toContain('backups');
   await sweep();
   expect(await new BackupFolder(diskFiles, directory).manifest(group)).toMatchObject({ isDeleted: true });

@@ -23,7 +23,7 @@ import { type Checkpoint, latestOf } from './checkpoint.ts';
 import { type GroupIndex, type IndexEntry, isIncomplete } from '../group-index.ts';
 import { writeDurably } from './server-files.ts';
 import { backUpKeys } from '../server-keys.ts';
-import { type Advise, messageOf } from '../server-settings.ts';
+import { type ProblemLog, messageOf } from '../server-settings.ts';
 
 export interface BackupsInit {
   readonly key: ServerKey;
@@ -34,7 +34,7 @@ export interface BackupsInit {
   readonly everyMs: number;
   /** How many stores of each group are retained. */
   readonly kept: number;
-  readonly advise: Advise;
+  readonly logProblem: ProblemLog;
   /** Whether the folder and its key files are only created for the first group. Any visitor can open a name. */
   readonly isLazy?: boolean;
 }
@@ -91,7 +91,7 @@ export class Backups {
   }
 
   async #pass(): Promise<void> {
-    const { index, folder, advise, isLazy = false } = this.#init;
+    const { index, folder, logProblem, isLazy = false } = this.#init;
     if (isLazy && index.size + index.tombstones.all.size === 0) return;
     const problems: unknown[] = [];
     try {
@@ -110,7 +110,7 @@ export class Backups {
     } catch (error) {
       problems.push(error);
     }
-    if (!this.#isClosed) advise('backups', problems.length === 0 ? null : this.#failure(problems[0]));
+    if (!this.#isClosed) logProblem('backups', problems.length === 0 ? null : this.#failure(problems[0]));
   }
 
   #failure(error: unknown): string {
@@ -126,14 +126,14 @@ export class Backups {
   }
 
   async #copyKeys(): Promise<void> {
-    const { folder, key, database, advise } = this.#init;
+    const { folder, key, database, logProblem } = this.#init;
     const { isForeign, replaced } = await backUpKeys(folder.files, folder.path, key, await database.hostKey());
     const foreign =
       `${folder.path} holds the keys of another server, which were left as they are. To continue as that server, ` +
       `stop this one, move its data directory away, and run: flotilla serve --restore ${folder.path}. Otherwise use ` +
       'another folder for --backup';
     const damaged = replaced.length === 0 ? null : `replaced the empty or damaged ${replaced.join(' and ')}`;
-    advise('backup keys', isForeign ? foreign : damaged);
+    logProblem('backup keys', isForeign ? foreign : damaged);
   }
 
   #exportIfDue(group: GroupId, present: readonly string[]): Promise<void> {
@@ -185,13 +185,13 @@ export class Backups {
    * @returns null if the server has no complete copy of the group: the folder then knows more than the server
    */
   #updateManifest(group: GroupId, change = (manifest: Manifest) => manifest): Promise<Manifest | null> {
-    const { database, index, folder, advise } = this.#init;
+    const { database, index, folder, logProblem } = this.#init;
     return this.#manifests.run(async () => {
       const entry = await index.entry(group);
       const record = await database.group(group);
       if (entry === null || record === null || isIncomplete(entry)) return null;
-      advise('backup manifests', null);
-      const before = await folder.intactManifest(group, (problem) => advise('backup manifests', problem));
+      logProblem('backup manifests', null);
+      const before = await folder.intactManifest(group, (problem) => logProblem('backup manifests', problem));
       const unsaved = this.#unsaved.get(group) ?? null;
       const manifest = change({
         access: record.access,
@@ -231,13 +231,13 @@ export class Backups {
       if (checkpoint !== null && manifest?.stores.length === 0) await this.#exportIfDue(group, manifest.stores);
     };
     update().catch((error: unknown) => {
-      if (!this.#isClosed) this.#init.advise('backups', this.#failure(error));
+      if (!this.#isClosed) this.#init.logProblem('backups', this.#failure(error));
     });
   }
 
   /** Updates a group's manifest now. Never rejects: a failure is logged, and the next pass retries. */
   async updateManifest(group: GroupId): Promise<void> {
-    await this.#updateManifest(group).catch((error: unknown) => this.#init.advise('backups', this.#failure(error)));
+    await this.#updateManifest(group).catch((error: unknown) => this.#init.logProblem('backups', this.#failure(error)));
   }
 
   /**

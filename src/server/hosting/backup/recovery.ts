@@ -56,9 +56,9 @@ export async function recoverLostGroup(deps: ServerDeps, id: GroupId): Promise<v
   try {
     const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, null, false));
     const summary = 'the server had lost its copy, and has recovered the group from the newest backup or browser';
-    settings.advise(`group ${id}`, [summary, ...notes, reopenNote].join('. '));
+    settings.logProblem(`group ${id}`, [summary, ...notes, reopenNote].join('. '));
   } catch (error) {
-    settings.advise(`recovery of group ${id}`, `failed and will be retried: ${messageOf(error)}`);
+    settings.logProblem(`recovery of group ${id}`, `failed and will be retried: ${messageOf(error)}`);
   }
 }
 

@@ -61,7 +61,7 @@ export class FeedRetention {
   async report(feed: string, progress: FeedProgress): Promise<void> {
     const known = this.progressOf(feed);
     const stored = this.#stored.get(feed);
-    this.#advise(feed, null);
+    this.#logProblem(feed, null);
     if (known === null || !isSamePosition(known.through, progress.through)) this.#unsaved.set(feed, progress);
     if (stored && stored.through.index <= progress.through.index) return;
     await this.#store(feed, progress, true);
@@ -92,7 +92,7 @@ export class FeedRetention {
     this.#unsaved.delete(feed);
     this.#stored = new Map(await this.#init.index.updateFeeds(this.#init.group, (feeds) => feeds.delete(feed)));
     this.#lags.delete(feed);
-    this.#advise(feed, null);
+    this.#logProblem(feed, null);
   }
 
   /** Returns whether a feed still needs the log before a snapshot at `index`. */
@@ -111,7 +111,7 @@ export class FeedRetention {
       if (needed >= index || !log.canReplayTo(needed)) return false;
       if (this.#lagOf(feed, log, indexOf(this.progressOf(feed))) <= limit) return true;
       const remedy = 'Its consumer gets COMPACTED, and must resync from the state';
-      this.#advise(feed, `it was dropped, because it lags by more than maxFeedBytes (${limit} bytes). ${remedy}`);
+      this.#logProblem(feed, `it was dropped, because it lags by more than maxFeedBytes (${limit} bytes). ${remedy}`);
       return false;
     });
   }
@@ -124,7 +124,7 @@ export class FeedRetention {
     return counted.bytes + bytes;
   }
 
-  #advise(feed: string, advice: string | null): void {
-    this.#init.settings.advise(`feed ${feed} of group ${this.#init.group}`, advice);
+  #logProblem(feed: string, advice: string | null): void {
+    this.#init.settings.logProblem(`feed ${feed} of group ${this.#init.group}`, advice);
   }
 }

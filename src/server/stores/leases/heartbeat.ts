@@ -1,6 +1,6 @@
 /** Renews the lease of this process, and tracks which other processes are alive. Part of `LeasedStore`. */
 import type { Clock } from '../../../clock.ts';
-import { type Advise, messageOf } from '../../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../../hosting/server-settings.ts';
 import type { RemoteOwner } from '../../names/name-store.ts';
 import { type Beat, beatMs, cutOffMs, type FencedTables } from './fenced-tables.ts';
 
@@ -8,7 +8,7 @@ export interface HeartbeatInit {
   readonly tables: FencedTables;
   readonly clock: Clock;
   readonly process: string;
-  readonly advise: Advise;
+  readonly logProblem: ProblemLog;
 }
 
 export interface HeartbeatListener {
@@ -87,7 +87,7 @@ export class Heartbeat {
     if (this.#problem === null && this.#init.clock.now() - this.#beatenAt >= cutOffMs) {
       this.#problem = `no heartbeat has reached the database for ${cutOffMs / 1000} s`;
       const cause = this.#failure === null ? '' : `: ${this.#failure}`;
-      this.#init.advise('database', `${this.#problem}, so this process has given up its names${cause}`);
+      this.#init.logProblem('database', `${this.#problem}, so this process has given up its names${cause}`);
       this.#listener.onCutOff(this.#problem);
     }
     this.#beat();
@@ -95,7 +95,7 @@ export class Heartbeat {
 
   #beat(): void {
     if (this.#beating !== null || this.#stopTimer === null) return;
-    const { tables, process, advise } = this.#init;
+    const { tables, process, logProblem } = this.#init;
     const address = this.#address;
     const onResult = this.#listener.beforeBeat();
     this.#started++;
@@ -105,7 +105,7 @@ export class Heartbeat {
         if (this.#stopTimer === null) return;
         this.#record(beat);
         this.#storedAddress = address;
-        advise('database', null);
+        logProblem('database', null);
         onResult(beat);
         if (address !== this.#address) this.#beat();
         this.#listener.afterBeat();
@@ -114,7 +114,7 @@ export class Heartbeat {
         this.#beating = null;
         this.#failure ??= messageOf(error);
         if (this.#stopTimer === null) return;
-        if (this.#problem === null) advise('database', `writes wait: ${this.#failure}`);
+        if (this.#problem === null) logProblem('database', `writes wait: ${this.#failure}`);
         this.#listener.afterBeat();
       },
     );

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
-import type { Advise } from '../../hosting/server-settings.ts';
+import type { ProblemLog } from '../../hosting/server-settings.ts';
 import { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type { CatalogEntry, Claim, ClaimOptions, Cluster, NameStore, RemoteOwner } from '../../names/name-store.ts';
 import { problemLog, type ServerLog } from '../../names/problem-log.ts';
@@ -36,7 +36,7 @@ export class LeasedStore implements NameStore {
   syncs = 0;
   readonly #init: LeasedStoreInit;
   readonly #process: string;
-  readonly #advise: Advise;
+  readonly #logProblem: ProblemLog;
   readonly #heartbeat: Heartbeat;
   readonly #retries: Retries;
   readonly #held = new Set<FencedLevel>();
@@ -51,18 +51,18 @@ export class LeasedStore implements NameStore {
   readonly #fenceListener: FenceListener = {
     onWritten: () => {
       this.syncs++;
-      this.#advise('database writes', null);
+      this.#logProblem('database writes', null);
     },
-    onWriteDelayed: (problem) => this.#advise('database writes', `retrying: ${problem}`),
+    onWriteDelayed: (problem) => this.#logProblem('database writes', `retrying: ${problem}`),
     onLost: (level, loss) => this.#onLost(level, loss),
   };
 
   private constructor(init: LeasedStoreInit) {
     const { tables, clock, address } = init;
     const process = init.randomId();
-    const advise = problemLog(init.log, '');
+    const logProblem = problemLog(init.log, '');
     const heartbeat = new Heartbeat(
-      { tables, clock, process, advise },
+      { tables, clock, process, logProblem },
       {
         beforeBeat: () => this.#beforeBeat(),
         onCutOff: (problem) => this.#onCutOff(problem),
@@ -71,7 +71,7 @@ export class LeasedStore implements NameStore {
     );
     this.#init = init;
     this.#process = process;
-    this.#advise = advise;
+    this.#logProblem = logProblem;
     this.#heartbeat = heartbeat;
     this.#retries = new Retries(clock);
     this.cluster = {

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
-import { type Advise, messageOf } from '../../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../../hosting/server-settings.ts';
 import { Unanswered } from '../leases/fenced-tables.ts';
 import { LeasedStore } from '../leases/leased-store.ts';
 import { problemLog, type ServerLog } from '../../names/problem-log.ts';
@@ -77,7 +77,7 @@ async function checkPrimary(sql: Connections, target: string): Promise<void> {
 }
 
 /** Warns of settings with which the database can lose acknowledged commands. It needs no special privileges. */
-async function checkDurability(sql: Connections, advise: Advise): Promise<void> {
+async function checkDurability(sql: Connections, logProblem: ProblemLog): Promise<void> {
   const [[fsync, synchronous, hasStandbys] = []] = await sql.query(
     `SELECT current_setting('fsync'), current_setting('synchronous_standby_names'), (
        EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary) OR
@@ -89,8 +89,8 @@ async function checkDurability(sql: Connections, advise: Advise): Promise<void> 
   const asynchronous =
     'all standbys of PostgreSQL are asynchronous, so promoting one can lose acknowledged commands: set ' +
     'synchronous_standby_names, and promote only synchronous standbys';
-  advise('fsync', fsync === 'off' ? unsynced : null);
-  advise('standbys', hasStandbys === 'true' && synchronous === '' ? asynchronous : null);
+  logProblem('fsync', fsync === 'off' ? unsynced : null);
+  logProblem('standbys', hasStandbys === 'true' && synchronous === '' ? asynchronous : null);
 }
 
 /**
@@ -103,7 +103,7 @@ export async function openTables(option: PostgresOption, init: PostgresInit): Pr
   const target = targetOf(option, clock);
   const tables = new PostgresTables(option, clock);
   const { sql } = tables;
-  const advise = problemLog(log, '');
+  const logProblem = problemLog(log, '');
   try {
     await checkPrimary(sql, target);
     if (mustExist && (((await schemaVersion(sql, schema)) ?? 0) === 0 || (await tables.serverKey(null)) === null)) {
@@ -113,12 +113,12 @@ export async function openTables(option: PostgresOption, init: PostgresInit): Pr
       );
     }
     await prepareSchema(sql, schema);
-    await checkDurability(sql, advise);
+    await checkDurability(sql, logProblem);
   } catch (error) {
     await tables.close();
     throw explain(error, target, schema);
   }
-  tables.onClose = clock.every(recheckMs, () => void checkDurability(sql, advise).catch(() => undefined));
+  tables.onClose = clock.every(recheckMs, () => void checkDurability(sql, logProblem).catch(() => undefined));
   return tables;
 }
 

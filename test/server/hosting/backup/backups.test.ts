@@ -41,12 +41,12 @@ async function start() {
   let finishPass: (problem: string | null) => void = () => undefined;
   const passEnd = (): Promise<string | null> => new Promise((resolve) => (finishPass = resolve));
   const log: string[] = [];
-  const advise = (subject: string, advice: string | null): void => {
+  const logProblem = (subject: string, advice: string | null): void => {
     if (advice !== null) log.push(advice);
     if (subject === 'backups') finishPass(advice);
   };
   const first = passEnd();
-  const backups = new Backups({ key, clock, database, index, folder, everyMs: hourMs, kept: 2, advise });
+  const backups = new Backups({ key, clock, database, index, folder, everyMs: hourMs, kept: 2, logProblem });
   onTestFinished(() => backups.close());
   expect(await first).toBeNull();
 
