@@ -84,7 +84,7 @@ const featureFiles = (feature, ...names) => `^src/features/${feature}/(${names.j
 const replicated = featureFiles(
   'access-control',
   'operations',
-  '(account|invite|user)-operations',
+  '(account|invite|person)-operations',
   'people-table',
   'records',
   'rules',

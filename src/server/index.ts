@@ -25,7 +25,7 @@ export type { LogFields, Logger } from '../host/logger.ts';
 export type { ServerLog, ServerLogEvent } from './names/problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
 export type { Account } from './names/account.ts';
-export type { Authorize } from './names/visitor-access.ts';
+export type { Authorize } from './names/page-access.ts';
 
 // oxlint-disable-next-line no-console -- without a logger, an operator would not learn of a full disk
 const logToConsole: ServerLog = (event) => console.warn(`flotilla: ${describeEvent(event)}`);

@@ -19,7 +19,7 @@ import type { ServerSettings } from './hosting/server-settings.ts';
 import { type PostgresOption, postgres } from './stores/postgres/postgres-option.ts';
 import type { ServerLog } from './names/problem-log.ts';
 import { validateUrl } from './node/server-url.ts';
-import type { Authorize } from './names/visitor-access.ts';
+import type { Authorize } from './names/page-access.ts';
 
 /** Stores all names in a directory, which one process uses at a time. Requires the package `classic-level`. */
 export interface DirectoryOption {

@@ -11,7 +11,7 @@ import type { SocketRequest } from '../../src/server/cluster/peer-messages.ts';
 import type { NamedServer } from '../../src/server/names/named-server.ts';
 import { routeOf } from '../../src/server/names/names.ts';
 import type { PageResponse } from '../../src/server/names/page-requests.ts';
-import type { Authorize } from '../../src/server/names/visitor-access.ts';
+import type { Authorize } from '../../src/server/names/page-access.ts';
 import type { PeerNetwork } from './cluster/peer-network.ts';
 import { HibernatingSockets } from './hibernating-sockets.ts';
 import type { Report } from './report.ts';

@@ -14,7 +14,7 @@ import type { NameStore } from '../../src/server/names/name-store.ts';
 import { pathOfName } from '../../src/server/names/names.ts';
 import { Operations } from '../../src/server/names/operations.ts';
 import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/names/problem-log.ts';
-import { VisitorAccess } from '../../src/server/names/visitor-access.ts';
+import { PageAccess } from '../../src/server/names/page-access.ts';
 import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { watchClaims } from './claims.ts';
 import type { SimDatabase } from './cluster/database.ts';
@@ -142,7 +142,7 @@ export class ServerProcess {
       opened,
       scopes,
       onOpen: onOpen && runOnOpen,
-      access: new VisitorAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null }),
+      access: new PageAccess({ clock: process, authorize: accounts?.authorize, allowedOrigins: null }),
       transport: peers,
       warn: new ExpiringWarnings(process, problemLog(log, '')).warn,
       address: (name) => this.address(name),

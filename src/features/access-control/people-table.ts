@@ -40,7 +40,7 @@ import {
   removePerson,
   requirePerson,
   setRole,
-} from './user-operations.ts';
+} from './person-operations.ts';
 
 /** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
 const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {

@@ -14,7 +14,7 @@ import { NameSweep } from '../names/name-sweep.ts';
 import { Operations } from '../names/operations.ts';
 import { PageRouter } from '../names/page-router.ts';
 import { problemLog } from '../names/problem-log.ts';
-import type { VisitorAccess } from '../names/visitor-access.ts';
+import type { PageAccess } from '../names/page-access.ts';
 
 /** The parts of a server that a runtime passes its requests and sockets to. */
 export interface ServerRouting {
@@ -35,7 +35,7 @@ export interface SocketAdapter {
 }
 
 export interface AssemblyInit<Adapter> extends NameRegistryInit, Pick<BackendInit, 'address' | 'scopes'> {
-  readonly access: VisitorAccess;
+  readonly access: PageAccess;
   readonly transport: PeerTransport;
   /** Logs a problem with requests or connections. */
   readonly warn: ProblemLog;

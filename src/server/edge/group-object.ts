@@ -109,7 +109,7 @@ export class NameObject implements EdgeObject {
     await this.#serverOf(page.name).use(() => undefined);
   }
 
-  /** Repeats while `onOpen` may have unfinished work, so that it resumes after a crash without a visitor. */
+  /** Repeats while `onOpen` may have unfinished work, so that it resumes after a crash without a page. */
   async alarm(): Promise<void> {
     const { storage } = this.#context;
     const active = this.#config.onOpen === undefined ? null : activeNameIn(storage);

@@ -7,7 +7,7 @@ import type { ProblemLog } from '../hosting/server-settings.ts';
 import { pathOfName, routeOf } from '../names/names.ts';
 import { type PageHandshake, PageRouter } from '../names/page-router.ts';
 import { problemLog } from '../names/problem-log.ts';
-import { VisitorAccess } from '../names/visitor-access.ts';
+import { PageAccess } from '../names/page-access.ts';
 import { checkedKeyOf, isSigned, namespaceOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
 import { ObjectClient } from './object-client.ts';
@@ -39,7 +39,7 @@ export class WorkerRouter {
   readonly #clock = systemClock;
   readonly #logProblem: ProblemLog;
   /** The access check for each `env`. It outlives a request, because it limits the rate of its warnings. */
-  readonly #access = new WeakMap<object, VisitorAccess>();
+  readonly #access = new WeakMap<object, PageAccess>();
 
   constructor(config: EdgeConfig) {
     this.#config = config;
@@ -69,11 +69,11 @@ export class WorkerRouter {
     return isUpgrade ? this.#signaling(exchange) : this.#address(exchange);
   }
 
-  #accessFor(env: unknown): VisitorAccess {
+  #accessFor(env: unknown): PageAccess {
     const { authorize, allowedOrigins } = this.#config;
     const access =
       this.#access.get(Object(env) as object) ??
-      new VisitorAccess({
+      new PageAccess({
         clock: this.#clock,
         allowedOrigins,
         warn: this.#logProblem,

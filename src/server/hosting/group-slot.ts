@@ -51,13 +51,13 @@ export class GroupSlot {
   }
 
   /** The number of pages in the group's own topic. */
-  get visitors(): number {
-    return this.#context.deps.topics.visitors(this.entry.topics[0] ?? '');
+  get clients(): number {
+    return this.#context.deps.topics.clients(this.entry.topics[0] ?? '');
   }
 
   /** Whether a page is in one of the group's topics or connected to it. */
   get isVisited(): boolean {
-    const isInTopic = this.entry.topics.some((topic) => this.#context.deps.topics.visitors(topic) > 0);
+    const isInTopic = this.entry.topics.some((topic) => this.#context.deps.topics.clients(topic) > 0);
     return isInTopic || (this.state.kind === 'loaded' && this.state.hosted.hasPeers);
   }
 

@@ -54,7 +54,7 @@ export class GroupUpkeep {
     const isNeeded = pin === null ? slot.isVisited : pin === 'request';
     const isLost = isNeeded && hosted.awaitsLostMember(status, slot.entry);
     const isDue = now >= Math.max(slot.recoverAt, this.#startedAt + reconnectMs);
-    if (isLost && hosted.catchUp(slot.visitors) && isDue) {
+    if (isLost && hosted.catchUp(slot.clients) && isDue) {
       slot.recoverAt = now + retryMs;
       this.#context.inBackground(recoverLost(id));
     }

@@ -147,10 +147,10 @@ export class HostedGroup {
    * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `CatchUp.poll`.
    * @param expected replicas that were connected before the group was loaded again
    */
-  catchUp(visitors: number, expected: Iterable<NodeId> = []): boolean {
+  catchUp(clients: number, expected: Iterable<NodeId> = []): boolean {
     const replica = this.#replica();
     (this.#catchUp ??= new CatchUp()).expect(expected);
-    return replica !== null && this.#catchUp.poll(replica, visitors, this.#clock.now());
+    return replica !== null && this.#catchUp.poll(replica, clients, this.#clock.now());
   }
 
   /**

@@ -20,7 +20,7 @@ export class HostedGroups {
   readonly #upkeep: GroupUpkeep;
   readonly #slots = new Map<GroupId, GroupSlot>();
   readonly #stopTicking: () => void;
-  /** The groups that must stay loaded without visitors, once for each active `whileLoaded` call. */
+  /** The groups that must stay loaded without pages, once for each active `whileLoaded` call. */
   readonly #pins = new Set<{ readonly id: GroupId; readonly pin: Pin }>();
   /** The groups whose index entry could not be refreshed. The next tick tries again. */
   readonly #unrefreshed = new Set<GroupId>();
@@ -65,8 +65,8 @@ export class HostedGroups {
   }
 
   /** Returns the number of pages in the group's own topic. */
-  visitorsOf(id: GroupId): number {
-    return this.#slots.get(id)?.visitors ?? 0;
+  clientsOf(id: GroupId): number {
+    return this.#slots.get(id)?.clients ?? 0;
   }
 
   /**

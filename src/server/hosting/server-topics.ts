@@ -67,7 +67,7 @@ export class ServerTopics extends LocalTopics {
   readonly #deletedTopics = new WeakMap<Peer, Set<string>>();
   /** The name of the server's own member in all topics. */
   readonly #ownName: PeerName = toBase64Url(randomBytes(16));
-  /** The connections of backends. They are visitors, but not members of a topic, so pages do not see them. */
+  /** The connections of backends. They are clients, but not members of a topic, so pages do not see them. */
   readonly #backends = new WeakSet<Peer>();
   member: LocalMember | undefined;
 
@@ -138,7 +138,7 @@ export class ServerTopics extends LocalTopics {
     );
   }
 
-  /** Removes a page that has a deleted group open from that group's rooms, where it would offer it to new visitors. */
+  /** Removes a page that has a deleted group open from that group's rooms, where it would offer it to new pages. */
   #evictFromDeletedRooms(peer: Peer, topic: string): void {
     const rooms = this.#resolver.deletedRoomsOf?.(topic) ?? [];
     if (rooms.length === 0) return;
@@ -254,7 +254,7 @@ export class ServerTopics extends LocalTopics {
   }
 
   /** Returns the number of pages in a topic, including those that wait for the answer to their join. */
-  visitors(topic: string): number {
+  clients(topic: string): number {
     return this.#visits.get(topic)?.size ?? 0;
   }
 

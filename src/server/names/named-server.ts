@@ -39,7 +39,7 @@ export interface NamedServerInit {
   readonly restoreFrom?: string;
 }
 
-/** How long a name without groups stays open after its last use. It is short, because any visitor can open one. */
+/** How long a name without groups stays open after its last use. It is short, because any page can open one. */
 const closeEmptyAfterMs = 2000;
 /** How long `abandon` waits for the last writes and backups before it releases the name. */
 const abandonMs = 500;

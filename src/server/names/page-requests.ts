@@ -1,10 +1,11 @@
 /** The HTTP requests of pages, in any runtime: CORS, authorization and the size limit. The owner does the rest. */
 import type { IncomingMessage } from 'node:http';
-import type { Visitor, VisitorAccess } from './visitor-access.ts';
+import type { AuthorizedPage, PageAccess } from './page-access.ts';
 
 /** An authorized request, as the owner of its name receives it. */
 export interface PageRequest {
-  readonly visitor: Visitor;
+  /** Released processes exchange the page under this name. */
+  readonly visitor: AuthorizedPage;
   readonly body: Uint8Array;
 }
 
@@ -15,7 +16,7 @@ export interface PageResponse {
 }
 
 export interface PageRequestInit {
-  readonly access: VisitorAccess;
+  readonly access: PageAccess;
   readonly name: string;
   readonly incoming: IncomingMessage | undefined;
   /** Passes the request to the owner of the name. */

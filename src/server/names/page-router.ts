@@ -8,10 +8,10 @@ import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
 import type { RequestRoute } from './names.ts';
 import type { OwnerCaller } from './owner-calls.ts';
 import { handlePageRequest, type PageRequest, type PageResponse, refusal } from './page-requests.ts';
-import type { VisitorAccess } from './visitor-access.ts';
+import type { PageAccess } from './page-access.ts';
 
 export interface PageRouterInit {
-  readonly access: VisitorAccess;
+  readonly access: PageAccess;
   readonly owners: OwnerCaller;
   readonly warn: ProblemLog;
   /** Returns the page's message for an error that this runtime expects, and null for any other. */

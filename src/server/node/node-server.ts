@@ -32,7 +32,7 @@ import { problemLog, type ServerLog } from '../names/problem-log.ts';
 import { ProcessorLoad } from './processor-load.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { ServerUrl } from './server-url.ts';
-import { type Authorize, VisitorAccess } from '../names/visitor-access.ts';
+import { type Authorize, PageAccess } from '../names/page-access.ts';
 
 export interface NodeServerInit {
   readonly url: ServerUrl;
@@ -104,7 +104,7 @@ export class NodeServer implements FlotillaServer {
     };
     const signaling = orInvalid(() => completeOptions({ ...init.signaling, report }));
     const { allowedOrigins } = signaling;
-    const access = orInvalid(() => new VisitorAccess({ clock, authorize, allowedOrigins, warn, withHeaders }));
+    const access = orInvalid(() => new PageAccess({ clock, authorize, allowedOrigins, warn, withHeaders }));
     const transport = new HttpPeerTransport(() => url.provisionalHref);
     const assembly = await assembleServer({
       clock,

@@ -50,7 +50,7 @@ test('a page may create the group of an unknown room', async () => {
 test("a page gets no answer in a known room until the server's member is in it", async () => {
   const { topics, ownMember, visit } = start();
   const { received } = await visit();
-  expect([received, topics.visitors(topic)]).toEqual([[], 1]);
+  expect([received, topics.clients(topic)]).toEqual([[], 1]);
   await ownMember('join');
   expect(received).toMatchObject([hosted]);
   expect((await visit('ask', 'second')).received).toMatchObject([hosted]);
@@ -69,7 +69,7 @@ test.each<[string, Partial<TopicResolver>]>([
 ])('a page is refused when %s', async (_, resolver) => {
   const { topics, visit } = start(resolver);
   expect((await visit()).received).toEqual([unavailable]);
-  expect(topics.visitors(topic)).toBe(0);
+  expect(topics.clients(topic)).toBe(0);
 });
 
 test("a page that waits for an offer is refused when the server's member leaves", async () => {
@@ -156,5 +156,5 @@ test('a page cannot advertise in the room of a deleted group while it has that g
   expect((await visit()).received).toMatchObject([mayCreate]);
   topics.leave(peer, 'group');
   topics.join(peer, topic, 'done', 10);
-  expect(topics.visitors(topic)).toBe(2);
+  expect(topics.clients(topic)).toBe(2);
 });

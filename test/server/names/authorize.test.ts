@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Authorize, ServerOptions } from '../../../src/server/index.ts';
-import { VisitorAccess } from '../../../src/server/names/visitor-access.ts';
+import { PageAccess } from '../../../src/server/names/page-access.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import { mount } from '../mounted.ts';
 
 function accessWith(authorize: (request: Request) => unknown) {
   const [clock, log] = [new VirtualClock(), [] as string[]];
   const warn = (_: string, problem: string): void => void log.push(problem);
-  const access = new VisitorAccess({ clock, authorize: authorize as Authorize, allowedOrigins: null, warn });
+  const access = new PageAccess({ clock, authorize: authorize as Authorize, allowedOrigins: null, warn });
   const identify = (token = 'secret', cookie = '') =>
     access.identify(() => new Request(`http://sync.test/?access_token=${token}`, { headers: { cookie } }), '');
   return { clock, log, identify };

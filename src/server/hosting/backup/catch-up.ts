@@ -58,10 +58,10 @@ export class CatchUp {
 
   /**
    * Fetches from the next peer if that is due. Call it at least once per second.
-   * @param visitors the number of pages in the group's topic
+   * @param clients the number of pages and backends in the group's topic
    * @returns whether the replica has caught up as far as possible
    */
-  poll(replica: AnyReplica, visitors: number, now: number): boolean {
+  poll(replica: AnyReplica, clients: number, now: number): boolean {
     const { member, connections } = replica;
     const { commit, loading, download } = member.status();
     const links = [...connections.links];
@@ -75,7 +75,7 @@ export class CatchUp {
     for (const { admission } of links) if (!writers.has(admission.member)) this.#awaited.delete(admission.member);
     if (this.#request === null || this.#idleMs - this.#request.idleMs >= retryMs) this.#fetchNext(replica);
 
-    const isConnecting = links.length < visitors;
+    const isConnecting = links.length < clients;
     const isAwaited = ([id, waitedMs]: [NodeId, number]): boolean =>
       waitedMs < (writers.has(id) || isConnecting ? responseMs : connectingMs);
     if (member.savedCommit < commit || [...this.#awaited].some(isAwaited)) return false;

@@ -82,10 +82,10 @@ async function awaitCatchUp(deps: ServerDeps, id: GroupId, writers: Set<NodeId>)
     const { quorum, member } = hosted.group.status();
     if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it needs no recovery');
     for (const writer of hosted.writers) writers.add(writer);
-    const visitors = groups.visitorsOf(id);
+    const clients = groups.clientsOf(id);
     const isVoter = member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
-    if (visitors === 0 && writers.size === 0 && !isVoter) return hosted;
-    const isCaughtUp = hosted.isClone || hosted.catchUp(visitors, writers);
+    if (clients === 0 && writers.size === 0 && !isVoter) return hosted;
+    const isCaughtUp = hosted.isClone || hosted.catchUp(clients, writers);
     if (isCaughtUp && clock.now() - startedAt >= majorityMs) return hosted;
     await pause(clock, pollMs);
   }

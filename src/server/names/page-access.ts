@@ -24,19 +24,19 @@ export type Authorize = (
 ) => AuthorizeResult | Promise<AuthorizeResult>;
 
 /** A client that `authorize` has accepted. */
-export interface Visitor {
-  /** The hash under which the visitor's groups count toward `maxGroups`; null if all visitors count together. */
+export interface AuthorizedPage {
+  /** The hash under which the page's groups count toward `maxGroups`; null if all pages count together. */
   readonly owner: string | null;
-  /** The application's user; absent for an anonymous visitor. */
+  /** The application's user; absent for an anonymous page. */
   readonly account?: Account;
 }
 
-export interface VisitorAccessInit {
+export interface PageAccessInit {
   readonly clock: Pick<Clock, 'after' | 'now'>;
   readonly authorize: Authorize | undefined;
   /** The origins whose pages may connect; null allows all. */
   readonly allowedOrigins: readonly string[] | null;
-  /** Logs why visitors are refused, if that is probably the application's mistake. */
+  /** Logs why pages are refused, if that is probably the application's mistake. */
   readonly warn?: (subject: string, problem: string) => void;
   /** Copies a request of Node with other headers. Without it, `authorize` gets no `incoming` if cookies are removed. */
   readonly withHeaders?: (incoming: IncomingMessage, headers: Headers) => IncomingMessage;
@@ -49,13 +49,13 @@ const warningMs = 30_000;
 const maxLoggedLength = 300;
 const timeout = Symbol('timeout');
 
-export class VisitorAccess {
-  readonly #init: VisitorAccessInit;
+export class PageAccess {
+  readonly #init: PageAccessInit;
   readonly #warnedAt = new Map<string, number>();
   readonly allowsOrigin: (origin: string | undefined) => boolean;
 
   /** @throws TypeError if an allowed origin is invalid */
-  constructor(init: VisitorAccessInit) {
+  constructor(init: PageAccessInit) {
     this.#init = init;
     this.allowsOrigin = originCheck(init.allowedOrigins);
   }
@@ -70,15 +70,15 @@ export class VisitorAccess {
   }
 
   /**
-   * Runs `authorize`, and resolves to the visitor, or to null if it is refused.
+   * Runs `authorize`, and resolves to the page, or to null if it is refused.
    * @param readRequest returns the request; not called if there is no `authorize`
    */
-  async identify(readRequest: () => Request, name: string, incoming?: IncomingMessage): Promise<Visitor | null> {
+  async identify(readRequest: () => Request, name: string, incoming?: IncomingMessage): Promise<AuthorizedPage | null> {
     const { authorize, clock, withHeaders } = this.#init;
     if (authorize === undefined) return { owner: null };
     let stopTimer = (): void => undefined;
     const timedOut = new Promise((resolve) => (stopTimer = clock.after(authorizeMs, () => resolve(timeout))));
-    let visitor: Visitor | null = null;
+    let page: AuthorizedPage | null = null;
     let secrets: readonly string[] = [];
     let foreignOrigin: string | null = null;
     try {
@@ -91,13 +91,13 @@ export class VisitorAccess {
       const shown = foreignOrigin === null ? incoming : incoming && withHeaders?.(incoming, headers);
       if (token !== null && /^[!-~]+$/.test(token)) headers.set('authorization', `Bearer ${token}`);
       const answer = authorize(new Request(url, { method, headers }), name, shown);
-      visitor = this.#visitorOf(await Promise.race([answer, timedOut]), token);
+      page = this.#pageOf(await Promise.race([answer, timedOut]), token);
     } catch (error) {
       this.#warn('authorize', `a page was refused because \`authorize\` threw ${describeThrown(error, secrets)}`);
     } finally {
       stopTimer();
     }
-    if (visitor === null && foreignOrigin !== null) {
+    if (page === null && foreignOrigin !== null) {
       const origin = JSON.stringify(foreignOrigin.slice(0, maxLoggedLength));
       this.#warn(
         'cookies',
@@ -105,10 +105,10 @@ export class VisitorAccess {
           'if the page is yours, add its origin to `allowedOrigins`',
       );
     }
-    return visitor;
+    return page;
   }
 
-  #visitorOf(answer: unknown, token: string | null): Visitor | null {
+  #pageOf(answer: unknown, token: string | null): AuthorizedPage | null {
     if (answer === false || answer === null || answer === undefined) return null;
     if (answer === true) {
       return { owner: token && createHash('sha256').update(token).digest('base64url') };
@@ -123,7 +123,7 @@ export class VisitorAccess {
       this.#warn('authorize result', `a page was refused because the result is invalid: ${account}. ${expected}`);
       return null;
     }
-    // A keyed hash, so that no anonymous visitor's token counts toward the quota of a user.
+    // A keyed hash, so that no anonymous page's token counts toward the quota of a user.
     return { owner: createHmac('sha256', 'user').update(account.user).digest('base64url'), account };
   }
 
