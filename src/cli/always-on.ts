@@ -8,11 +8,11 @@ import type { GroupStatus } from '../group/status.ts';
 import type { Host } from '../host/host.ts';
 import type { TimingOptions } from '../member/timing-option.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
-import { decodeInvites, type Invite } from '../identity/invite.ts';
+import { decodeInvites, type DecodedInvite } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
 import { statelessMachine } from '../machine/stateless-machine.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import { type AnyGroup, handOver, shouldLead, votersOf, withoutHistory } from '../server/hosting/leadership.ts';
+import { type LogOnlyGroup, handOver, shouldLead, votersOf, withoutHistory } from '../server/hosting/leadership.ts';
 
 /** An event of an always-on member, to be logged. */
 export type AlwaysOnEvent =
@@ -38,7 +38,7 @@ const leadershipRetryMs = 10_000;
 export class AlwaysOn {
   readonly #host: Host;
   readonly #report: (event: AlwaysOnEvent) => void;
-  readonly #groups = new Set<AnyGroup>();
+  readonly #groups = new Set<LogOnlyGroup>();
   readonly #clock: ScopedClock;
   /** Resolves when the last group has stopped permanently, or when `close` has completed. */
   readonly ended: Promise<void>;
@@ -101,7 +101,7 @@ export class AlwaysOn {
     return this.#closing !== null;
   }
 
-  async #open(invites: readonly Invite[]): Promise<void> {
+  async #open(invites: readonly DecodedInvite[]): Promise<void> {
     if (invites.some(({ access }) => accessKindOf(access) !== 'full')) {
       throw new RaftError(
         'INVALID_INVITE',
@@ -125,7 +125,7 @@ export class AlwaysOn {
   }
 
   /** The groups that have not stopped. */
-  get groups(): readonly AnyGroup[] {
+  get groups(): readonly LogOnlyGroup[] {
     return [...this.#groups];
   }
 
@@ -153,7 +153,7 @@ export class AlwaysOn {
     if (this.#groups.size === 0 && this.#opening.size === 0) this.#end();
   }
 
-  #add(group: AnyGroup): void {
+  #add(group: LogOnlyGroup): void {
     this.#groups.add(group);
     let last = '';
     let mayRequest = true;

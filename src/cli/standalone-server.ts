@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { completeOptions, type SignalingServerOptions } from '../../signaling-server/options.ts';
 import { listen, SignalingServerError } from '../../signaling-server/server.ts';
-import type { AnyGroup } from '../server/hosting/leadership.ts';
+import type { LogOnlyGroup } from '../server/hosting/leadership.ts';
 import { serveFile, type Site } from '../server/node/static/application-files.ts';
 import type { ServerSettings } from '../server/hosting/server-settings.ts';
 import type { NameStore } from '../server/names/name-store.ts';
@@ -27,7 +27,7 @@ export interface RunningServer {
   /** The address for the `server` option of pages, including the server's public key. */
   readonly address: string;
   /** Provides the currently loaded groups, for metrics. */
-  readonly members: { readonly groups: readonly AnyGroup[] };
+  readonly members: { readonly groups: readonly LogOnlyGroup[] };
   /** Unloads all groups, stops listening and closes the store. The server remains a member of its groups. */
   close(): Promise<void>;
 }

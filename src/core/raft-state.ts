@@ -10,7 +10,7 @@ import { RaftLog } from './log.ts';
 import { electionTicksFor, type RaftOptions } from './options.ts';
 import type { Random } from './random.ts';
 import type { PendingRead, ReadBatch } from './read-rounds.ts';
-import type { IncomingSnapshot, PendingWrite, Role, SyncSourceState, Subscriber } from './role-state.ts';
+import type { IncomingSnapshot, PendingWrite, RoleState, SyncSourceState, Subscriber } from './role-state.ts';
 import { observedRules, type Rules } from './safety-rules.ts';
 import { messageEvents, type TraceDetail, type TraceListener } from './trace.ts';
 import type {
@@ -56,7 +56,7 @@ export class RaftState {
    * write.
    */
   mayLeadAlone: boolean;
-  role: Role = { name: 'follower', leader: null };
+  role: RoleState = { name: 'follower', leader: null };
   /** The current configuration: that of the last applied membership change or installed snapshot. */
   configuration: Configuration;
   /**

@@ -73,7 +73,7 @@ export interface Leader {
   leavingTicks: number | null;
 }
 
-export type Role = Follower | PreCandidate | Candidate | Leader;
+export type RoleState = Follower | PreCandidate | Candidate | Leader;
 
 export interface PendingWrite {
   readonly write: Write;

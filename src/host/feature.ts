@@ -6,7 +6,7 @@ import type { RaftError } from '../errors.ts';
 import type { OwnerStatus } from '../group/group-init.ts';
 import type { Group } from '../group/group.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
-import type { Invite } from '../identity/invite.ts';
+import type { DecodedInvite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
@@ -27,7 +27,7 @@ export interface OpeningGroup {
   readonly record: GroupRecord;
   readonly options: OpeningOptions<unknown> & TokenOptions;
   /** The invite that the application has opened, if any. It can grant less than `record`. */
-  readonly invite?: Invite | undefined;
+  readonly invite?: DecodedInvite | undefined;
   readonly credentials: Credentials;
   readonly platform: GroupPlatform;
   readonly connector: Connector;

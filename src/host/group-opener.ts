@@ -5,7 +5,7 @@
 import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
 import { accessKindOf, deriveCredentials, newAccess } from '../identity/derived-keys.ts';
-import { type Invite, serverKeyOf } from '../identity/invite.ts';
+import { type DecodedInvite, serverKeyOf } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
@@ -23,7 +23,7 @@ export interface OpenRequest {
   readonly machine: AnyMachine;
   readonly options: OpeningOptions<unknown> & TokenOptions;
   readonly given: GivenAddress;
-  readonly invite?: Invite;
+  readonly invite?: DecodedInvite;
 }
 
 /** The record of a group that is about to be opened, and whether its member was just created. */
@@ -58,7 +58,7 @@ export class GroupOpener {
   }
 
   /** Opens the existing member of an invite's group, or stores a new one. `fields` become part of its record. */
-  join(request: OpenRequest, invite: Invite, fields: GroupChange = {}): Promise<AnyGroup> {
+  join(request: OpenRequest, invite: DecodedInvite, fields: GroupChange = {}): Promise<AnyGroup> {
     const { group, access } = invite;
     const { database } = this.#platform;
     return this.#openOnce({ ...request, invite }, group, async (lock) => {

@@ -7,7 +7,7 @@ import { object, orNull } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import { Closable } from '../group/closable.ts';
 import type { Group } from '../group/group.ts';
-import { type Invite, readInvite, signalingOf } from '../identity/invite.ts';
+import { type DecodedInvite, readInvite, signalingOf } from '../identity/invite.ts';
 import { type GroupId, type HostId, type RandomBytes, validateGroupId } from '../ids.ts';
 import { type MachineDefinition, validateMachine } from '../machine/machine.ts';
 import { SerialQueue } from '../queue.ts';
@@ -165,7 +165,7 @@ export class Host extends Closable {
    */
   async join<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
-    invite: string | Invite,
+    invite: string | DecodedInvite,
     options: OpeningOptions<Value> & ServerOption & TokenOption = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();

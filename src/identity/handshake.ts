@@ -23,7 +23,7 @@ export interface Hello {
 }
 
 /** The handshake values that the sender has observed, with its signature over the transcript. */
-export interface Proof {
+export interface HandshakeProof {
   readonly nonce: Uint8Array;
   readonly peerNonce: Uint8Array;
   /** The fingerprints of the sender's certificate and of the certificate that the sender received. */
@@ -86,7 +86,7 @@ export class Handshake {
    * Validates the peer's hello and returns our proof.
    * @throws RefusalError wrong-key, replayed-handshake, malformed
    */
-  async receiveHello(hello: Hello): Promise<Proof> {
+  async receiveHello(hello: Hello): Promise<HandshakeProof> {
     const { identity, expected, binding } = this.#init;
     if (this.#peer !== null) throw new RefusalError('malformed', 'received a duplicate handshake hello');
     this.#peer = hello;
@@ -122,7 +122,7 @@ export class Handshake {
    * the proof before these are compared with our own, so that the error can name the value that differs.
    * @throws RefusalError wrong-key, replayed-handshake, swapped-fingerprint, malformed
    */
-  async receiveProof(proof: Proof): Promise<AuthenticatedPeer> {
+  async receiveProof(proof: HandshakeProof): Promise<AuthenticatedPeer> {
     const peer = this.#peer;
     if (peer === null) throw new RefusalError('malformed', 'received a handshake proof before the hello');
     const { role, major, binding } = this.#init;

@@ -48,7 +48,7 @@ const limitedSuffix = '.limited';
 const suffixes = /^(?:\.key-([\w-]{22}))?(\.limited)?/;
 
 /** The decoded contents of an invite. */
-export interface Invite {
+export interface DecodedInvite {
   /** The id of the group to join. */
   readonly group: GroupId;
   /** The secret that grants full or read-only access. */
@@ -84,7 +84,7 @@ export function inspectInvite(invite: string): InviteInfo {
 }
 
 /** Encodes an invite as a URL fragment, including the leading `#`. */
-export function encodeInvite({ group, access, signaling, key, hasLimitedUses }: Invite): string {
+export function encodeInvite({ group, access, signaling, key, hasLimitedUses }: DecodedInvite): string {
   const address = signaling === null ? noAddress : toBase64Url(new TextEncoder().encode(signaling));
   const isKeyInSecret = key !== undefined && isFullAccess(access);
   const text = `${isKeyInSecret ? peopleVersion : inviteVersion}.${group}.${address}.${access}${isKeyInSecret ? key : ''}`;
@@ -124,7 +124,7 @@ const isWord = (text: string): boolean => /^([A-Z]?[a-z]*|[A-Z]+|\d+)$/.test(tex
  * Decodes the invite at the start of `text`, which begins just after the version field.
  * @throws RaftError INVALID_INVITE
  */
-function decodeAt(version: string, text: string): Invite {
+function decodeAt(version: string, text: string): DecodedInvite {
   const form = forms.get(version);
   if (form === undefined) {
     throw new RaftError(
@@ -143,7 +143,7 @@ function decodeAt(version: string, text: string): Invite {
   const signaling = address === noAddress ? null : decodeAddress(address);
   const [, keySuffix, limited] = suffixes.exec(text.slice(found[0]?.length).replaceAll(' ', '')) ?? [];
   const [access, key] = version === inviteVersion ? [secrets, keySuffix] : splitKey(secrets);
-  const invite = readInvite({ group, access, signaling, key } as Invite);
+  const invite = readInvite({ group, access, signaling, key } as DecodedInvite);
   return limited === undefined ? invite : { ...invite, hasLimitedUses: true };
 }
 
@@ -151,7 +151,7 @@ function decodeAt(version: string, text: string): Invite {
  * Decodes the first invite in a fragment, a URL or any other text.
  * @throws RaftError INVALID_INVITE
  */
-export function decodeInvite(text: string): Invite {
+export function decodeInvite(text: string): DecodedInvite {
   const [first] = invitesIn(text);
   return first();
 }
@@ -160,13 +160,13 @@ export function decodeInvite(text: string): Invite {
  * Decodes all invites in a text.
  * @throws RaftError INVALID_INVITE
  */
-export const decodeInvites = (text: string): readonly Invite[] => invitesIn(text).map((decode) => decode());
+export const decodeInvites = (text: string): readonly DecodedInvite[] => invitesIn(text).map((decode) => decode());
 
 /**
  * Finds the invites in a text, and returns a decoding function for each.
  * @throws RaftError INVALID_INVITE if there is none
  */
-function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
+function invitesIn(text: string): readonly [() => DecodedInvite, ...(() => DecodedInvite)[]] {
   const readable = typeof text === 'string' ? plain(text) : '';
   const [first, ...others] = [...readable.matchAll(start)].map(
     (found) => () => decodeAt(found[1] ?? '', readable.slice(found.index + found[0].length)),
@@ -181,7 +181,7 @@ function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
  * @throws RaftError INVALID_INVITE, also for a primitive that is not a string; INVALID_ARGUMENT for null or an object
  *   whose fields cannot be read
  */
-export function readInvite(given: string | Invite): Invite {
+export function readInvite(given: string | DecodedInvite): DecodedInvite {
   if (typeof given !== 'object') return decodeInvite(given);
   const { group, access, signaling, key } = readFields(given, 'invite');
   const isWellFormed = isAccessSecret(access) && (key === undefined || isInviteKey(key));
@@ -193,7 +193,7 @@ export function readInvite(given: string | Invite): Invite {
   return { group, access, signaling, ...(key !== undefined && { key }) };
 }
 
-const readFields = object<Invite>({
+const readFields = object<DecodedInvite>({
   group: anything,
   access: anything,
   signaling: anything,

@@ -25,7 +25,7 @@ import {
 } from './machine.ts';
 import { canonical, decodeBounded, decodePlain, encodeBounded } from './plain-data.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
-import { type DigestWork, StateDigest } from './state-digest.ts';
+import { type DigestWork, StateHasher } from './state-digest.ts';
 import { validateSchema, type CommandSchema, parse, parseUnchanged } from './schema.ts';
 
 /** The return value of a reducer. */
@@ -382,7 +382,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   digest(): DigestWork {
-    return new StateDigest(this.#state);
+    return new StateHasher(this.#state);
   }
 
   /** Returns an independent instance. States are immutable, so it shares the current state instead of copying it. */

@@ -42,7 +42,7 @@ const seeds = {
 const unitsInStep = 8;
 const number = new DataView(new ArrayBuffer(8));
 
-export class StateDigest implements DigestWork {
+export class StateHasher implements DigestWork {
   readonly #stack: ContainerFrame[] = [];
   #digest: number | null = null;
   steps = 0;

@@ -1,13 +1,13 @@
 /** Tests how the demo rewrites invite links for other devices. */
 import { expect, test, vi } from 'vitest';
-import { decodeInvite, encodeInvite, type Invite } from '../../src/identity/invite.ts';
+import { decodeInvite, encodeInvite, type DecodedInvite } from '../../src/identity/invite.ts';
 
 vi.stubGlobal('location', { href: 'http://localhost:5173/live/', hostname: 'localhost', search: '' });
 const { whyNotForOthers, withSignaling } = await import('../../demo/shared/signaling.ts');
 vi.unstubAllGlobals();
 
-const invite = (signaling: string | null): Invite =>
-  ({ group: 'A'.repeat(22), access: `f${'A'.repeat(43)}`, signaling }) as Invite;
+const invite = (signaling: string | null): DecodedInvite =>
+  ({ group: 'A'.repeat(22), access: `f${'A'.repeat(43)}`, signaling }) as DecodedInvite;
 
 test.each([
   ['ws://127.0.0.1:8787', 'wss://192.168.1.5:5173/signaling'],
@@ -22,7 +22,7 @@ test.each([
 });
 
 test('a single-use link stays marked when it is rewritten for another device', () => {
-  const once = { ...invite('ws://127.0.0.1:8787'), key: 'B'.repeat(22), hasLimitedUses: true } as Invite;
+  const once = { ...invite('ws://127.0.0.1:8787'), key: 'B'.repeat(22), hasLimitedUses: true } as DecodedInvite;
   const moved = withSignaling(encodeInvite(once), '/signaling', 'https://192.168.1.5:5173');
   expect(decodeInvite(moved)).toEqual({ ...once, signaling: 'wss://192.168.1.5:5173/signaling' });
 });

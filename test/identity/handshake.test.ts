@@ -1,6 +1,6 @@
 /** Two hosts authenticate each other, and attackers try to impersonate one of them. */
 import { beforeAll, expect, test } from 'vitest';
-import { Handshake, type HandshakeInit, type Hello, type Proof } from '../../src/identity/handshake.ts';
+import { Handshake, type HandshakeInit, type Hello, type HandshakeProof } from '../../src/identity/handshake.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 let [alice, bob, mallory]: HostSigner[] = [];
 
@@ -85,7 +85,7 @@ test('an interceptor that changes the proofs breaks their signatures', async () 
   const one = begin(alice, { binding: { local: 'sha-256 AA', remote: 'sha-256 MM' } });
   const other = answer(bob, { binding: { local: 'sha-256 BB', remote: 'sha-256 MM' } });
   const { proofOther } = await meet(one, other);
-  const changed: Proof = { ...proofOther, fingerprint: 'sha-256 MM', peerFingerprint: 'sha-256 AA' };
+  const changed: HandshakeProof = { ...proofOther, fingerprint: 'sha-256 MM', peerFingerprint: 'sha-256 AA' };
   await expect(one.receiveProof(changed)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 

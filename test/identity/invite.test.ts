@@ -5,7 +5,7 @@ import {
   decodeInvites,
   encodeInvite,
   hasInvite,
-  type Invite,
+  type DecodedInvite,
   isServerAddress,
   isSignalingAddress,
   readInvite,
@@ -60,7 +60,7 @@ const { readOnlyAccess } = await deriveCredentials(invite.group, access);
 const kinds = [invite, { ...invite, access: readOnlyAccess }, { ...invite, signaling: null }, withKey];
 
 /** Encodes an invite as version 0.1 did, without a checksum. */
-const withoutChecksum = (one: Invite): string => encodeInvite(one).slice(0, -'.-123456'.length);
+const withoutChecksum = (one: DecodedInvite): string => encodeInvite(one).slice(0, -'.-123456'.length);
 
 test.each(kinds)('a truncated invite is rejected as damaged, unless exactly its checksum is missing', (one) => {
   const full = encodeInvite(one);
@@ -136,7 +136,7 @@ test('a wrong, missing or doubled character never makes an invite decode to a di
         `${before}${character}${character}${after}`,
       ]) {
         for (const text of [changed, `${changed} and then`, `${changed}sand`]) {
-          let read: Invite | null = null;
+          let read: DecodedInvite | null = null;
           try {
             read = decodeInvite(text);
           } catch (error) {

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { canonical } from '../../src/machine/plain-data.ts';
 import { differenceOf } from '../../src/machine/plain-difference.ts';
 import { sectionsOf, StateReader } from '../../src/machine/state-chunks.ts';
-import { StateDigest } from '../../src/machine/state-digest.ts';
+import { StateHasher } from '../../src/machine/state-digest.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 
 function digestOf(state: unknown, stepsAtOnce = Infinity): number {
-  const work = new StateDigest(canonical(state));
+  const work = new StateHasher(canonical(state));
   for (;;) {
     const digest = work.advance(stepsAtOnce);
     if (digest !== null) return digest;
@@ -104,7 +104,7 @@ test.each([
 
 test('C7 a digest can be computed incrementally, with the same result', () => {
   const state = { items: Array.from({ length: 500 }, (_, i) => ({ id: i, text: `item ${i}` })) };
-  const work = new StateDigest(canonical(state));
+  const work = new StateHasher(canonical(state));
   expect(work.advance(100)).toBeNull();
   expect(work.steps).toBeLessThan(200);
   expect(digestOf(state, 7)).toBe(digestOf(state));

@@ -1,5 +1,5 @@
 /** One server process: the real assembly on a directory or a shared store, with simulated sockets. */
-import type { AnyGroup } from '../../src/server/hosting/leadership.ts';
+import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
 import type { RestoreResult } from '../../src/server/hosting/backup/restore.ts';
 import type { Readiness, ServerCore } from '../../src/server/hosting/server-core.ts';
 import type { ServerSettings } from '../../src/server/hosting/server-settings.ts';
@@ -192,7 +192,7 @@ export class ServerProcess {
   }
 
   /** The groups that are loaded, in all names. */
-  get groups(): readonly AnyGroup[] {
+  get groups(): readonly LogOnlyGroup[] {
     return this.names?.servers.flatMap(({ core }) => core.groups) ?? [];
   }
 

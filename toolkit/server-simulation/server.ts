@@ -1,5 +1,5 @@
 /** The server's computers, its storage, which outlives the processes, and the faults that the workload causes there. */
-import type { AnyGroup } from '../../src/server/hosting/leadership.ts';
+import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
 import type { RestoreResult } from '../../src/server/hosting/backup/restore.ts';
 import { pathOfName } from '../../src/server/names/names.ts';
 import type { PageResponse } from '../../src/server/names/page-requests.ts';
@@ -118,7 +118,7 @@ export class SimServer {
   }
 
   /** The groups that are loaded, except by a previous owner of their name. */
-  get groups(): readonly AnyGroup[] {
+  get groups(): readonly LogOnlyGroup[] {
     return this.#allServing.flatMap((run) =>
       (run.names?.servers ?? [])
         .filter(({ name }) => this.database === null || this.ownerOf(name)?.run === run)

@@ -22,7 +22,7 @@ import type { KeyPair } from '../../identity/crypto.ts';
 import { type GroupId, type HostId, hostOf, type InviteId } from '../../ids.ts';
 import type { Member } from '../../member/member.ts';
 import type { Generation } from '../../identity/group-generation.ts';
-import { countRecoveries, type Join, readToken, type TokenFields, writeToken } from './admission-token.ts';
+import { countRecoveries, type JoinOperation, readToken, type TokenFields, writeToken } from './admission-token.ts';
 import { joinStatement, type Operation, type SecretName } from './operations.ts';
 import { SignalGate } from '../../transport/mesh/signal-gate.ts';
 import type { Gate, GatedSignal, AdmissionDenial } from '../../transport/transport.ts';
@@ -86,9 +86,9 @@ export type AdmissionMember = Pick<
 interface AdmissionToken extends Pick<TokenFields, 'proof' | 'recoveries'> {
   readonly browser: HostId;
   /** The `join` operation to propose for the token's sender, or null if it presents no invite. */
-  readonly join: Join | null;
+  readonly join: JoinOperation | null;
   /** The `join` operation to propose if the group refuses the first. */
-  readonly fallback: Join | null;
+  readonly fallback: JoinOperation | null;
 }
 
 /**
@@ -217,7 +217,7 @@ export class AdmissionGate implements Gate {
     if (fields === null || !(await verify(fields.key, fields.signature, this.#statement(linkHost)))) return null;
     const browser = await hostIdOf(bufferSource(fields.key));
     const { join, fallback, proof, recoveries } = fields;
-    const operationOf = (invite: TokenFields['join']): Join | null =>
+    const operationOf = (invite: TokenFields['join']): JoinOperation | null =>
       invite && { kind: 'join', device: browser, name: '', ...invite };
     return { browser, join: operationOf(join), fallback: operationOf(fallback), proof, recoveries };
   }
@@ -372,7 +372,11 @@ export class AdmissionGate implements Gate {
    * Requests admission of a new device. Resolves to null if the group admits it, or to the denial. Concurrent requests
    * for one device share a decision. A request is denied at once if `maxWaiting` other devices are pending.
    */
-  #requestAdmission(browser: HostId, join: Join, fallback: Join | null): Promise<AdmissionDenial | null> {
+  #requestAdmission(
+    browser: HostId,
+    join: JoinOperation,
+    fallback: JoinOperation | null,
+  ): Promise<AdmissionDenial | null> {
     const known = this.#waiting.get(browser);
     if (known !== undefined) return known;
     if (this.#waiting.size >= maxWaiting) return Promise.resolve(unavailable);
@@ -383,7 +387,7 @@ export class AdmissionGate implements Gate {
     return decision;
   }
 
-  async #decide(browser: HostId, join: Join): Promise<AdmissionDenial | null> {
+  async #decide(browser: HostId, join: JoinOperation): Promise<AdmissionDenial | null> {
     const { group, clock, changes, member, table, act, calendar } = this.#init;
     const key = fromBase64Url(join.invite);
     if (!(await verify(key, join.proof, joinStatement(group, join)))) return uninvited;

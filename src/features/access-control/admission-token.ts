@@ -7,7 +7,7 @@ import type { Generation } from '../../identity/group-generation.ts';
 import { isInvite } from '../../identity/stored-keys.ts';
 import { isSecret, type Operation, type SecretName } from './operations.ts';
 
-export type Join = Extract<Operation, { kind: 'join' }>;
+export type JoinOperation = Extract<Operation, { kind: 'join' }>;
 
 /** A summary of a generation. It is only the sender's claim, so it never grants access or replaces a member. */
 export interface RecoveryCounts {
@@ -19,7 +19,7 @@ export interface RecoveryCounts {
 export interface TokenFields {
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
-  readonly join: Pick<Join, 'invite' | 'proof'> | null;
+  readonly join: Pick<JoinOperation, 'invite' | 'proof'> | null;
   /** The hash of the sender's latest group secret. The sender asks its peers to prove that they know this secret. */
   readonly last: SecretName | null;
   /** Proof that the sender knows the latest secret of the host that it is responding to, or null. */
@@ -61,6 +61,6 @@ export function readToken(text: string): TokenFields | null {
   }
 }
 
-function readJoin(fields: FieldReader): Pick<Join, 'invite' | 'proof'> {
+function readJoin(fields: FieldReader): Pick<JoinOperation, 'invite' | 'proof'> {
   return { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes) };
 }

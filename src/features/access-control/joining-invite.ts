@@ -1,6 +1,6 @@
 /** Records the invite key with which a browser joins. Every page loads this file, unlike the rest of the feature. */
 import type { InviteEffect } from '../../host/feature-context.ts';
-import type { Invite } from '../../identity/invite.ts';
+import type { DecodedInvite } from '../../identity/invite.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 
@@ -8,7 +8,7 @@ import type { GroupRecord } from '../../storage/database.ts';
  * Returns how an invite's key changes the stored record. A removed browser that has a new invite rejoins under a new
  * member id. A browser that is still in the group keeps the new invite on standby, in case it is removed.
  */
-export function applyInviteKey({ key }: Invite, stored: GroupRecord | null): InviteEffect {
+export function applyInviteKey({ key }: DecodedInvite, stored: GroupRecord | null): InviteEffect {
   if (key === undefined || stored?.keys?.cameBy === key) return { discardsMember: false, change: {} };
   const discardsMember = stored?.keys?.isOut === true;
   const known = discardsMember ? null : stored;

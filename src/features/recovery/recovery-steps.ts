@@ -13,7 +13,7 @@ import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './n
 import { cloneConflict, replaceRecoveredMember } from './retained-logs.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
-export interface RecoveryPolicy {
+export interface RecoveryPermissions {
   checkMayRecover(source?: { readonly member: Member<unknown, never, unknown> }): Promise<void>;
   acceptsGeneration(theirs: Generation): Promise<boolean>;
   lostBy(recovery: Recovery): readonly string[];
@@ -31,7 +31,7 @@ export async function forceRecover({ replicas, platform }: FeatureContext): Prom
 /** Stops the member in favour of a newer generation. It joins under a new id when the group is reopened. */
 export function stepDown(
   context: FeatureContext,
-  policy: RecoveryPolicy | null,
+  policy: RecoveryPermissions | null,
   current: Generation,
   generation: Generation,
 ): void {

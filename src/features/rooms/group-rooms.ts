@@ -16,7 +16,7 @@ import { roomOf } from './room-discovery.ts';
 import type { InviteKey } from '../../identity/stored-keys.ts';
 
 /** Supplies each room's invite in an access-controlled group. */
-export interface RoomInvites {
+export interface RoomInviteSource {
   /** Returns whether a visitor needs an invite. False for a log-only member of a group without access control. */
   isRequired(): boolean;
   /** Resolves with the room's invite key, once the group has created that invite. */
@@ -40,7 +40,7 @@ const maxConflicts = 8;
 export class GroupRooms implements GroupFeature {
   readonly #context: FeatureContext;
   /** Null if the group's secret alone admits a visitor. */
-  #invites: RoomInvites | null;
+  #invites: RoomInviteSource | null;
   readonly #known = new Map<GroupId, GroupRoom>();
   /** The rooms in which we advertise, each with the function that leaves it. */
   readonly #entered = new Map<GroupId, () => void>();
@@ -55,7 +55,7 @@ export class GroupRooms implements GroupFeature {
   #confirmed: () => void = () => undefined;
   #cancelRetry: () => void = () => undefined;
 
-  constructor(context: FeatureContext, invites: RoomInvites | null) {
+  constructor(context: FeatureContext, invites: RoomInviteSource | null) {
     this.#context = context;
     this.#invites = invites;
     for (const room of context.record.rooms ?? []) this.#known.set(room.id, room);

@@ -9,7 +9,7 @@ import { describeCause } from '../../group/cause-sentences.ts';
 import type { Connectivity } from '../../group/cause.ts';
 import { connectionCause } from '../../group/find-cause.ts';
 import { type GroupStatus, signalingStatus, type WaitingListener } from '../../group/status.ts';
-import type { Invite } from '../../identity/invite.ts';
+import type { DecodedInvite } from '../../identity/invite.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
@@ -53,7 +53,7 @@ export interface RoomInit extends RoomRequest, RoomDiscoveryInit, Pick<RoomVisit
   readonly stored: () => Promise<readonly GroupRecord[]>;
   readonly open: (record: GroupRecord) => Promise<AnyGroup>;
   readonly create: () => Promise<AnyGroup>;
-  readonly join: (invite: Invite) => Promise<AnyGroup>;
+  readonly join: (invite: DecodedInvite) => Promise<AnyGroup>;
   /** Called once, when the search has ended. */
   readonly left: () => void;
 }

@@ -8,7 +8,7 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 import { bufferSource, publicKeyBytes, randomBytes, signatureBytes, verify } from '../../identity/crypto.ts';
 import { isAccessSecret } from '../../identity/derived-keys.ts';
 import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
-import type { Invite } from '../../identity/invite.ts';
+import type { DecodedInvite } from '../../identity/invite.ts';
 import { isInviteKey } from '../../identity/stored-keys.ts';
 import { type HostId, isGroupId, isMemberId, type NodeId, type PersonId } from '../../ids.ts';
 import { openFromPage, sealForServer, type ServerKey } from './server-public-key.ts';
@@ -20,7 +20,7 @@ export interface JoinRequest {
   readonly openAs: PersonId | null;
 }
 
-export interface JoinAnswer extends Omit<Invite, 'signaling'> {
+export interface JoinAnswer extends Omit<DecodedInvite, 'signaling'> {
   readonly user: PersonId;
   /** Whether the group has removed `JoinRequest.member`, so that the device needs a new member. */
   readonly isMemberRemoved: boolean;

@@ -6,7 +6,7 @@
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { Address, GivenAddress } from '../../host/feature-context.ts';
 import { accessKindOf } from '../../identity/derived-keys.ts';
-import { type Invite, serverKeyOf } from '../../identity/invite.ts';
+import { type DecodedInvite, serverKeyOf } from '../../identity/invite.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 
 const maxFormerAddresses = 16;
@@ -21,7 +21,7 @@ const withoutQuery = (address: string | null): string | undefined => address?.sp
  * in an old bookmark, or if a reader's invite would make a writer send the secret to another server. With access
  * control, readers and removed users know the full secret too, and an owner would admit the server in their link.
  */
-function followInvite(stored: GroupRecord, { signaling, access }: Invite): string | null {
+function followInvite(stored: GroupRecord, { signaling, access }: DecodedInvite): string | null {
   if (signaling === null || stored.formerAddresses?.includes(checksumOf(signaling)) === true) return stored.signaling;
   const isWeaker =
     stored.keys !== undefined || (accessKindOf(access) !== 'full' && accessKindOf(stored.access) === 'full');
@@ -32,7 +32,7 @@ function followInvite(stored: GroupRecord, { signaling, access }: Invite): strin
  * Returns the address fields of a group's record. Logs a warning if `given` names another server than the group's.
  * That is not an error, because an application may pass the same options for groups of several servers.
  */
-export function chooseAddress(stored: GroupRecord | null, invite: Invite | null, given: GivenAddress): Address {
+export function chooseAddress(stored: GroupRecord | null, invite: DecodedInvite | null, given: GivenAddress): Address {
   const { signaling = null } = stored ?? invite ?? {};
   if ([invite?.signaling, given.address].every((other) => (other ?? signaling) === signaling)) return { signaling };
   const known = (stored && invite ? followInvite(stored, invite) : (stored ?? invite)?.signaling) ?? null;

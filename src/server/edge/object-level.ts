@@ -1,5 +1,5 @@
 /** Adapts a Durable Object's storage to the `Level` interface, on which a name's database runs. */
-import type { Level, LevelRange, Operation } from '../../storage/key-value/leveldb-connection.ts';
+import type { Level, LevelRange, LevelOperation } from '../../storage/key-value/leveldb-connection.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 
 /**
@@ -36,7 +36,7 @@ export class ObjectLevel implements Level {
   }
 
   /** Resolves once the operations are durable, even if the caller has not asked for a sync. */
-  batch(operations: readonly Operation[]): Promise<void> {
+  batch(operations: readonly LevelOperation[]): Promise<void> {
     const storage = this.#open;
     storage.transactionSync(() => {
       for (const operation of operations) {

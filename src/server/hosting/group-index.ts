@@ -12,7 +12,7 @@ import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
-import { type Checkpoint, checkpointFields, latestOf, readCheckpoint } from './backup/checkpoint.ts';
+import { type RightsCheckpoint, checkpointFields, latestOf, readCheckpoint } from './backup/checkpoint.ts';
 import { Tombstones } from './tombstones.ts';
 import type { FeedProgress, FeedRegistrations } from './feeds/feed-position.ts';
 
@@ -58,7 +58,7 @@ const maxInviteKeys = 250;
 /** Returns whether the server's copy may lack data that the backups have. Such a group is not backed up or deleted. */
 export const isIncomplete = ({ restore }: IndexEntry): boolean => restore === 'awaited' || restore === 'imported';
 
-export type GroupSecrets = Pick<GroupRecord, 'group' | 'access' | 'rooms'>;
+export type TopicSecrets = Pick<GroupRecord, 'group' | 'access' | 'rooms'>;
 export type EntryChange = Partial<Omit<IndexEntry, 'topics'>>;
 
 /** The prefix of the notes that hold the entries. The group id follows it. */
@@ -164,12 +164,12 @@ export class GroupIndex {
   }
 
   /** Adds a group, or replaces the topics and the given fields of its entry. */
-  add(secrets: GroupSecrets, change: EntryChange): Promise<IndexEntry> {
+  add(secrets: TopicSecrets, change: EntryChange): Promise<IndexEntry> {
     return this.#changes.run(() => this.#put(secrets, change, true));
   }
 
   /** Like `add`, if `isAllowed` returns true after all earlier changes. Returns whether it did. */
-  addIf(isAllowed: () => boolean, secrets: GroupSecrets, change: EntryChange): Promise<boolean> {
+  addIf(isAllowed: () => boolean, secrets: TopicSecrets, change: EntryChange): Promise<boolean> {
     return this.#changes.run(async () => {
       if (!isAllowed()) return false;
       await this.#put(secrets, change, true);
@@ -217,7 +217,7 @@ export class GroupIndex {
   }
 
   async #put(
-    { group, access, rooms = [] }: GroupSecrets,
+    { group, access, rooms = [] }: TopicSecrets,
     change: EntryChange,
     isComplete: boolean,
   ): Promise<IndexEntry> {
@@ -257,13 +257,13 @@ export class GroupIndex {
   }
 
   /** Returns the checkpoint that the server retains while it has no complete copy of a group, or null. */
-  async checkpoint(group: GroupId): Promise<Checkpoint | null> {
+  async checkpoint(group: GroupId): Promise<RightsCheckpoint | null> {
     const text = await this.#database.note(checkpointKey(group));
     return text === null ? null : decodeRecord(`the checkpoint of group ${group}`, fromBase64Url(text), readCheckpoint);
   }
 
   /** Retains a checkpoint, unless a later one is stored. It outlives the entry of its group. */
-  retainCheckpoint(group: GroupId, checkpoint: Checkpoint | null): Promise<void> {
+  retainCheckpoint(group: GroupId, checkpoint: RightsCheckpoint | null): Promise<void> {
     return this.#changes.run(async () => {
       if (checkpoint === null || latestOf(await this.checkpoint(group), checkpoint) !== checkpoint) return;
       await this.#database.writeNotes([

@@ -1,10 +1,10 @@
 /** Loads a group into its slot: checks that the server may host it, then opens the server's member. */
 import { RaftError } from '../../errors.ts';
-import type { Invite } from '../../identity/invite.ts';
+import type { DecodedInvite } from '../../identity/invite.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import { defaultMemberOptions } from '../../member/member-options.ts';
 import { defaultSnapshotOptions } from '../../member/snapshots/snapshots.ts';
-import { type AnyGroup, withoutHistory } from './leadership.ts';
+import { type LogOnlyGroup, withoutHistory } from './leadership.ts';
 import { FeedLog } from './feeds/feed-log.ts';
 import { FeedRetention } from './feeds/feed-retention.ts';
 import { type GroupSlot, noEntry, retryMs } from './group-slot.ts';
@@ -13,7 +13,7 @@ import type { HostingContext } from './hosting-context.ts';
 import { messageOf } from './server-settings.ts';
 
 /** The secret of a group, and the key of the invite that admits the server. */
-export type GroupInvite = Pick<Invite, 'access' | 'key'>;
+export type GroupInvite = Pick<DecodedInvite, 'access' | 'key'>;
 
 /** The longest retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
@@ -81,7 +81,7 @@ export class GroupLoader {
     return new FeedRetention({ group, index, settings, log, registered }, slot.entry.feeds);
   }
 
-  #join(invite: Invite, feeds: FeedRetention): Promise<AnyGroup> {
+  #join(invite: DecodedInvite, feeds: FeedRetention): Promise<LogOnlyGroup> {
     const { entries = defaultSnapshotOptions.entries, ...raft } = this.#context.deps.settings.compaction ?? {};
     const snapshots = {
       ...defaultSnapshotOptions,

@@ -1,5 +1,5 @@
 /** Decides whether the server hosts a group that a page registers with `POST /keep`, and has it join the group. */
-import type { Invite } from '../../identity/invite.ts';
+import type { DecodedInvite } from '../../identity/invite.ts';
 import { noInviteKey } from '../../features/access-control/invite-key.ts';
 import type { GroupId } from '../../ids.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
@@ -47,7 +47,7 @@ export class GroupRegistration {
    * @param owner a hash of the page's token, or null if it has none
    * @returns null if the server hosts the group, otherwise the refusal
    */
-  async keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
+  async keep(invite: DecodedInvite, owner: string | null): Promise<KeepRefusal | null> {
     const { database, index, groups, sizeLimit } = this.#deps;
     const { group: id, access, key } = invite;
     const refusal = await this.#quota.registrations.run(() => this.#register(invite, owner));
@@ -78,7 +78,7 @@ export class GroupRegistration {
   }
 
   /** Stores the key of a new invite, so that the member uses it even if a waiting page triggers the next load. */
-  async #storeInvite(id: GroupId, { key }: Pick<Invite, 'key'>): Promise<void> {
+  async #storeInvite(id: GroupId, { key }: Pick<DecodedInvite, 'key'>): Promise<void> {
     const { database } = this.#deps;
     const keys = (await database.group(id))?.keys;
     if (key === undefined || keys === undefined) return;
@@ -87,7 +87,7 @@ export class GroupRegistration {
     else await database.updateGroup(id, { keys: { ...keys, cameBy: key } });
   }
 
-  async #register({ group, access }: Invite, owner: string | null): Promise<KeepRefusal | null> {
+  async #register({ group, access }: DecodedInvite, owner: string | null): Promise<KeepRefusal | null> {
     const { index, settings } = this.#deps;
     const entry = await index.entry(group);
     if (index.tombstones.has(group)) return deleted;

@@ -6,9 +6,9 @@ import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import { haveSameHost, hostOf } from '../../ids.ts';
-import { type AnyGroup, handOver, shouldLead } from './leadership.ts';
-import { type AnyReplica, CatchUp, writersOf } from './backup/catch-up.ts';
-import type { Checkpoint } from './backup/checkpoint.ts';
+import { type LogOnlyGroup, handOver, shouldLead } from './leadership.ts';
+import { type AnyReplica, RecoveryCatchUp, writersOf } from './backup/catch-up.ts';
+import type { RightsCheckpoint } from './backup/checkpoint.ts';
 import type { FeedRetention } from './feeds/feed-retention.ts';
 import type { IndexEntry } from './group-index.ts';
 import { type ServerSettings, suggestCommand } from './server-settings.ts';
@@ -34,20 +34,20 @@ const leadershipRetryMs = 10_000;
 export const stuckMs = 30_000;
 
 export class HostedGroup {
-  readonly group: AnyGroup;
+  readonly group: LogOnlyGroup;
   readonly feeds: FeedRetention;
   readonly #replica: () => AnyReplica | null;
   readonly #clock: Clock;
   #requestedAt = Number.NEGATIVE_INFINITY;
   #noQuorumSince: number | null;
-  #catchUp: CatchUp | null = null;
+  #catchUp: RecoveryCatchUp | null = null;
   /** Identifies the last checkpoint that `newCheckpoint` has returned. */
   #checkpointed = '';
   #handingOver: Promise<boolean> | null = null;
   /** Whether the group is too large or the server is shutting down. The member then does not request leadership. */
   isLeaving = false;
 
-  constructor(group: AnyGroup, replica: () => AnyReplica | null, clock: Clock, feeds: FeedRetention) {
+  constructor(group: LogOnlyGroup, replica: () => AnyReplica | null, clock: Clock, feeds: FeedRetention) {
     this.group = group;
     this.feeds = feeds;
     this.#replica = replica;
@@ -144,19 +144,19 @@ export class HostedGroup {
   }
 
   /**
-   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `CatchUp.poll`.
+   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `RecoveryCatchUp.poll`.
    * @param expected replicas that were connected before the group was loaded again
    */
   catchUp(clients: number, expected: Iterable<NodeId> = []): boolean {
     const replica = this.#replica();
-    (this.#catchUp ??= new CatchUp()).expect(expected);
+    (this.#catchUp ??= new RecoveryCatchUp()).expect(expected);
     return replica !== null && this.#catchUp.poll(replica, clients, this.#clock.now());
   }
 
   /**
    * Returns a checkpoint of the applied state if its permissions or version have changed since the last call, or null.
    */
-  newCheckpoint(): Omit<Checkpoint, 'generation'> | null {
+  newCheckpoint(): Omit<RightsCheckpoint, 'generation'> | null {
     const replica = this.#replica();
     if (replica === null) return null;
     const { machineVersion: version, appliedIndex: index } = replica.member;

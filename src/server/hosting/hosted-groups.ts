@@ -5,7 +5,7 @@
 import { RaftError } from '../../errors.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import type { GroupId } from '../../ids.ts';
-import type { AnyGroup } from './leadership.ts';
+import type { LogOnlyGroup } from './leadership.ts';
 import { type GroupInvite, GroupLoader } from './group-loader.ts';
 import { GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { GroupUpkeep, type Pin } from './group-upkeep.ts';
@@ -37,7 +37,7 @@ export class HostedGroups {
   }
 
   /** The groups that are loaded. */
-  get groups(): readonly AnyGroup[] {
+  get groups(): readonly LogOnlyGroup[] {
     return [...this.#slots.values()].flatMap(({ state }) => (state.kind === 'loaded' ? state.hosted.group : []));
   }
 

@@ -5,7 +5,7 @@ import type { OpeningOptions } from '../../host/opening-options.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import type { PeerStatus } from '../../member/peer-reports.ts';
 
-export type AnyGroup = Group<null, never, null>;
+export type LogOnlyGroup = Group<null, never, null>;
 
 /** The timeout for each step of a leadership handover, in milliseconds. */
 const handOverMs = 2000;
@@ -19,7 +19,7 @@ export const withoutHistory: OpeningOptions<unknown> = { settings: { history: { 
  * leader instead demotes the offline voters, so that it does not have to wait for them after a restart.
  * @returns false if no other voter is connected, otherwise true, even if this member was not the leader
  */
-export async function handOver(group: AnyGroup): Promise<boolean> {
+export async function handOver(group: LogOnlyGroup): Promise<boolean> {
   const status = group.status();
   const successor = votersOf(status).find(({ isSelf, connected }) => !isSelf && connected);
   if (successor === undefined) {

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { Host } from '../../host/host.ts';
-import type { Invite } from '../../identity/invite.ts';
+import type { DecodedInvite } from '../../identity/invite.ts';
 import type { GroupId } from '../../ids.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { hostOf } from '../../ids.ts';
@@ -12,7 +12,7 @@ import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';
 import type { HostingDeps } from './hosting-context.ts';
-import type { AnyGroup } from './leadership.ts';
+import type { LogOnlyGroup } from './leadership.ts';
 import type { HostLinks } from '../../node/node-host.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
 import { Backups } from './backup/backups.ts';
@@ -161,12 +161,12 @@ export class ServerCore {
   }
 
   /** The groups that are loaded. */
-  get groups(): readonly AnyGroup[] {
+  get groups(): readonly LogOnlyGroup[] {
     return this.deps.groups.groups;
   }
 
   /** Registers a group for hosting. Resolves to null on success, or to the refusal. See `GroupRegistration.keep`. */
-  keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
+  keep(invite: DecodedInvite, owner: string | null): Promise<KeepRefusal | null> {
     return this.#registration.keep(invite, owner);
   }
 

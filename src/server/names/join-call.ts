@@ -24,7 +24,7 @@ import {
 import type { GroupReplica } from '../../host/group-replica.ts';
 import { deriveCredentials } from '../../identity/derived-keys.ts';
 import type { GroupId, InviteId, PersonId } from '../../ids.ts';
-import type { AnyGroup } from '../hosting/leadership.ts';
+import type { LogOnlyGroup } from '../hosting/leadership.ts';
 import { backendOwner } from '../hosting/group-index.ts';
 import type { ServerDeps } from '../hosting/server-deps.ts';
 import type { Account } from './account.ts';
@@ -39,7 +39,7 @@ const ordinaryRoom: PageResponse = { status: 204 };
 
 /** A backend's group, with everything applied that was committed before it was loaded. */
 interface CurrentGroup {
-  readonly group: AnyGroup;
+  readonly group: LogOnlyGroup;
   readonly replica: GroupReplica;
   /** Null without access control. */
   readonly table: PeopleTable | null;
@@ -126,7 +126,7 @@ async function load({ groups, host }: ServerDeps, id: GroupId): Promise<CurrentG
   return { group: hosted.group, replica, table: table?.isEnabled === true ? table : null };
 }
 
-const act = (group: AnyGroup, operation: Operation): Promise<unknown> =>
+const act = (group: LogOnlyGroup, operation: Operation): Promise<unknown> =>
   group.control.proposing.proposeSystem(encodeOperation(operation), limit);
 
 async function switchToAccounts({ clock, host }: ServerDeps, { group, replica, table }: CurrentGroup): Promise<void> {

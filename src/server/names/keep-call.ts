@@ -5,7 +5,7 @@
 import { RaftError } from '../../errors.ts';
 import { openFromPage, type ServerKey } from '../../features/server-client/server-public-key.ts';
 import { accessKindOf } from '../../identity/derived-keys.ts';
-import { decodeInvite, type Invite } from '../../identity/invite.ts';
+import { decodeInvite, type DecodedInvite } from '../../identity/invite.ts';
 import type { ServerCore } from '../hosting/server-core.ts';
 import { invalidRequest, type PageRequest, type PageResponse, refusal as refuse } from './page-requests.ts';
 
@@ -28,7 +28,7 @@ export async function keep(
   if (visitor.account?.role === 'reader' && !core.deps.index.hasBackendGroup) {
     return refuse(403, 'read-only', 'an account with the role reader may not register groups');
   }
-  let invite: Invite;
+  let invite: DecodedInvite;
   try {
     invite = decodeInvite(new TextDecoder().decode(await openFromPage(key, body)));
   } catch (error) {

@@ -8,7 +8,7 @@ import type { GroupId } from '../../ids.ts';
 import { entryPrefix, type IndexEntry } from '../hosting/group-index.ts';
 import { storedServerKey } from '../hosting/server-keys.ts';
 import { LevelDatabase } from '../../storage/key-value/leveldb.ts';
-import type { Operation } from '../../storage/key-value/leveldb-connection.ts';
+import type { LevelOperation } from '../../storage/key-value/leveldb-connection.ts';
 import { noteKey } from '../../storage/key-value/leveldb-records.ts';
 import { LevelSection } from './level-section.ts';
 import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
@@ -75,7 +75,7 @@ export class DirectoryStore implements NameStore {
       await database.close();
       if (how === 'keep') return;
       const section = open();
-      const deletions = (await section.keys().all()).map((key): Operation => ({ type: 'del', key }));
+      const deletions = (await section.keys().all()).map((key): LevelOperation => ({ type: 'del', key }));
       await section.batch(deletions, { sync: false });
     };
     return { database, lost, markActive, release };
@@ -86,10 +86,10 @@ export class DirectoryStore implements NameStore {
   }
 
   /** Writes a name's batch, and in the same batch updates the catalog. */
-  async #write(name: string, operations: readonly Operation[], isSynced: boolean): Promise<void> {
+  async #write(name: string, operations: readonly LevelOperation[], isSynced: boolean): Promise<void> {
     const { connection } = this.#root;
     const entryKey = prefixOf(name) + noteKey(entryPrefix);
-    const copies = new Map<string, Operation>();
+    const copies = new Map<string, LevelOperation>();
     for (const operation of operations) {
       if (!operation.key.startsWith(entryKey)) continue;
       const key = noteKey(`${catalogPrefix}${name} ${operation.key.slice(entryKey.length)}`);

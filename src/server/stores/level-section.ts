@@ -1,12 +1,12 @@
 /** A key-value store inside another one: the keys with a given prefix. `DirectoryStore` has one for each name. */
 import { RaftError } from '../../errors.ts';
-import type { Level, LevelConnection, LevelRange, Operation } from '../../storage/key-value/leveldb-connection.ts';
+import type { Level, LevelConnection, LevelRange, LevelOperation } from '../../storage/key-value/leveldb-connection.ts';
 
 /** Sorts after every key, because keys are printable ASCII. */
 const afterAllKeys = '\x7f';
 
 /** Writes a batch whose keys already have the prefix. */
-export type WriteBatch = (operations: readonly Operation[], isSynced: boolean) => Promise<void>;
+export type WriteBatch = (operations: readonly LevelOperation[], isSynced: boolean) => Promise<void>;
 
 export class LevelSection implements Level {
   readonly #outer: LevelConnection;
@@ -51,7 +51,7 @@ export class LevelSection implements Level {
     return this.batch([{ type: 'put', key, value }], options);
   }
 
-  async batch(operations: Operation[], { sync }: { readonly sync: boolean }): Promise<void> {
+  async batch(operations: LevelOperation[], { sync }: { readonly sync: boolean }): Promise<void> {
     this.#checkOpen();
     const prefixed = operations.map((operation) => ({ ...operation, key: this.#prefix + operation.key }));
     const written = this.#write(prefixed, sync);

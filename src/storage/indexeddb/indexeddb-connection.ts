@@ -45,7 +45,7 @@ export interface Schema extends DBSchema {
   commands: { key: [GroupId, number]; value: Uint8Array };
 }
 
-export type OpenDatabase = IDBPDatabase<Schema>;
+export type IdbDatabase = IDBPDatabase<Schema>;
 
 /**
  * The names of the errors that indicate a dead connection: it was closed, a transaction was aborted, or Safari lost its
@@ -118,7 +118,7 @@ export function indexedDbError(what: string, cause: unknown): RaftError {
  * `read` must issue all of its requests synchronously.
  */
 export function readAtOnce<Table extends StoreNames<Schema>, Result>(
-  database: OpenDatabase,
+  database: IdbDatabase,
   table: Table,
   read: (store: IDBPObjectStore<Schema, [Table], Table>) => Promise<Result>,
 ): Promise<Result> {
@@ -141,7 +141,7 @@ export function commitRead(transaction: Pick<IDBPTransaction<Schema>, 'done' | '
  * @returns the transaction's durability hint; undefined in older browsers, which ignore the hint
  */
 export function writeAtOnce(
-  database: OpenDatabase,
+  database: IdbDatabase,
   tables: readonly StoreNames<Schema>[],
   write: (transaction: IDBTransaction) => void,
   durability: 'strict' | 'relaxed' = 'strict',
@@ -183,12 +183,12 @@ export class IndexedDbConnection {
   readonly #name: string;
   readonly #options: Required<ConnectionOptions>;
   /** The current database connection; null after it has died, until the next action reopens it. */
-  #database: Promise<OpenDatabase> | null;
+  #database: Promise<IdbDatabase> | null;
   #isClosed = false;
   /** The actions that are currently retrying after a lost connection. */
   readonly #waiting: Set<unknown> = new Set();
 
-  private constructor(name: string, options: Required<ConnectionOptions>, database: OpenDatabase) {
+  private constructor(name: string, options: Required<ConnectionOptions>, database: IdbDatabase) {
     this.#name = name;
     this.#options = options;
     this.#database = Promise.resolve(database);
@@ -228,7 +228,7 @@ export class IndexedDbConnection {
    * @param what describes the action in error messages
    * @throws RaftError thrown by the action, or wrapping any other error
    */
-  async use<Result>(what: string, action: (database: OpenDatabase) => Promise<Result>): Promise<Result> {
+  async use<Result>(what: string, action: (database: IdbDatabase) => Promise<Result>): Promise<Result> {
     const isTransient = (error: unknown): boolean => !this.#isClosed && isLost(error);
     const wait = async (pauseMs: number): Promise<void> => {
       if (pauseMs === 0) return;
@@ -244,7 +244,7 @@ export class IndexedDbConnection {
     }
   }
 
-  async #use<Result>(action: (database: OpenDatabase) => Promise<Result>): Promise<Result> {
+  async #use<Result>(action: (database: IdbDatabase) => Promise<Result>): Promise<Result> {
     const opened = this.#open();
     try {
       return await action(await opened);
@@ -263,7 +263,7 @@ export class IndexedDbConnection {
   /**
    * Returns the current connection, reopening the database if necessary. Concurrent callers share one new connection.
    */
-  #open(): Promise<OpenDatabase> {
+  #open(): Promise<IdbDatabase> {
     if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');
     return (this.#database ??= openDatabase(this.#name, this.#options));
   }
@@ -280,7 +280,7 @@ export class IndexedDbConnection {
 function openDatabase(
   name: string,
   { blockedGraceMs, mayCreate, version }: Omit<Required<ConnectionOptions>, 'retryPausesMs'>,
-): Promise<OpenDatabase> {
+): Promise<IdbDatabase> {
   return new Promise((resolve, reject) => {
     let graceTimer: ReturnType<typeof setTimeout> | undefined;
     let hasTimedOut = false;
@@ -327,7 +327,7 @@ function openDatabase(
   });
 }
 
-const isOurs = ({ objectStoreNames }: Pick<OpenDatabase, 'objectStoreNames'>): boolean =>
+const isOurs = ({ objectStoreNames }: Pick<IdbDatabase, 'objectStoreNames'>): boolean =>
   objectStoreNames.contains('hardStates');
 
 const foreignDatabaseError = (name: string): RaftError =>

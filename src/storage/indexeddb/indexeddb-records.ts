@@ -16,7 +16,7 @@ import {
   commitRead,
   type DatabaseUser,
   isDuplicateKey,
-  type OpenDatabase,
+  type IdbDatabase,
   type Schema,
   readAtOnce,
   writeAtOnce,
@@ -59,7 +59,7 @@ export class IndexedDbRecords implements RecordTables {
     });
   }
 
-  async #lastNumber(database: OpenDatabase): Promise<number> {
+  async #lastNumber(database: IdbDatabase): Promise<number> {
     const all = rangeOf(this.#group, 0, Infinity);
     const last = await readAtOnce(database, 'hardStates', (store) => store.openKeyCursor(all, 'prev'));
     return last?.primaryKey[1] ?? 0;
@@ -69,7 +69,7 @@ export class IndexedDbRecords implements RecordTables {
    * Reads all records and adds the fencing record under `number`, in one transaction. Returns null if that number
    * exists.
    */
-  async #claimAs(number: number, claim: Uint8Array, database: OpenDatabase): Promise<StoredRecords | null> {
+  async #claimAs(number: number, claim: Uint8Array, database: IdbDatabase): Promise<StoredRecords | null> {
     const transaction = database.transaction(stateTables, 'readwrite', { durability: this.#requestedDurability });
     const stored = this.#readAll((table) => transaction.objectStore(table));
     const added = transaction.objectStore('hardStates').add(claim, [this.#group, number]);
@@ -135,7 +135,7 @@ export class IndexedDbRecords implements RecordTables {
    * @throws RaftError STORAGE_LOST if another owner has since claimed the store. That owner may have deleted the
    *   commit's journal record, but its fencing record remains under a higher number.
    */
-  async #wasCommitted(database: OpenDatabase, changes: readonly Change[]): Promise<boolean> {
+  async #wasCommitted(database: IdbDatabase, changes: readonly Change[]): Promise<boolean> {
     for (const change of changes) {
       if (change.table !== 'hardStates' || !('bytes' in change)) continue;
       const [number = 0] = change.key;

@@ -15,7 +15,7 @@ import { orderedTables, singleTables } from '../record-tables.ts';
 import {
   IndexedDbConnection,
   isDuplicateKey,
-  type OpenDatabase,
+  type IdbDatabase,
   readAtOnce,
   writeAtOnce,
 } from './indexeddb-connection.ts';
@@ -174,7 +174,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
 }
 
 /** Returns the durability level that the browser accepts for the requested one, by committing an empty transaction. */
-function durabilityOf(database: OpenDatabase, durability: 'strict' | 'relaxed'): Durability {
+function durabilityOf(database: IdbDatabase, durability: 'strict' | 'relaxed'): Durability {
   const transaction = unwrap(database).transaction(['host'], 'readwrite', { durability });
   transaction.commit();
   return acceptedDurability(transaction.durability);
@@ -197,7 +197,7 @@ const changesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([group], [g
  * Deletes a group's record and store. Leaves fencing records in the journal, so that the next write of any previous
  * owner fails. Returns false and changes nothing if an owner wrote concurrently; the caller then retries.
  */
-async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolean> {
+async function removeAll(database: IdbDatabase, group: GroupId): Promise<boolean> {
   const all = IDBKeyRange.bound([group], [group, []]);
   const taken = await readAtOnce(database, 'hardStates', (store) => store.getAllKeys(all));
   const next: [GroupId, number] = [group, (taken.at(-1)?.[1] ?? 0) + 1];

@@ -23,7 +23,7 @@ import {
   Ownership,
   singleKey,
 } from './leveldb-records.ts';
-import { type Level, LevelConnection, type Operation } from './leveldb-connection.ts';
+import { type Level, LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 import { moveIn } from './moved-marker.ts';
 import { corruptGroupError, RecordDatabase } from '../record-storage.ts';
 import { formatVersion, decodeRecord, encodeRecord, versionOf } from '../record-format.ts';
@@ -169,7 +169,7 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
           const range = orderedRange(table, group, 0, Number.POSITIVE_INFINITY);
           for (const key of await this.#connection.read((level) => level.keys(range).all())) keys.push(key);
         }
-        await this.#connection.write(keys.map((key): Operation => ({ type: 'del', key })));
+        await this.#connection.write(keys.map((key): LevelOperation => ({ type: 'del', key })));
         ownership.claim(null);
       }),
     );

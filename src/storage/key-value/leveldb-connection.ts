@@ -6,7 +6,7 @@
  */
 import { RaftError } from '../../errors.ts';
 
-export type Operation =
+export type LevelOperation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string };
 
@@ -25,7 +25,7 @@ export interface Level {
   getMany(keys: string[]): Promise<(Uint8Array | undefined)[]>;
   put(key: string, value: Uint8Array, options: { readonly sync: boolean }): Promise<void>;
   /** Applies the operations atomically. */
-  batch(operations: Operation[], options: { readonly sync: boolean }): Promise<void>;
+  batch(operations: LevelOperation[], options: { readonly sync: boolean }): Promise<void>;
   iterator(range?: LevelRange): { all(): Promise<[string, Uint8Array][]> };
   keys(range?: LevelRange): { all(): Promise<string[]> };
   approximateSize(start: string, end: string): Promise<number>;
@@ -40,7 +40,7 @@ export interface Level {
 }
 
 interface WaitingWrite {
-  readonly operations: readonly Operation[];
+  readonly operations: readonly LevelOperation[];
   readonly isSynced: boolean;
   readonly done: () => void;
   readonly failed: (cause: unknown) => void;
@@ -102,7 +102,7 @@ export class LevelConnection {
    * Applies the operations atomically. While the disk is full, the promise stays pending and the write is retried,
    * until `close` is called.
    */
-  write(operations: readonly Operation[], isSynced = true): Promise<void> {
+  write(operations: readonly LevelOperation[], isSynced = true): Promise<void> {
     return new Promise((done, failed) => {
       this.#waiting.push({ operations, isSynced, done, failed });
       if (!this.#isWriting) void this.#writeAll();

@@ -16,7 +16,7 @@ import {
 } from '../record-tables.ts';
 import type { Durability } from '../storage.ts';
 import { SerialQueue } from '../../queue.ts';
-import { isDiskFull, type LevelConnection, type Operation } from './leveldb-connection.ts';
+import { isDiskFull, type LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 
 /**
  * Tracks which object in this process owns a store. LevelDB's file lock excludes other processes, so no other fencing
@@ -133,14 +133,14 @@ export class LevelRecords implements RecordTables {
     return records.map(([key, value]) => [lastNumber(key), plain(value)] as const);
   }
 
-  #write(operations: readonly Operation[]): Promise<void> {
+  #write(operations: readonly LevelOperation[]): Promise<void> {
     return this.#connection.write(operations, this.#requestedDurability === 'strict');
   }
 
   commit(changes: readonly Change[]): Promise<void> {
     return this.#do('writing to the storage', async () => {
       this.#ownership.check(this);
-      const operations: Operation[] = [];
+      const operations: LevelOperation[] = [];
       for (const change of changes) {
         if ('from' in change) {
           const range = orderedRange(change.table, this.#group, change.from, change.to);

@@ -7,7 +7,7 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import { SerialQueue } from '../../queue.ts';
-import type { Level, LevelRange, Operation } from './leveldb-connection.ts';
+import type { Level, LevelRange, LevelOperation } from './leveldb-connection.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 
 const ownerKey = 'owner';
@@ -77,7 +77,7 @@ export class StoreLevel implements Level {
     return this.batch([{ type: 'put', key, value }]);
   }
 
-  batch(operations: readonly Operation[]): Promise<void> {
+  batch(operations: readonly LevelOperation[]): Promise<void> {
     // The last operation on a key wins, so the store may apply the changes in any order.
     const values = new Map(operations.map((one) => [one.key, one.type === 'put' ? one.value : null]));
     return this.#writes.run(async () => {

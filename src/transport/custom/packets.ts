@@ -10,7 +10,7 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 export type Topics = readonly (readonly [topic: string, wish: FoundingWish | null])[];
 
 /** A host that a router can reach. */
-export interface Route {
+export interface PacketRoute {
   /** The id of the host's instance. */
   readonly host: string;
   /** The routers on the way, from the one that announces the route to the one of the host. */
@@ -37,7 +37,7 @@ export interface Envelope {
 
 export type Packet =
   /** Replaces the sender's routes. */
-  | { readonly kind: 'routes'; readonly version: number; readonly routes: readonly Route[] }
+  | { readonly kind: 'routes'; readonly version: number; readonly routes: readonly PacketRoute[] }
   /** Shows that the sender is alive, and which version of its routes is current. */
   | { readonly kind: 'beacon'; readonly version: number }
   /** Requests the routes of the router `via`, or of all routers if that is empty. */
@@ -78,7 +78,7 @@ function fieldsOf(packet: Packet): readonly unknown[] {
 
 export const encodePacket = (packet: Packet): Uint8Array => encode([packet.kind, ...fieldsOf(packet)]);
 
-function readRoute(fields: FieldReader): Route {
+function readRoute(fields: FieldReader): PacketRoute {
   const host = fields.text(isName);
   const path = fields.list((list) => list.text(isName));
   const readTopic = (topic: FieldReader): Topics[number] => [

@@ -14,7 +14,7 @@ import {
   maxHosts,
   type Packet,
   type Payload,
-  type Route,
+  type PacketRoute,
   type Topics,
 } from './packets.ts';
 
@@ -51,7 +51,7 @@ const maxHops = 6;
 interface Neighbor {
   /** The version of `routes`; null until they have arrived. */
   version: number | null;
-  routes: readonly Route[];
+  routes: readonly PacketRoute[];
   heardAt: number;
 }
 
@@ -69,7 +69,7 @@ interface Port {
   damagedAt: number;
 }
 
-interface Hop extends Route {
+interface Hop extends PacketRoute {
   readonly port: Port;
   readonly via: string;
 }
@@ -247,7 +247,7 @@ export class Router {
     }
   }
 
-  #localRoutes(): Route[] {
+  #localRoutes(): PacketRoute[] {
     return [...this.#endpoints].map(([host, endpoint]) => ({ host, path: [], topics: endpoint.topics() }));
   }
 

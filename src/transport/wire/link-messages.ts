@@ -1,7 +1,7 @@
 /** The control messages of a link, as opposed to the group messages that it carries. */
 import type { AdmissionClaim } from '../../identity/admission.ts';
 import type { Generation } from '../../identity/group-generation.ts';
-import type { Hello, Proof } from '../../identity/handshake.ts';
+import type { Hello, HandshakeProof } from '../../identity/handshake.ts';
 import type { Point } from '../../identity/cloned-store.ts';
 import type { RefusalReason } from '../../identity/refusals.ts';
 import type { GroupId, HostId } from '../../ids.ts';
@@ -11,7 +11,7 @@ export type LinkMessage =
   /** The first handshake message of each end: its public key, a nonce and its minor version. */
   | ({ readonly kind: 'Hello' } & Hello)
   /** The second handshake message: a signature that proves possession of the key. */
-  | ({ readonly kind: 'Proof' } & Proof)
+  | ({ readonly kind: 'Proof' } & HandshakeProof)
   /** Denies the receiver admission to `group`, or refuses the whole link if `group` is null. */
   | {
       readonly kind: 'Refuse';

@@ -6,7 +6,7 @@ import { expect, onTestFinished } from 'vitest';
 import type { Clock } from '../../../src/clock.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
-import type { Invite } from '../../../src/identity/invite.ts';
+import type { DecodedInvite } from '../../../src/identity/invite.ts';
 import { type GroupId, memberId } from '../../../src/ids.ts';
 import { openHostWith } from '../../../src/node/node-host.ts';
 import { diskFiles } from '../../../src/server/node/disk-files.ts';
@@ -121,7 +121,7 @@ export const addGroup = (database: LevelDatabase, command = 'one'): Promise<Grou
     return group.id;
   });
 
-export async function inviteOf(database: LevelDatabase, group: GroupId): Promise<Invite> {
+export async function inviteOf(database: LevelDatabase, group: GroupId): Promise<DecodedInvite> {
   const { access } = (await database.group(group)) ?? expect.unreachable('the group is not stored');
   return { group, access, signaling: null };
 }

@@ -1,12 +1,12 @@
 /** Which groups a server agrees to host: `--max-groups`, `--max-group-mb`, and groups that it has lost. */
 import { expect, test, vi } from 'vitest';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
-import type { Invite } from '../../../src/identity/invite.ts';
+import type { DecodedInvite } from '../../../src/identity/invite.ts';
 import type { EntryChange } from '../../../src/server/hosting/group-index.ts';
 import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex } from './fixture.ts';
 
 const access = fullAccess();
-const inviteTo = (letter: string): Invite => ({ group: groupId(letter), access, signaling: null });
+const inviteTo = (letter: string): DecodedInvite => ({ group: groupId(letter), access, signaling: null });
 
 test('limits the groups of each token, also when they are registered concurrently', async () => {
   const core = await openCore(await openDatabase(), { maxGroups: 2 });

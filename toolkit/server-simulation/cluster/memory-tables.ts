@@ -4,12 +4,12 @@ import type { GroupId } from '../../../src/ids.ts';
 import { entryPrefix, type IndexEntry } from '../../../src/server/hosting/group-index.ts';
 import {
   type Beat,
-  type Change,
+  type FencedChange,
   type Claimed,
   type Fence,
   gapMs,
   leaseMs,
-  type Reading,
+  type FencedReading,
   type RecordQuery,
   unreachableLeaseMs,
 } from '../../../src/server/stores/leases/fenced-tables.ts';
@@ -109,7 +109,7 @@ export class MemoryTables {
     return rows.map(([name, { token, writes }]) => ({ name, token: token ?? '', writes }));
   }
 
-  write({ name, token }: Fence, number: number, { operations, isActive }: Change): boolean {
+  write({ name, token }: Fence, number: number, { operations, isActive }: FencedChange): boolean {
     const row = this.#names.get(name);
     if (row?.token !== token || (row.writes !== number && row.writes !== number - 1)) return false;
     row.writes = number;
@@ -121,7 +121,7 @@ export class MemoryTables {
     return true;
   }
 
-  read(name: string, query: RecordQuery | null): Reading {
+  read(name: string, query: RecordQuery | null): FencedReading {
     const row = this.#names.get(name);
     if (row === undefined) return { token: null, writes: -1, records: [] };
     const { select, maxValueBytes } = query ?? { select: { keys: [] }, maxValueBytes: 0 };

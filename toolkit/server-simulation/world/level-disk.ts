@@ -1,5 +1,5 @@
 /** The server's data directory: a store of sorted keys with latency, explicit syncs and faults. */
-import type { Level, LevelRange, Operation } from '../../../src/storage/key-value/leveldb-connection.ts';
+import type { Level, LevelRange, LevelOperation } from '../../../src/storage/key-value/leveldb-connection.ts';
 import type { Dice } from './dice.ts';
 import type { SimProcess } from './scheduler.ts';
 
@@ -17,7 +17,7 @@ export class LevelDisk {
   readonly #dice: Dice;
   readonly #records = new Map<string, Uint8Array>();
   /** For each batch since the last sync, the operations that undo it. */
-  #unsynced: Operation[][] = [];
+  #unsynced: LevelOperation[][] = [];
   isFull = false;
   /** When the first write was refused since the disk became full. */
   refusedSince: number | null = null;
@@ -51,8 +51,8 @@ export class LevelDisk {
   }
 
   /** Returns the operations that undo these. */
-  #apply(operations: readonly Operation[]): Operation[] {
-    const undo = operations.map((operation): Operation => {
+  #apply(operations: readonly LevelOperation[]): LevelOperation[] {
+    const undo = operations.map((operation): LevelOperation => {
       const { key } = operation;
       const value = this.#records.get(key);
       if (operation.type === 'put') this.#records.set(key, operation.value.slice());

@@ -17,7 +17,7 @@ import { type GroupRoom, readRooms, roomFields } from '../../../identity/group-r
 import { type GroupId, isGroupId } from '../../../ids.ts';
 import { BackupFile } from '../../../storage/read-backup.ts';
 import { decodeRecord, encodeRecord } from '../../../storage/record-format.ts';
-import { type Checkpoint, checkpointFields, readCheckpoint } from './checkpoint.ts';
+import { type RightsCheckpoint, checkpointFields, readCheckpoint } from './checkpoint.ts';
 import type { InviteKeys } from '../group-index.ts';
 import { partialSuffix, readBytes, type ServerFiles, writeDurably } from './server-files.ts';
 
@@ -31,7 +31,7 @@ export interface Manifest {
   /**
    * The group's latest checkpoint. It is updated whenever permissions change, so it is usually ahead of the backups.
    */
-  readonly checkpoint: Checkpoint | null;
+  readonly checkpoint: RightsCheckpoint | null;
   /** The file names of the group's exported stores, oldest first. */
   readonly stores: readonly string[];
   /** `IndexEntry.usedAt` when the newest store was written. */

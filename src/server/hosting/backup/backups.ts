@@ -19,7 +19,7 @@ import {
   nameOfStore,
   openStoreFile,
 } from './backup-folder.ts';
-import { type Checkpoint, latestOf } from './checkpoint.ts';
+import { type RightsCheckpoint, latestOf } from './checkpoint.ts';
 import { type GroupIndex, type IndexEntry, isIncomplete } from '../group-index.ts';
 import { writeDurably } from './server-files.ts';
 import { backUpKeys } from '../server-keys.ts';
@@ -71,7 +71,7 @@ export class Backups {
   /** Manifests have their own queue, so that a change of rights does not wait for a large export. */
   readonly #manifests = new SerialQueue();
   /** Checkpoints that are not in their manifests yet. A failed write is repeated by the next pass. */
-  readonly #unsaved = new Map<GroupId, Checkpoint>();
+  readonly #unsaved = new Map<GroupId, RightsCheckpoint>();
   /** Groups that are being deleted. A backup pass that still sees one must not clear `isDeleted` in its manifest. */
   readonly #retired = new Set<GroupId>();
   /** Serializes the writes of the key files. */
@@ -219,7 +219,7 @@ export class Backups {
    * Updates a group's manifest with its rooms and secrets, in the background. Given a checkpoint, also saves its
    * permissions, and makes the group's first backup if it has none.
    */
-  groupChanged(group: GroupId, checkpoint: Checkpoint | null = null): void {
+  groupChanged(group: GroupId, checkpoint: RightsCheckpoint | null = null): void {
     if (this.#isClosed) return;
     // Only a loaded group has a checkpoint, so this one is in use again.
     if (checkpoint !== null) {
@@ -309,7 +309,7 @@ const hasChanged = ({ usedAt }: IndexEntry, manifest: Manifest): boolean =>
   usedAt === null || usedAt !== manifest.usedAt;
 
 /** Returns the later checkpoint, but keeps `saved` if only the log index differs, to avoid a write on every load. */
-function mergeCheckpoints(saved: Checkpoint | null, next: Checkpoint | null): Checkpoint | null {
+function mergeCheckpoints(saved: RightsCheckpoint | null, next: RightsCheckpoint | null): RightsCheckpoint | null {
   const isSame =
     saved?.version === next?.version &&
     saved?.generation.length === next?.generation.length &&

@@ -40,7 +40,7 @@ export function writersOf({ connections: { links, access } }: AnyReplica): reado
     .map(({ admission }) => admission.member);
 }
 
-export class CatchUp {
+export class RecoveryCatchUp {
   /** The replicas that have yet to respond, in the order of the next requests, and how long each has been awaited. */
   readonly #awaited = new Map<NodeId, number>();
   /** The replicas that have no further entries. */

@@ -7,7 +7,7 @@ import type { Index } from '../../../core/types.ts';
 import type { FieldReader } from '../../../encoding/field-reader.ts';
 import { type Generation, generationFields, readGeneration } from '../../../identity/group-generation.ts';
 
-export interface Checkpoint {
+export interface RightsCheckpoint {
   readonly generation: Generation;
   /** The last log index that the other fields reflect. */
   readonly index: Index;
@@ -17,7 +17,7 @@ export interface Checkpoint {
   readonly people: Uint8Array | null;
 }
 
-type Position = Pick<Checkpoint, 'generation' | 'index'>;
+type Position = Pick<RightsCheckpoint, 'generation' | 'index'>;
 
 /** Returns whether `one` is ahead of `other`. A later generation wins even with a shorter log, as after a rollback. */
 export function isAhead(one: Position, other: Position): boolean {
@@ -26,11 +26,11 @@ export function isAhead(one: Position, other: Position): boolean {
 }
 
 /** Returns the most advanced checkpoint, preferring the first in a tie, or null if all are null. */
-export function latestOf(...checkpoints: readonly (Checkpoint | null)[]): Checkpoint | null {
+export function latestOf(...checkpoints: readonly (RightsCheckpoint | null)[]): RightsCheckpoint | null {
   return checkpoints.reduce((best, next) => (best === null || (next && isAhead(next, best)) ? next : best), null);
 }
 
-export function checkpointFields({ generation, index, version, people }: Checkpoint): unknown[] {
+export function checkpointFields({ generation, index, version, people }: RightsCheckpoint): unknown[] {
   return [generationFields(generation), index, version, people];
 }
 
@@ -38,7 +38,7 @@ export function checkpointFields({ generation, index, version, people }: Checkpo
  * Decodes a checkpoint that `checkpointFields` has encoded.
  * @throws RangeError for malformed fields
  */
-export function readCheckpoint(fields: FieldReader): Checkpoint {
+export function readCheckpoint(fields: FieldReader): RightsCheckpoint {
   return {
     generation: fields.record(readGeneration),
     index: fields.integer(),

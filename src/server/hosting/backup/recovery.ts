@@ -12,7 +12,7 @@ import { rightsRecoveryId } from '../../../identity/rights-recovery.ts';
 import { type Backup, forceNewGeneration, replaceMember } from '../../../features/recovery/new-generation.ts';
 import { newGroupId } from '../../../storage/new-member.ts';
 import { CarriedRights } from './carried-rights.ts';
-import { type Checkpoint, latestOf } from './checkpoint.ts';
+import { type RightsCheckpoint, latestOf } from './checkpoint.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import { payloadKindOf, withoutIdleTerms } from './rolled-back-log.ts';
 import type { ServerDeps } from '../server-deps.ts';
@@ -181,7 +181,7 @@ export async function startGeneration(
 function versionAfter(
   version: number | null,
   people: Uint8Array | null,
-  known: Checkpoint,
+  known: RightsCheckpoint,
 ): { readonly version: number; readonly isUpgrade: boolean } {
   const newest = Math.max(known.version ?? 1, version ?? 1);
   if (version === null) return { version: newest, isUpgrade: false };

@@ -20,10 +20,10 @@ import type { Backup } from '../../../features/recovery/new-generation.ts';
 import type { BackupFile } from '../../../storage/read-backup.ts';
 import { recordBytes } from '../../../storage/record-format.ts';
 import { verifiedStateIn } from '../../../storage/restore-backup.ts';
-import type { Checkpoint } from './checkpoint.ts';
+import type { RightsCheckpoint } from './checkpoint.ts';
 
 export interface Replayed {
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: RightsCheckpoint;
   /** Returns whether an entry of another log holds a command that did not take effect in the replayed log. */
   lacks(entry: Entry): boolean;
 }
@@ -101,7 +101,10 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
 }
 
 /** Replays a member's store and returns its checkpoint, or null if the store is empty. */
-export async function checkpointOfStore(database: LevelDatabase, record: GroupRecord): Promise<Checkpoint | null> {
+export async function checkpointOfStore(
+  database: LevelDatabase,
+  record: GroupRecord,
+): Promise<RightsCheckpoint | null> {
   const stored = await readStore(database, record);
   return stored && (await replay(database, record.group, stored)).checkpoint;
 }

@@ -10,7 +10,7 @@ import type { HostIdentity } from '../../../identity/host-keys.ts';
 import type { GroupId } from '../../../ids.ts';
 import { logUpTo } from '../../../storage/cross-tab-database.ts';
 import { CarriedRights } from './carried-rights.ts';
-import type { Checkpoint } from './checkpoint.ts';
+import type { RightsCheckpoint } from './checkpoint.ts';
 import { lastIndexOf, replay } from './store-replay.ts';
 
 const lastTermOf = ({ state }: Backup): number => (state.entries.at(-1) ?? state.start).term;
@@ -32,7 +32,7 @@ export async function withoutOverwrittenTail(
   identity: HostIdentity,
   group: GroupId,
   backup: Backup,
-  known: Checkpoint | null,
+  known: RightsCheckpoint | null,
 ): Promise<Backup> {
   const { commit } = backup.state.hardState;
   if (known?.generation.length !== backup.generation.length || known.people === null) return backup;

@@ -7,9 +7,9 @@ import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import { messageOf } from '../../hosting/server-settings.ts';
 import { SerialQueue } from '../../../queue.ts';
-import type { Level, LevelRange, Operation } from '../../../storage/key-value/leveldb-connection.ts';
+import type { Level, LevelRange, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { groupsRange } from '../../../storage/key-value/leveldb-records.ts';
-import type { Change, Claimed, Fence, FencedTables, FoundRecord, RecordQuery } from './fenced-tables.ts';
+import type { FencedChange, Claimed, Fence, FencedTables, FoundRecord, RecordQuery } from './fenced-tables.ts';
 import { RecordCache } from './record-cache.ts';
 import { Retries } from './retries.ts';
 
@@ -135,7 +135,7 @@ export class FencedLevel implements Level {
    * Repeats an unanswered write under the same number. Looking up whether it has arrived would not do: it can be
    * visible before a synchronous standby has it, and only a write waits for the standby.
    */
-  async #write(change: Change): Promise<void> {
+  async #write(change: FencedChange): Promise<void> {
     this.lost.throwIfAborted();
     const number = this.#writes + 1;
     const onUnanswered = ({ message }: Error): void => {
@@ -160,7 +160,7 @@ export class FencedLevel implements Level {
   }
 
   /** Applies the operations atomically and durably. Waits while the database is unavailable. */
-  async batch(operations: Operation[]): Promise<void> {
+  async batch(operations: LevelOperation[]): Promise<void> {
     this.#checkOpen();
     const last = new Map(operations.map((operation) => [operation.key, operation]));
     await this.#queue.run(() => this.#write({ operations: [...last.values()] }));

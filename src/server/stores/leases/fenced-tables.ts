@@ -3,7 +3,7 @@
  * implement it in memory. Each method is one atomic step, which holds no lock once it has run.
  */
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
-import type { LevelRange, Operation } from '../../../storage/key-value/leveldb-connection.ts';
+import type { LevelRange, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import type { CatalogEntry, RemoteOwner } from '../../names/name-store.ts';
 
 /** The interval between two heartbeats of a process. */
@@ -42,9 +42,9 @@ export interface Claimed {
   readonly isActive: boolean;
 }
 
-export interface Change {
+export interface FencedChange {
   /** At most one for each key. */
-  readonly operations: readonly Operation[];
+  readonly operations: readonly LevelOperation[];
   /** See `Claim.markActive`. Omitted to leave it unchanged. */
   readonly isActive?: boolean;
 }
@@ -63,7 +63,7 @@ export interface FoundRecord {
 }
 
 /** A name's fence and records, as they were on the primary at one moment. */
-export interface Reading {
+export interface FencedReading {
   readonly token: string | null;
   /** -1 if the name does not exist. */
   readonly writes: number;
@@ -96,9 +96,9 @@ export interface FencedTables {
    * Applies a change durably and sets the write count to `number`, if the token matches and the count is `number` or
    * one less. Returns whether it did.
    */
-  write(fence: Fence, number: number, change: Change): Promise<boolean>;
+  write(fence: Fence, number: number, change: FencedChange): Promise<boolean>;
   /** @param query null to read only the fence */
-  read(name: string, query: RecordQuery | null): Promise<Reading>;
+  read(name: string, query: RecordQuery | null): Promise<FencedReading>;
   /** Frees a name, or with `discard` deletes it, if the token matches. */
   release(fence: Fence, how: 'keep' | 'discard'): Promise<void>;
   /** Lists the active names that are free, or whose owner's lease has expired. */

@@ -19,7 +19,7 @@ export interface HeartbeatListener {
   afterBeat(): void;
 }
 
-export class Heartbeat {
+export class LeaseHeartbeat {
   readonly #init: HeartbeatInit;
   readonly #listener: HeartbeatListener;
   /** The other processes that are alive, each with the number of heartbeats that had started when that was known. */

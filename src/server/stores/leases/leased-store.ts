@@ -11,7 +11,7 @@ import type { CatalogEntry, Claim, ClaimOptions, Cluster, NameStore, RemoteOwner
 import { problemLog, type ServerLog } from '../../names/problem-log.ts';
 import { FencedLevel, type FenceListener, type Loss } from './fenced-level.ts';
 import { type Beat, cutOffMs, type FencedTables, leaseMs, Unanswered, unreachableLeaseMs } from './fenced-tables.ts';
-import { Heartbeat } from './heartbeat.ts';
+import { LeaseHeartbeat } from './heartbeat.ts';
 import { Retries } from './retries.ts';
 
 export interface LeasedStoreInit {
@@ -37,7 +37,7 @@ export class LeasedStore implements NameStore {
   readonly #init: LeasedStoreInit;
   readonly #process: string;
   readonly #logProblem: ProblemLog;
-  readonly #heartbeat: Heartbeat;
+  readonly #heartbeat: LeaseHeartbeat;
   readonly #retries: Retries;
   readonly #held = new Set<FencedLevel>();
   /** The tokens of the claims that are being made or released. */
@@ -61,7 +61,7 @@ export class LeasedStore implements NameStore {
     const { tables, clock, address } = init;
     const process = init.randomId();
     const logProblem = problemLog(init.log, '');
-    const heartbeat = new Heartbeat(
+    const heartbeat = new LeaseHeartbeat(
       { tables, clock, process, logProblem },
       {
         beforeBeat: () => this.#beforeBeat(),

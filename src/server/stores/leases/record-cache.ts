@@ -2,7 +2,7 @@
  * A copy of a name's keys and small values, which `FencedLevel` reads instead of the database. It cannot become stale
  * while the claim lasts, because the owner is the only writer.
  */
-import type { LevelRange, Operation } from '../../../storage/key-value/leveldb-connection.ts';
+import type { LevelRange, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import type { FoundRecord, RecordQuery } from './fenced-tables.ts';
 
@@ -62,7 +62,7 @@ export class RecordCache {
   }
 
   /** Applies a write that the database has acknowledged. */
-  apply(operations: readonly Operation[]): void {
+  apply(operations: readonly LevelOperation[]): void {
     for (const operation of operations) {
       const { key } = operation;
       if (!this.#covers(key, key)) continue;

@@ -55,7 +55,7 @@ const isTransient = (error: unknown): boolean =>
 /** Node reports a failure to connect to all addresses of a host without a message. */
 const unanswered = (cause: unknown): Unanswered => new Unanswered(messageOf(cause) || codeOf(cause), { cause });
 
-export class Connection {
+export class PostgresConnection {
   readonly createdAt: number;
   readonly #pool: PoolInternals;
   readonly #clock: Clock;

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../clock.ts';
 import { Queue } from '../../../queue.ts';
 import { Unanswered } from '../leases/fenced-tables.ts';
-import { Connection, type Row, Silence } from './connection.ts';
+import { PostgresConnection, type Row, Silence } from './connection.ts';
 import type { PostgresPool } from './postgres-option.ts';
 
 export interface ConnectionLimits {
@@ -28,9 +28,9 @@ export class Connections {
   readonly #pool: PostgresPool;
   readonly #clock: Clock;
   readonly #limits: ConnectionLimits;
-  readonly #busy = new Set<Connection>();
+  readonly #busy = new Set<PostgresConnection>();
   /** The most recently used is last. */
-  #idle: { readonly connection: Connection; readonly since: number }[] = [];
+  #idle: { readonly connection: PostgresConnection; readonly since: number }[] = [];
   /** The number of statements that are running, or that have been woken to run. */
   #running = 0;
   readonly #waiting = new Queue<() => void>();
@@ -68,7 +68,7 @@ export class Connections {
   async #run(text: string, values: readonly unknown[] | undefined, workMs: number): Promise<readonly Row[]> {
     if (this.#isClosed) throw new Unanswered('the store is closed');
     this.#idle = this.#idle.filter(({ connection }) => !connection.isBroken);
-    const connection = this.#idle.pop()?.connection ?? new Connection(this.#pool, this.#clock);
+    const connection = this.#idle.pop()?.connection ?? new PostgresConnection(this.#pool, this.#clock);
     const silentMs = this.#silentMs.get(text) ?? this.#limits.silentMs;
     const bytes = values?.reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0) ?? 0;
     this.#busy.add(connection);

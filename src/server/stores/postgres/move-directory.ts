@@ -14,7 +14,7 @@ import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import { serverKeyNote } from '../../hosting/server-keys.ts';
 import { optionalPackage } from '../../../optional-package.ts';
-import type { Level, Operation } from '../../../storage/key-value/leveldb-connection.ts';
+import type { Level, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { formatKey, inLevelDb, noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import { encodeMove, type Move, moveIn } from '../../../storage/key-value/moved-marker.ts';
 import { decodeRecord } from '../../../storage/record-format.ts';
@@ -85,7 +85,7 @@ class DirectoryMove {
   }
 
   /** Writes with the id of the move as the token, so that a later attempt fences this one off. */
-  async #write(name: string, operations: readonly Operation[], isActive?: true): Promise<void> {
+  async #write(name: string, operations: readonly LevelOperation[], isActive?: true): Promise<void> {
     const f = this.#prefix;
     const token = this.#move.id;
     const copied = this.#names.get(name) ?? { digest: new Digest(), writes: 0 };
@@ -110,7 +110,7 @@ class DirectoryMove {
       const page: [string, Uint8Array][] = await inLevelDb('reading the directory', () =>
         this.#level.iterator({ gte: gte ?? '', limit: pageSize }).all(),
       );
-      const byName = new Map<string, Operation[]>();
+      const byName = new Map<string, LevelOperation[]>();
       for (const [stored, value] of page) {
         const located = locateKey(stored);
         const activeName = activeNameOf(stored);

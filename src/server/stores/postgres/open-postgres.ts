@@ -6,7 +6,7 @@ import { type ProblemLog, messageOf } from '../../hosting/server-settings.ts';
 import { Unanswered } from '../leases/fenced-tables.ts';
 import { LeasedStore } from '../leases/leased-store.ts';
 import { problemLog, type ServerLog } from '../../names/problem-log.ts';
-import { codeOf, Connection, Silence } from './connection.ts';
+import { codeOf, PostgresConnection, Silence } from './connection.ts';
 import type { Connections } from './connections.ts';
 import type { PostgresOption } from './postgres-option.ts';
 import { PostgresTables } from './postgres-tables.ts';
@@ -29,7 +29,7 @@ const recheckMs = 60_000;
  */
 export function targetOf({ pool }: PostgresOption, clock: Clock): string {
   try {
-    return new Connection(pool, clock).target;
+    return new PostgresConnection(pool, clock).target;
   } catch (error) {
     // The error is not passed on as the cause, because it can contain the URL.
     const reason = codeOf(error) === 'ENOENT' ? messageOf(error) : 'percent-encode special characters in the password';

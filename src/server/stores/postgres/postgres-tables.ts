@@ -7,14 +7,14 @@ import { entryPrefix, type IndexEntry } from '../../hosting/group-index.ts';
 import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import {
   type Beat,
-  type Change,
+  type FencedChange,
   type Claimed,
   type Fence,
   type FencedTables,
   type FoundRecord,
   gapMs,
   leaseMs,
-  type Reading,
+  type FencedReading,
   type RecordQuery,
   Unanswered,
   unreachableLeaseMs,
@@ -145,7 +145,7 @@ export class PostgresTables implements FencedTables {
   }
 
   /** Also updates the catalog of groups, for the operations on index entries. */
-  async write({ name, token }: Fence, number: number, { operations, isActive }: Change): Promise<boolean> {
+  async write({ name, token }: Fence, number: number, { operations, isActive }: FencedChange): Promise<boolean> {
     const keys: string[] = [];
     const groups: string[] = [];
     const starts: number[] = [];
@@ -171,7 +171,7 @@ export class PostgresTables implements FencedTables {
     return row?.[0] === 'true';
   }
 
-  async read(name: string, query: RecordQuery | null): Promise<Reading> {
+  async read(name: string, query: RecordQuery | null): Promise<FencedReading> {
     const text = `SELECT * FROM ${this.#prefix}read($1, $2, $3, $4, $5, $6, $7)`;
     const [fence, ...rows] = await this.sql.query(text, [name, ...readArguments(query)]);
     return { token: fence?.[0] ?? null, writes: Number(fence?.[1] ?? -1), records: rows.map(recordIn) };
