@@ -10,6 +10,7 @@ import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
 import { loadSeedWorkaround, randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
+import { borrowDatabase, validateCustomDatabase } from '../storage/borrowed-database.ts';
 import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
 import type { Database } from '../storage/database.ts';
 import { mayStore, storageBlockedMessage } from '../storage/indexeddb/indexeddb-connection.ts';
@@ -23,12 +24,11 @@ import { isWorker, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
-import { lockDatabase } from './custom-database.ts';
 import { sharedDatabase } from './database-names.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
 import { testingHook } from './testing-hook.ts';
-import { WebLocks } from './web-locks.ts';
+import { requestLock, WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
 import { WorkerLocks } from './worker-locks.ts';
 import { pageFeatures } from '../features/page-features.ts';
@@ -318,4 +318,23 @@ function pageFacts(): PageFacts {
 
 function isOnPhone({ userAgentData, userAgent }: AnyNavigator): boolean {
   return userAgentData?.mobile ?? userAgent.includes('Mobi');
+}
+
+/** How long to wait for the lock of a custom database, which a page that was just reloaded may still be releasing. */
+const graceMs = 2000;
+
+const inUse =
+  'another tab is using this database, or another call in this tab with different options: close its groups first';
+
+/**
+ * Locks a custom database for one host, so that two tabs never run the same member. The lock is named after the
+ * database's host id, and so covers every implementation. Closing the result releases it, but leaves `database` open.
+ * @throws RaftError INVALID_ARGUMENT, STORAGE_IN_USE, NOT_SUPPORTED
+ */
+async function lockDatabase(database: Database): Promise<Database> {
+  const borrowed = borrowDatabase(validateCustomDatabase(database, 'database'));
+  const options = { signal: AbortSignal.timeout(graceMs) };
+  const lock = await requestLock(navigator.locks, `flotilla.host.${database.host}`, options, () => () => undefined);
+  if (lock === null) throw new RaftError('STORAGE_IN_USE', inUse);
+  return { ...borrowed, close: () => borrowed.close().finally(() => lock.release()) };
 }

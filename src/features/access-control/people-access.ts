@@ -4,13 +4,15 @@
  */
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
+import { otherUserError } from '../../host/named-room.ts';
 import { type Platform, randomOf } from '../../host/platform.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
 import type { AccessKind, Credentials } from '../../identity/derived-keys.ts';
 import { type Generation, recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
-import type { HostId } from '../../ids.ts';
+import type { HostId, PersonId } from '../../ids.ts';
 import type { MemberPolicy } from '../../member/member-policy.ts';
+import { Backoff } from '../../retry.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, Connector, Gate, Rendezvous } from '../../transport/transport.ts';
 import { accessPolicy, tableOf } from './access-policy.ts';
@@ -23,8 +25,6 @@ import type { GroupSecret } from '../../identity/stored-keys.ts';
 import { GroupSecrets } from './group-secrets.ts';
 import { inviteKeys, linkKeys } from './invite-key.ts';
 import { InviteLinks } from './invite-links.ts';
-import { requestLateAdmission } from './late-admission.ts';
-import { stopOnOtherUser } from './other-user.ts';
 import { stopOnKnownRemoval } from './known-removal.ts';
 import { KeyStore } from './key-store.ts';
 import type { InviteTerms } from '../../group/people.ts';
@@ -34,6 +34,7 @@ import { RecoveryPolicy } from './recovery-policy.ts';
 import { type Replicas, ReplicaView } from './replica-view.ts';
 import { RoomInvites } from './room-invites.ts';
 import { ServerInvite } from './server-invite.ts';
+import { isOtherUser } from './signed-commands.ts';
 import { StandbyInvite } from './standby-invite.ts';
 
 export interface PeopleAccessInit {
@@ -268,5 +269,56 @@ export class PeopleAccess {
     this.#replica.changes.close();
     this.#calendar.close();
     this.#secrets.close();
+  }
+}
+
+const readRetryMs = 1000;
+
+/**
+ * Stops a tab whose browser has moved to another account (P25). Until then, `SignedCommands` holds its commands. Runs
+ * until the group is closed.
+ * @param account the user for whom the group was opened; undefined without an account
+ */
+async function stopOnOtherUser(replica: ReplicaView, account: PersonId | undefined): Promise<void> {
+  const { changes, device } = replica;
+  const hasMoved = (): boolean => replica.table !== null && isOtherUser(replica.table, device, account);
+  while (await changes.until(() => !changes.isClosed && hasMoved() && replica.canRead)) {
+    // The member may be replaying an earlier user of this browser.
+    const isCurrent = await new Promise<boolean>((resolve) => {
+      replica.member.read(({ kind }) => resolve(kind === 'ready'));
+    }).catch(() => false);
+    if (!isCurrent) await changes.pause(readRetryMs);
+    else if (hasMoved()) replica.current.stop(otherUserError());
+  }
+}
+
+/** The delay before the first retry. It doubles, because members of earlier releases ignore the request. */
+const firstRetryMs = 4000;
+
+/**
+ * Requests admission for a browser that joined a group while access control was being enabled (P15). The `begin`
+ * operation lists the members that its proposer knew. A browser that was added later has a member and open links, but
+ * no entry in the table, so it cannot write. It reconnects, which presents its original link to the other members.
+ * Runs until the table lists this browser or the group is closed.
+ * @param reconnect reconnects to all peers, so that they repeat the admission check; does nothing in a closed group
+ */
+async function requestLateAdmission(replica: ReplicaView, reconnect: () => void): Promise<void> {
+  const { changes, device } = replica;
+  const isKnown = (): boolean => replica.roleOf(device) !== null || replica.table?.wasRemoved(device) === true;
+  const isUnlisted = (): boolean => replica.table?.isEnabled === true && !isKnown();
+  const backoff = new Backoff(firstRetryMs, Infinity);
+  for (;;) {
+    await changes.until(() => isKnown() || (isUnlisted() && replica.canRead));
+    if (changes.isClosed || isKnown()) return;
+    // The entry that admits this browser may be further on in the log.
+    const isCurrent = await new Promise<boolean>((resolve) => {
+      replica.member.read(({ kind }) => resolve(kind === 'ready'));
+    }).catch(() => false);
+    if (isCurrent && isUnlisted()) {
+      reconnect();
+      await changes.until(isKnown, backoff.next());
+    } else {
+      await changes.until(isKnown, readRetryMs);
+    }
   }
 }

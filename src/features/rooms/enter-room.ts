@@ -2,6 +2,9 @@
 import { notLoaded } from '../../errors.ts';
 import { openUnlessAborted } from '../../group/calls.ts';
 import type { Group } from '../../group/group.ts';
+import type { WaitingListener } from '../../group/status.ts';
+import { originOf, writeEvent } from '../../host/log-events.ts';
+import type { Logger } from '../../host/logger.ts';
 import type { NamedRoomOpener } from '../../host/named-room.ts';
 import type { Validators } from '../../arguments.ts';
 import {
@@ -17,7 +20,6 @@ import {
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { resolveRoom } from './resolve-room.ts';
 import { deriveRoomKey, normalizeRoomName, validateRoomText } from './room-key.ts';
-import { logSearch } from './room-log.ts';
 import { roomProgress } from './room.ts';
 
 export interface NamedRoomOptions<State, Command, Result, Value>
@@ -70,4 +72,19 @@ export async function enterRoom<State, Command, Result, Value>(
       return (await loadAccounts().catch(notLoaded))(host, { ...options, ...progress }, search);
     });
   return waitForState(await openUnlessAborted(signal, enter, 'unknown'), progress);
+}
+
+/**
+ * Returns a `waiting` callback that logs each new cause, without the room's name, and then calls `waiting`. During the
+ * search, no group is open that could log.
+ */
+function logSearch(logger: Logger, signaling: string | null, waiting?: WaitingListener): WaitingListener {
+  let logged = '';
+  return (why, cause) => {
+    const reason = cause.kind === 'server-refused' ? cause.reason : undefined;
+    const key = `${cause.kind} ${reason}`;
+    if (key !== logged) writeEvent(logger, 'room.waiting', { cause: cause.kind, reason, origin: originOf(signaling) });
+    logged = key;
+    waiting?.(why, cause);
+  };
 }

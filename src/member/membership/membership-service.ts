@@ -2,17 +2,19 @@
  * Serves requests for membership changes and leadership transfers: the leader proposes them, and a sync source relays
  * them for a replica without leader contact. `membership-requests.ts` sends this member's own requests.
  */
+import { exclusionOf, memberKind, type MembershipStep } from '../../core/configuration.ts';
+import type { MembershipRefusal } from '../../core/membership-proposals.ts';
 import type { Raft } from '../../core/raft.ts';
-import type { Index, NodeId } from '../../core/types.ts';
+import type { Configuration, Index, NodeId } from '../../core/types.ts';
 import type {
   ChangeRefused,
   ChangeRequest,
+  ConfigurationRequest,
   MembershipRequest,
   MembershipRequestRefusal,
 } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
 import type { MembershipPolicy } from '../member-policy.ts';
-import { membershipSteps, refusalsOfCore } from './membership-steps.ts';
 
 /** The maximum number of relayed requests whose refusals can be routed back. */
 const maxRelayed = 100;
@@ -94,3 +96,38 @@ export class MembershipService {
     return true;
   }
 }
+
+/**
+ * Returns the steps that fulfil `request` starting from `configuration`, or the reason why that is impossible. Requests
+ * are idempotent (M7): one that is already fulfilled becomes a change without effect, so that its sender still sees an
+ * outcome in the log.
+ */
+function membershipSteps(
+  request: ConfigurationRequest,
+  configuration: Configuration,
+): readonly MembershipStep[] | MembershipRequestRefusal {
+  if ('prefix' in request) return [request];
+  const { kind, id } = request;
+  const present = memberKind(configuration, id);
+  if (present === null) return kind === 'remove' && exclusionOf(configuration, id) !== null ? [] : 'not-a-member';
+  if (kind === 'remove') return [{ kind: 'remove', id }];
+  if (kind === 'demote') return present === 'voter' ? [{ kind: 'add-learner', id }] : [];
+  return present === 'reader' ? 'reader' : [{ kind: 'add-voter', id }];
+}
+
+/** Maps each of the core's reasons for rejecting a change to the reason that is sent to the requester. */
+const refusalsOfCore: Readonly<Record<MembershipRefusal, MembershipRequestRefusal>> = {
+  'not-leader': 'not-leader',
+  transferring: 'in-progress',
+  'no-commit-in-term': 'in-progress',
+  'pending-change': 'in-progress',
+  joint: 'in-progress',
+  'not-joint': 'in-progress',
+  'needs-joint': 'in-progress',
+  'version-mismatch': 'outdated',
+  'not-caught-up': 'not-caught-up',
+  'no-voter-left': 'last-voter',
+  'reader-is-reader': 'reader',
+  'too-many-banned': 'too-many-banned',
+  excluded: 'not-a-member',
+};

@@ -12,7 +12,6 @@ import type { ServerFiles } from '../hosting/backup/server-files.ts';
 import type { ServerSettings } from '../hosting/server-settings.ts';
 import { backupFolderOf } from './backup-layout.ts';
 import { OpenHook } from './open-hook.ts';
-import { fencedFiles } from './fenced-files.ts';
 import type { Claim } from './name-store.ts';
 import { pathOfName } from './names.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
@@ -231,4 +230,22 @@ export class NamedServer {
     this.core.deps.host.close();
     await this.#claim.release('keep');
   }
+}
+
+/**
+ * Returns a view of `files` that rejects every change, with the signal's reason, once `ended` is aborted. A previous
+ * owner of a name must not change its backup folder, which the next owner writes to as well.
+ */
+function fencedFiles(files: ServerFiles, ended: AbortSignal): ServerFiles {
+  const fenced = (change: () => Promise<void>): Promise<void> =>
+    ended.aborted ? Promise.reject(ended.reason as Error) : change();
+  return {
+    list: (folder) => files.list(folder),
+    open: (path) => files.open(path),
+    sync: (path) => files.sync(path),
+    makeFolder: (path) => fenced(() => files.makeFolder(path)),
+    write: (path, content) => fenced(() => files.write(path, content)),
+    rename: (from, to) => fenced(() => files.rename(from, to)),
+    remove: (path) => fenced(() => files.remove(path)),
+  };
 }

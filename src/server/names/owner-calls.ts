@@ -2,13 +2,14 @@
  * The calls that run at the owner of a name: for pages, for the application's backend and for operators. Arguments and
  * results are plain data, so that a process that does not own the name can forward a call.
  */
+import { invalid } from '../../arguments.ts';
 import type { GroupId } from '../../ids.ts';
 import type { InviteKeys } from '../hosting/group-index.ts';
 import type { FolderOutcome, RestoreResult } from '../hosting/backup/restore.ts';
+import type { ServerCore } from '../hosting/server-core.ts';
 import { locateBackupFolder } from './backup-layout.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import type { FeedChunkRequest, FeedRequest, FeedResponse, FeedWait } from '../hosting/feeds/feed-reads.ts';
-import { type FeedRemoval, removeFeed } from './remove-feed-call.ts';
 import { createGroup, findGroup, type GroupLookup, type NewGroup, storeInviteKeys } from './backend-calls.ts';
 import { enableAccounts, join } from './join-call.ts';
 import { keep } from './keep-call.ts';
@@ -97,3 +98,20 @@ export const runCall = <Kind extends CallKind>(
   kind: Kind,
   argument: CallArgument<Kind>,
 ): Promise<CallResult<Kind>> => handlers[kind](server, argument);
+
+interface FeedRemoval {
+  /** Null for the only group of the name that has such a feed. */
+  readonly group: GroupId | null;
+  readonly feed: string;
+}
+
+/**
+ * Unregisters a change feed, and returns whether it was registered.
+ * @throws RaftError INVALID_ARGUMENT if several groups match
+ */
+async function removeFeed({ deps, feeds }: ServerCore, { group, feed }: FeedRemoval): Promise<boolean> {
+  if (group !== null) return feeds.remove({ group, feed });
+  const [first, second] = (await deps.index.all()).filter(([, entry]) => entry.feeds?.some(([name]) => name === feed));
+  if (second !== undefined) throw invalid(`several groups of this name have the feed ${feed}: pass \`id\``);
+  return first !== undefined && feeds.remove({ group: first[0], feed });
+}

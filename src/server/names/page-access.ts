@@ -5,7 +5,6 @@ import { originCheck } from '../../../signaling-server/admission.ts';
 import { bearerToken } from '../../../signaling-server/operations/tokens.ts';
 import type { Clock } from '../../clock.ts';
 import { type Account, readAccount } from './account.ts';
-import { isSameOrigin, removeAmbientCredentials } from './ambient-credentials.ts';
 
 type AuthorizeResult = Account | boolean | null | undefined;
 
@@ -150,4 +149,26 @@ function describeThrown(error: unknown, secrets: readonly string[]): string {
     .reduce((rest, secret) => rest.replaceAll(secret, '...'), `${error.name}: ${error.message}`)
     .replace(/[\w-]{8,}/g, (word) => (secrets.some((secret) => secret.includes(word)) ? '...' : word));
   return JSON.stringify(text.slice(0, maxLoggedLength));
+}
+
+/** Returns whether a request comes from the server's own origin, or from a client that is not a browser. */
+function isSameOrigin({ url, headers }: Request): boolean {
+  const origin = headers.get('origin');
+  const own = new URL(url);
+  if (origin === null || origin === own.origin) return true;
+  // A server can have several host names. A page cannot forge `Host`, and the cookies belong to that host.
+  const host = headers.get('host');
+  return host !== null && (origin === `https://${host}` || origin === `${own.protocol}//${host}`);
+}
+
+/**
+ * Removes cookies and HTTP authentication, and returns whether there were any. A browser attaches them whichever site
+ * has made the request. WebSockets are exempt from CORS, so any site could otherwise connect as the user who visits it.
+ */
+function removeAmbientCredentials(headers: Headers): boolean {
+  const isAmbient = (name: string): boolean =>
+    headers.has(name) && (name === 'cookie' || !/^bearer /i.test(headers.get(name) ?? ''));
+  const found = ['cookie', 'authorization'].filter(isAmbient);
+  for (const name of found) headers.delete(name);
+  return found.length > 0;
 }

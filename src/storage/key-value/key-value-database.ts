@@ -1,12 +1,12 @@
 /** Builds a `Database` on an application's key-value store, with the record format of LevelDB. */
 import { callOptions, oneOf, text, validator, type Validator } from '../../arguments.ts';
+import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
 import type { Database } from '../database.ts';
 import type { StoreReport } from '../inspection.ts';
 import { BaseLevelDatabase } from './leveldb-base.ts';
 import { inLevelDb } from './leveldb-records.ts';
 import type { KeyValueStore } from './key-value-store.ts';
-import { lockName } from './name-lock.ts';
 import { StoreLevel } from './store-level.ts';
 
 /** Options of `openDatabase`. */
@@ -73,4 +73,42 @@ export async function openDatabase(options: DatabaseOptions): Promise<KeyValueDa
     unlock();
     throw error;
   }
+}
+
+/** How long to wait for the lock, which a page that was just reloaded may still be releasing. */
+const graceMs = 2000;
+
+const heldInProcess = new Set<string>();
+
+const inUse = (name: string): RaftError =>
+  new RaftError('STORAGE_IN_USE', `the database "${name}" is open here or in another tab: close it there first`);
+
+/**
+ * Locks a name, in the origin if there are Web Locks and otherwise in this process. Returns
+ * the function that releases it.
+ * @throws RaftError STORAGE_IN_USE, NOT_SUPPORTED
+ */
+async function lockName(name: string): Promise<() => void> {
+  const locks = (globalThis.navigator as Partial<Navigator> | undefined)?.locks;
+  if (locks === undefined) {
+    if (heldInProcess.has(name)) throw inUse(name);
+    heldInProcess.add(name);
+    return () => void heldInProcess.delete(name);
+  }
+  return new Promise((resolve, reject) => {
+    // In Node, `AbortSignal.timeout` would let the process exit during the wait.
+    const waiting = new AbortController();
+    const timer = setTimeout(() => waiting.abort(), graceMs);
+    const hold = (): Promise<void> => new Promise((release) => resolve(() => release()));
+    locks
+      .request(`flotilla.database.${name}`, { signal: waiting.signal }, () => {
+        clearTimeout(timer);
+        return hold();
+      })
+      .catch((cause: unknown) => {
+        clearTimeout(timer);
+        const failure = `the Web Locks request failed: ${String(cause)}`;
+        reject(waiting.signal.aborted ? inUse(name) : new RaftError('NOT_SUPPORTED', failure, { cause }));
+      });
+  });
 }
