@@ -2,7 +2,6 @@
  * `POST /g/NAME/join` at the owner of a name: admits a page's device to the backend's group, as the user that
  * `authorize` has returned. The server's log-only member proposes the operation, so this needs no application code.
  */
-import { pause } from '../../clock.ts';
 import { exclusionOf } from '../../core/configuration.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
@@ -32,7 +31,6 @@ import { invalidRequest, type PageRequest, type PageResponse, refusal } from './
 
 /** How long each step may take. The page repeats a request that has timed out. */
 const limit = { timeoutMs: 4000 } as const;
-const pollMs = 10;
 const switchRetryMs = 1000;
 
 const ordinaryRoom: PageResponse = { status: 204 };
@@ -109,7 +107,7 @@ async function admit(
 
 /**
  * Enables accounts in a backend's group. Does nothing if it has them, or has no access control.
- * @throws RaftError NOT_ALLOWED, TIMEOUT
+ * @throws RaftError NOT_ALLOWED, TIMEOUT, or the error that has stopped the group
  */
 export function enableAccounts(deps: ServerDeps, id: GroupId): Promise<void> {
   return deps.groups.whileLoaded(id, 'request', async () => switchToAccounts(deps, await load(deps, id)));
@@ -144,12 +142,30 @@ async function switchToAccounts({ clock, host }: ServerDeps, { group, replica, t
     if (invite?.endedBy === null) await act(group, { kind: 'revoke', invite: invite.id });
   }
   const deadline = clock.now() + limit.timeoutMs;
-  for (let retryAt = clock.now(); !isEnabled();) {
-    if (clock.now() > deadline) throw new RaftError('TIMEOUT', 'the server must lead the group to enable accounts');
-    if (clock.now() >= retryAt && replica.member.role === 'leader') {
-      retryAt = clock.now() + switchRetryMs;
+  const leftMs = (): number => deadline - clock.now();
+  const isLeader = (): boolean => replica.member.role === 'leader';
+  while (!isEnabled()) {
+    if (leftMs() <= 0) throw new RaftError('TIMEOUT', 'the server must lead the group to enable accounts');
+    if (isLeader()) {
       proposeAccounts(replica.member, clock.wallTime());
+      await until(group, isEnabled, Math.min(switchRetryMs, leftMs()));
+    } else {
+      await until(group, () => isEnabled() || isLeader(), leftMs());
     }
-    await pause(clock, pollMs);
   }
+}
+
+/** Resolves when a change of the group makes a condition hold, or after `timeoutMs`. Rejects if the group stops. */
+function until({ control }: LogOnlyGroup, holds: () => boolean, timeoutMs: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stopTimer = control.clock.after(Math.ceil(timeoutMs), () => {
+      stopWaiting();
+      resolve();
+    });
+    const stopWaiting = control.calls.when(holds, (error) => {
+      stopTimer();
+      if (error === null) resolve();
+      else reject(error);
+    });
+  });
 }
