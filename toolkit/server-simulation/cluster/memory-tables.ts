@@ -1,4 +1,4 @@
-/** The tables of a shared store in memory. Each method does what its statement in `src/server/postgres` does. */
+/** The tables of a shared store in memory. Each method does what its statement in `src/server/stores/postgres` does. */
 import type { ServerKey } from '../../../src/features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { entryPrefix, type IndexEntry } from '../../../src/server/hosting/group-index.ts';

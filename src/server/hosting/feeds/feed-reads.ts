@@ -1,5 +1,5 @@
 /**
- * Serves the committed log to the consumers of change feeds (`server/feed/`). Each request carries the consumer's whole
+ * Serves the committed log to the consumers of change feeds (`server/backend/feed/`). Each request carries the consumer's whole
  * progress, so any request can be repeated, also at the next owner of the name.
  */
 import type { Entry, Snapshot } from '../../../core/types.ts';
