@@ -54,8 +54,8 @@ export interface GroupFeature {
   /** Returns this feature's fields of `group.status()`. Call `group.control.changed()` when they change. */
   status?(): Pick<OwnerStatus, 'server' | 'awaitsServer' | 'beforeHibernation'>;
   /**
-   * Called when the application starts a call or a job, which may need a leader. If the feature has to fetch one, such as
-   * a hibernating server, it returns a promise that resolves when that has succeeded or failed.
+   * Called when the application starts a call or a job, which may need a leader. If the feature has to fetch one, such
+   * as a hibernating server, it returns a promise that resolves when that has succeeded or failed.
    */
   onDemandForLeader?(): Promise<void> | undefined;
   /** Called once, when the group has stopped. The links are still open. */

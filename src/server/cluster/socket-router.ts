@@ -49,7 +49,8 @@ export class SocketRouter {
   }
 
   /**
-   * Accepts a socket that another process has forwarded, or resolves to the reason why not. It is never forwarded again.
+   * Accepts a socket that another process has forwarded, or resolves to the reason why not. It is never forwarded
+   * again.
    * @param head the result of `PeerServer.verify`
    */
   async fromPeer(

@@ -144,7 +144,8 @@ export class HostedGroup {
   }
 
   /**
-   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `RecoveryCatchUp.poll`.
+   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See
+   * `RecoveryCatchUp.poll`.
    * @param expected replicas that were connected before the group was loaded again
    */
   catchUp(clients: number, expected: Iterable<NodeId> = []): boolean {

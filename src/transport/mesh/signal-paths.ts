@@ -20,10 +20,10 @@ export class SignalPaths {
   }
 
   /**
-   * Returns whether an offer that was sent `on` a path must have been lost, given a new hello on the path `hello`. A host
-   * sends one hello on a path each time that either side joins the topic. An earlier offer on the same path, or on a path
-   * that no longer exists, was therefore sent while one side was absent. An answered offer is lost only if a side has
-   * reconnected to the signaling server, because its candidates may belong to the old network.
+   * Returns whether an offer that was sent `on` a path must have been lost, given a new hello on the path `hello`. A
+   * host sends one hello on a path each time that either side joins the topic. An earlier offer on the same path, or on
+   * a path that no longer exists, was therefore sent while one side was absent. An answered offer is lost only if a
+   * side has reconnected to the signaling server, because its candidates may belong to the old network.
    */
   isOfferLost(on: SignalPath, isAnswered: boolean, hello: SignalPath): boolean {
     if (!isAnswered) return !this.all.includes(on) || isSameRoute(on, hello);

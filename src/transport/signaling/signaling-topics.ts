@@ -1,4 +1,6 @@
-/** The topics that a signaling client has joined. They outlive its connections, and are joined again on each new one. */
+/**
+ * The topics that a signaling client has joined. They outlive its connections, and are joined again on each new one.
+ */
 import type { ClientMessage, Founding, PeerName, ServerMessage } from '../../../signaling-server/protocol.ts';
 import type { Clock } from '../../clock.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';

@@ -1,6 +1,7 @@
 /**
  * Tests the multi-week simulation of `npm run simulate`, and that it detects host rules that are disabled one at a
- * time. Mutants of the cloned-store rules that need fewer users are in `test/features/recovery/copies-chaos.long.test.ts`.
+ * time. Mutants of the cloned-store rules that need fewer users are in
+ * `test/features/recovery/copies-chaos.long.test.ts`.
  */
 import { expect, test } from 'vitest';
 import { hostMutants } from '../../../toolkit/testing/year/mutants.ts';
