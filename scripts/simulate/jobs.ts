@@ -6,6 +6,7 @@ import type { Probe } from '../../toolkit/simulation/checkers/probes.ts';
 import type { FaultKind } from '../../toolkit/simulation/faults/fault-kinds.ts';
 import { mutantNamed, playedFor } from '../../toolkit/simulation/mutants/all.ts';
 import { drawDay } from '../../toolkit/simulation/day.ts';
+import type { PlanOptions } from '../../toolkit/simulation/plan-options.ts';
 import { drawPlan, type Plan } from '../../toolkit/simulation/plan.ts';
 import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
 import { type RegisterReport, runPlan } from '../../toolkit/simulation/run.ts';
@@ -79,9 +80,13 @@ export async function perform(job: Job): Promise<JobResult> {
   }
 }
 
-export function planOf({ seed, members, hours, slowLinks, mixedTiming }: Omit<RunJob, 'kind'>): Plan {
+/** @param needed the options under which a mutant shows, which take precedence */
+export function planOf(
+  { seed, members, hours, slowLinks, mixedTiming }: Omit<RunJob, 'kind'>,
+  needed: PlanOptions = {},
+): Plan {
   if (hours !== null) return drawDay(seed, { hours });
-  return drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming });
+  return drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming, ...needed });
 }
 
 export function resultOf(

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { progress } from '../shared/figures.ts';
 import type { TraceEvent } from '../../src/core/trace.ts';
 import { formatHistory } from '../../toolkit/linearizability/history.ts';
-import { mutantNamed } from '../../toolkit/simulation/mutants/all.ts';
+import { mutantNamed, playedFor } from '../../toolkit/simulation/mutants/all.ts';
 import type { Plan } from '../../toolkit/simulation/plan.ts';
 import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
 import { shrinkPlan } from '../../toolkit/simulation/report/shrink.ts';
@@ -29,7 +29,7 @@ export interface ReplayOptions {
 export function replay({ mutant: name, shrink, trace, history, asJson, ...run }: ReplayOptions): boolean {
   const { seed } = run;
   const mutant = name === null ? null : mutantNamed(name);
-  const plan = planOf(run);
+  const plan = planOf(run, mutant === null ? {} : playedFor(mutant));
   const options: RunOptions = { mutant, minSteps };
   const file = trace === null ? null : new TraceFile(trace);
   const start = performance.now();

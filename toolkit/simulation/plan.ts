@@ -19,6 +19,7 @@ import type { DiskOptions } from './cluster/sim-group.ts';
 import { allFaultKinds, type FaultKind, faultKinds, isOfPeople } from './faults/fault-kinds.ts';
 import { withMixedTiming } from './mixed-timing.ts';
 import type { PresenceChange } from './people.ts';
+import type { PlanOptions } from './plan-options.ts';
 
 export interface PlannedFault {
   readonly kind: FaultKind;
@@ -66,24 +67,6 @@ export interface Plan {
   readonly minimumDurability?: boolean;
   /** The `timing` option of each process, in rotation; null for the defaults. Only plans with mixed timing have it. */
   readonly timings?: readonly (TimingOptions | null)[];
-}
-
-export interface PlanOptions {
-  /** The initial number of members. Default: 2, 3, 5 or 7, chosen by the seed. */
-  readonly members?: number | undefined;
-  readonly faults?: readonly FaultKind[] | undefined;
-  readonly chaosMs?: number | undefined;
-  readonly clients?: number | undefined;
-  /** Whether the group has access control. Default: chosen by the seed. */
-  readonly people?: boolean | undefined;
-  /** Whether links have limited bandwidth, and some commands are large. Default: false. */
-  readonly slowLinks?: boolean | undefined;
-  /** Whether the group sets and changes `minDurableCopies`. Default: false. */
-  readonly minimumDurability?: boolean | undefined;
-  /** Whether the members have different heartbeat intervals and election timeouts. Default: false. */
-  readonly mixedTiming?: boolean | undefined;
-  /** Member options that replace the drawn ones. Those in `raft` are replaced individually. */
-  readonly options?: Partial<MemberOptions> | undefined;
 }
 
 const planStream = 0;

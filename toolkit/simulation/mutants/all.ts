@@ -4,7 +4,7 @@
  * messages, the storage, the session table, the voter policy, or an access control rule.
  */
 import { type RuleName, standardRules } from '../../../src/core/safety-rules.ts';
-import type { PlanOptions } from '../plan.ts';
+import type { PlanOptions } from '../plan-options.ts';
 import type { Mutant } from './mutant.ts';
 import { mutantsOfCores } from './core-mutants.ts';
 import { mutantsOfMessages } from './message-mutants.ts';

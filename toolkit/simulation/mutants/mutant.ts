@@ -6,7 +6,7 @@ import type { PeopleRules } from '../../../src/features/access-control/rules.ts'
 import type { DecideVoters } from '../../../src/member/membership/voter-policy.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { StorageMutant } from '../../world/sim-storage.ts';
-import type { PlanOptions } from '../plan.ts';
+import type { PlanOptions } from '../plan-options.ts';
 
 /** Transforms a message before a member receives it. Returns null to drop it. */
 export type MessageChange = (message: MemberMessage, raft: Raft | null) => MemberMessage | null;
