@@ -6,10 +6,11 @@ import type { Probe } from '../../toolkit/simulation/checkers/probes.ts';
 import type { FaultKind } from '../../toolkit/simulation/faults/fault-kinds.ts';
 import { mutantNamed, playedFor } from '../../toolkit/simulation/mutants/all.ts';
 import { drawDay } from '../../toolkit/simulation/day.ts';
+import type { Mutant } from '../../toolkit/simulation/mutants/mutant.ts';
 import type { PlanOptions } from '../../toolkit/simulation/plan-options.ts';
 import { drawPlan, type Plan } from '../../toolkit/simulation/plan.ts';
 import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
-import { type RegisterReport, runPlan } from '../../toolkit/simulation/run.ts';
+import { type RegisterReport, type RunOptions, runPlan } from '../../toolkit/simulation/run.ts';
 import { playYear, type YearReport } from '../../toolkit/testing/year/year.ts';
 
 export interface RunJob {
@@ -80,6 +81,10 @@ export async function perform(job: Job): Promise<JobResult> {
   }
 }
 
+/** A run is extended to `minSteps`, unless its mutant shows only in runs of a certain length. */
+export const runOptionsOf = (mutant: Mutant | null): RunOptions =>
+  mutant?.showsIn?.chaosMs === undefined ? { mutant, minSteps } : { mutant };
+
 /** @param needed the options under which a mutant shows, which take precedence */
 export function planOf(
   { seed, members, hours, slowLinks, mixedTiming }: Omit<RunJob, 'kind'>,
@@ -110,7 +115,7 @@ export function resultOf(
 function huntMutant({ name, from, maxSeeds }: MutantJob): MutantResult {
   const mutant = mutantNamed(name);
   for (let i = 0; i < maxSeeds; i++) {
-    const { violation } = runPlan(drawPlan(from + i, playedFor(mutant)), { mutant, minSteps });
+    const { violation } = runPlan(drawPlan(from + i, playedFor(mutant)), runOptionsOf(mutant));
     if (violation === null) continue;
     const { invariant, message } = violation;
     return { kind: 'mutant', name, from, seeds: i + 1, invariant, message };

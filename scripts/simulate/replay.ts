@@ -5,12 +5,11 @@ import type { TraceEvent } from '../../src/core/trace.ts';
 import { formatHistory } from '../../toolkit/linearizability/history.ts';
 import { mutantNamed, playedFor } from '../../toolkit/simulation/mutants/all.ts';
 import type { Plan } from '../../toolkit/simulation/plan.ts';
-import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
 import { shrinkPlan } from '../../toolkit/simulation/report/shrink.ts';
 import { Story } from '../../toolkit/simulation/report/story.ts';
 import { type RunOptions, runPlan } from '../../toolkit/simulation/run.ts';
 import { eventRecord, formatRecord } from '../../toolkit/trace/records.ts';
-import { planOf, resultOf } from './jobs.ts';
+import { planOf, resultOf, runOptionsOf } from './jobs.ts';
 
 export interface ReplayOptions {
   readonly seed: number;
@@ -30,7 +29,7 @@ export function replay({ mutant: name, shrink, trace, history, asJson, ...run }:
   const { seed } = run;
   const mutant = name === null ? null : mutantNamed(name);
   const plan = planOf(run, mutant === null ? {} : playedFor(mutant));
-  const options: RunOptions = { mutant, minSteps };
+  const options = runOptionsOf(mutant);
   const file = trace === null ? null : new TraceFile(trace);
   const start = performance.now();
   const report = runPlan(plan, file === null ? options : { ...options, listener: file.listener });
