@@ -16,7 +16,7 @@ export interface Clock {
   random(): number;
 }
 
-export const pause = (clock: Pick<Clock, 'after' | 'every'>, milliseconds: number): Promise<void> =>
+export const pause = (clock: Pick<Clock, 'after'>, milliseconds: number): Promise<void> =>
   new Promise((resolve) => void clock.after(milliseconds, resolve));
 
 export interface ScopedClock extends Clock {
