@@ -20,6 +20,9 @@ const inDemo = (path: string): string => at(`demo/${path}`);
 /** Pages beside the first one, each in a folder of its own. */
 const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'board', 'booking', 'chat'];
 
+/** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
+const experimental = { fsModuleCache: true };
+
 const config: ViteUserConfig = defineConfig({
   root: at('demo'),
   // The built pages work in any folder of any web server.
@@ -62,8 +65,6 @@ const config: ViteUserConfig = defineConfig({
     pool: 'forks',
     // More than there are cores, since tests of processes and servers wait half of their time.
     maxWorkers: Math.ceil(1.5 * availableParallelism()),
-    // Tests in virtual time allocate many short-lived objects, which a larger young generation collects less often.
-    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
     setupFiles: ['test/setup.ts'],
     globalSetup: ['test/compiled-command.ts'],
     // Files share a process, which has loaded and compiled the library once. Those of `calls` have one each: they
@@ -76,9 +77,10 @@ const config: ViteUserConfig = defineConfig({
           include: ['test/!(calls)/**/*.test.ts', 'test/*.test.ts'],
           exclude: ['**/*.long.test.ts'],
           isolate: false,
+          experimental,
         },
       },
-      { extends: true, test: { name: 'page', include: ['test/calls/*.test.ts'] } },
+      { extends: true, test: { name: 'page', include: ['test/calls/*.test.ts'], experimental } },
       // As with browser tests, `npm test` leaves these out, and CI does not.
       { extends: true, test: { name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
     ],
