@@ -80,7 +80,7 @@ const randomTests = [
   'test/core/quorum.test.ts',
   'test/encoding',
   'test/group/histories',
-  'test/host/rooms',
+  'test/features/rooms',
   'test/toolkit/linearizability',
   'test/transport/wire',
 ];
