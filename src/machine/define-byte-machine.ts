@@ -51,7 +51,10 @@ export interface ByteMachine<State> {
 export interface ByteMachineOptions<State> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
-  /** The machine version, at most 65,519. Default: 1. `apply` must honor earlier versions: see `context.version`. */
+  /**
+   * The machine version, at most 65,534 and not 65,520 to 65,529. Default: 1. `apply` must honor earlier versions: see
+   * `context.version`.
+   */
   readonly version?: number;
   /** Creates the machine in its initial state, for a group that runs `version`. */
   create(version: number): ByteMachine<State>;

@@ -41,7 +41,10 @@ export interface Applied<State, Result> {
 export interface MachineOptions<State, Command, Result> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
-  /** The machine version, at most 65,519. Increment it whenever the behavior changes. Default: 1. */
+  /**
+   * The machine version, at most 65,534 and not 65,520 to 65,529. Increment it whenever the behavior changes. Default:
+   * 1.
+   */
   readonly version?: number;
   /** The state before the first command. */
   readonly initial: State;
