@@ -8,8 +8,8 @@
  * calls only delay the next turn, so it cannot change the run.
  */
 import { setImmediate } from 'node:timers/promises';
-import { ed25519Point, p256Point } from '../toolkit/server-simulation/world/crypto.ts';
-import { Dice } from '../toolkit/server-simulation/world/dice.ts';
+import { ed25519Point, p256Point } from '../toolkit/world/instant-crypto.ts';
+import { Dice } from '../toolkit/world/dice.ts';
 
 type Method = (...given: readonly unknown[]) => Promise<unknown>;
 

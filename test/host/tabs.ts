@@ -20,7 +20,7 @@ import type { Durability } from '../../src/storage/storage.ts';
 import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
 import type { PeerLink } from '../../src/transport/transport.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
-import { Dice } from '../../toolkit/server-simulation/world/dice.ts';
+import { Dice } from '../../toolkit/world/dice.ts';
 import { drawKeyPair, isCryptoPending, nextTurn, seedCrypto } from '../seeded-crypto.ts';
 
 export const listCalled = (name: string): ReducerMachine<string[], string, number> =>

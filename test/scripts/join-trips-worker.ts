@@ -14,12 +14,12 @@ import { dayMs, noSizeLimit } from '../../toolkit/server-simulation/plan.ts';
 import { Report } from '../../toolkit/server-simulation/report.ts';
 import type { SimHandshake } from '../../toolkit/server-simulation/router.ts';
 import { SimServer } from '../../toolkit/server-simulation/server.ts';
-import { Dice } from '../../toolkit/server-simulation/world/dice.ts';
-import { useGlobals } from '../../toolkit/server-simulation/world/globals.ts';
-import { Network } from '../../toolkit/server-simulation/world/network.ts';
-import { Scheduler, type SimProcess } from '../../toolkit/server-simulation/world/scheduler.ts';
-import { SimSocket } from '../../toolkit/server-simulation/world/web-socket.ts';
-import { SimWebRtc } from '../../toolkit/server-simulation/world/webrtc.ts';
+import { Dice } from '../../toolkit/world/dice.ts';
+import { useGlobals } from '../../toolkit/world/globals.ts';
+import { Network } from '../../toolkit/world/pipes.ts';
+import { Scheduler, type SimProcess } from '../../toolkit/world/scheduler.ts';
+import { SimSocket } from '../../toolkit/world/web-socket.ts';
+import { SimWebRtc } from '../../toolkit/world/webrtc.ts';
 
 export interface Visit {
   /** Determines the hosts' ids, and thereby which of them sends the WebRTC offer. */

@@ -11,9 +11,9 @@ import { systemClock } from '../../src/system-clock.ts';
 import { Mesh } from '../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import type { SimServer } from './server.ts';
-import { Computer, SimProcess } from './world/scheduler.ts';
-import { SimChannels, SimLocks } from './world/tab-apis.ts';
-import type { SimWebRtc } from './world/webrtc.ts';
+import { Computer, SimProcess } from '../world/scheduler.ts';
+import { SimChannels, SimLocks } from '../world/tab-apis.ts';
+import type { SimWebRtc } from '../world/webrtc.ts';
 
 export class Browser {
   readonly name: string;

@@ -6,7 +6,7 @@ import { idsIn, machineOf, type State } from './application.ts';
 import type { MirrorTable } from './model/mirror-table.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
-import type { SimProcess } from './world/scheduler.ts';
+import type { SimProcess } from '../world/scheduler.ts';
 
 const retryMs = 500;
 /** The errors that last until a page or an operator acts. The feed of another group of the name continues meanwhile. */

@@ -4,8 +4,8 @@ import { Hibernation, type PageSockets } from '../../src/server/names/hibernatio
 import type { NameRegistry } from '../../src/server/names/name-registry.ts';
 import type { NamedServer } from '../../src/server/names/named-server.ts';
 import type { Report } from './report.ts';
-import type { SimProcess } from './world/scheduler.ts';
-import type { SimSocket } from './world/web-socket.ts';
+import type { SimProcess } from '../world/scheduler.ts';
+import type { SimSocket } from '../world/web-socket.ts';
 
 export interface HibernatingSocketsInit {
   readonly process: SimProcess;

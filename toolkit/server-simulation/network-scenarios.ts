@@ -7,7 +7,7 @@ import { limitEvents, type NetworkEvent } from '../../src/transport/network-even
 import type { Browser } from './browser.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Stage } from './stage.ts';
-import type { SimProcess } from './world/scheduler.ts';
+import type { SimProcess } from '../world/scheduler.ts';
 
 const counter = defineMachine({
   name: 'counter',

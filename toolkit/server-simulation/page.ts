@@ -14,8 +14,8 @@ import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
 import type { Site, Visitor } from './site.ts';
-import type { Dice } from './world/dice.ts';
-import type { Scheduler, SimProcess } from './world/scheduler.ts';
+import type { Dice } from '../world/dice.ts';
+import type { Scheduler, SimProcess } from '../world/scheduler.ts';
 
 export type SimGroup = Group<State, Command, number>;
 

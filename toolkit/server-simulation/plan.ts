@@ -1,5 +1,5 @@
 /** The configuration of a run, drawn from its seed. */
-import type { Dice } from './world/dice.ts';
+import type { Dice } from '../world/dice.ts';
 
 export const hourMs = 3_600_000;
 export const dayMs: number = 24 * hourMs;

@@ -15,8 +15,8 @@ import type { Authorize } from '../../src/server/names/page-access.ts';
 import type { PeerNetwork } from './cluster/peer-network.ts';
 import { HibernatingSockets } from './hibernating-sockets.ts';
 import type { Report } from './report.ts';
-import type { SimProcess, SimRequest } from './world/scheduler.ts';
-import type { SimSocket, TakeSocket } from './world/web-socket.ts';
+import type { SimProcess, SimRequest } from '../world/scheduler.ts';
+import type { SimSocket, TakeSocket } from '../world/web-socket.ts';
 
 export interface AccountHooks {
   readonly authorize: Authorize;

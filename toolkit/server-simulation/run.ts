@@ -12,8 +12,8 @@ import { Stage } from './stage.ts';
 import { shareLink } from './steps/access-steps.ts';
 import { openAs } from './steps/account-steps.ts';
 import { Workload } from './workload.ts';
-import { Dice } from './world/dice.ts';
-import { useGlobals } from './world/globals.ts';
+import { Dice } from '../world/dice.ts';
+import { useGlobals } from '../world/globals.ts';
 
 /** A run has some ten thousand. Far more mean that something loops. */
 const maxEvents = 2_000_000;

@@ -22,10 +22,10 @@ import type { PeerNetwork } from './cluster/peer-network.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
 import { type AccountHooks, type SimHandshake, SimRouter } from './router.ts';
-import type { LevelDisk } from './world/level-disk.ts';
-import type { MemoryFiles } from './world/memory-files.ts';
-import type { SimProcess } from './world/scheduler.ts';
-import type { TakeSocket } from './world/web-socket.ts';
+import type { LevelDisk } from '../world/level-disk.ts';
+import type { MemoryFiles } from '../world/memory-files.ts';
+import type { SimProcess } from '../world/scheduler.ts';
+import type { TakeSocket } from '../world/web-socket.ts';
 
 const url = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */

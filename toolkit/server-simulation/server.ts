@@ -11,11 +11,11 @@ import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
 import type { AccountHooks, SimHandshake } from './router.ts';
 import { type OnOpen, restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
-import { LevelDisk } from './world/level-disk.ts';
-import { MemoryFiles } from './world/memory-files.ts';
-import type { Network } from './world/network.ts';
-import { Computer, SimProcess, type SimRequest } from './world/scheduler.ts';
-import { SimSocket } from './world/web-socket.ts';
+import { LevelDisk } from '../world/level-disk.ts';
+import { MemoryFiles } from '../world/memory-files.ts';
+import type { Network } from '../world/pipes.ts';
+import { Computer, SimProcess, type SimRequest } from '../world/scheduler.ts';
+import { SimSocket } from '../world/web-socket.ts';
 
 const backupWithinMs = 900;
 

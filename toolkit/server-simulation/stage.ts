@@ -23,10 +23,10 @@ import {
 import { Report } from './report.ts';
 import { SimServer } from './server.ts';
 import { Site } from './site.ts';
-import { Dice } from './world/dice.ts';
-import { Network } from './world/network.ts';
-import { Scheduler } from './world/scheduler.ts';
-import { SimWebRtc } from './world/webrtc.ts';
+import { Dice } from '../world/dice.ts';
+import { Network } from '../world/pipes.ts';
+import { Scheduler } from '../world/scheduler.ts';
+import { SimWebRtc } from '../world/webrtc.ts';
 
 const names = ['Ann', 'Bo', 'Cy', 'Di', 'Ed', 'Flo', 'Gus', 'Hal', 'Ida', 'Jo', 'Kim', 'Lu'];
 

@@ -1,7 +1,7 @@
 /** A load balancer without stickiness. It sends each connection to any machine that has passed its health check. */
 import type { ServerProcess } from '../server-process.ts';
-import type { Network } from '../world/network.ts';
-import type { Computer } from '../world/scheduler.ts';
+import type { Network } from '../../world/pipes.ts';
+import type { Computer } from '../../world/scheduler.ts';
 
 /** A computer that runs one server process at a time. */
 export interface ServerMachine {

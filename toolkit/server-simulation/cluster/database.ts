@@ -1,8 +1,8 @@
 /** The database that several server processes share, behind an unreliable network. It never forgets a write. */
 import { type FencedTables, leaseMs, Unanswered } from '../../../src/server/stores/leases/fenced-tables.ts';
 import type { Report } from '../report.ts';
-import type { Network } from '../world/network.ts';
-import { type Computer, SimProcess } from '../world/scheduler.ts';
+import type { Network } from '../../world/pipes.ts';
+import { type Computer, SimProcess } from '../../world/scheduler.ts';
 import { MemoryTables } from './memory-tables.ts';
 
 /** The times after which `PostgresTables` gives up on a statement, and on a heartbeat. */

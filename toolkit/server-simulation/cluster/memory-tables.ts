@@ -15,7 +15,7 @@ import {
 } from '../../../src/server/stores/leases/fenced-tables.ts';
 import type { CatalogEntry, RemoteOwner } from '../../../src/server/names/name-store.ts';
 import { noteKey } from '../../../src/storage/key-value/leveldb-records.ts';
-import { keysIn } from '../world/level-disk.ts';
+import { keysIn } from '../../world/level-disk.ts';
 
 interface ProcessRow {
   readonly address: string | null;

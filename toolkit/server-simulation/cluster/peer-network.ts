@@ -1,9 +1,9 @@
 /** The requests and sockets from one server process to the others, in place of `HttpPeerTransport`. */
 import type { Attempt } from '../../../src/server/names/attempt.ts';
 import type { PeerRequest, PeerTransport } from '../../../src/server/cluster/peer-client.ts';
-import type { Network } from '../world/network.ts';
-import type { SimProcess } from '../world/scheduler.ts';
-import { SimSocket } from '../world/web-socket.ts';
+import type { Network } from '../../world/pipes.ts';
+import type { SimProcess } from '../../world/scheduler.ts';
+import { SimSocket } from '../../world/web-socket.ts';
 
 /** The routes of a process that receive the requests and sockets of the others. `SimRouter` implements them. */
 interface PeerRoutes {

@@ -2,7 +2,7 @@
 import { dayMs } from '../plan.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
-import type { LevelDisk } from '../world/level-disk.ts';
+import type { LevelDisk } from '../../world/level-disk.ts';
 import type { Step } from './step.ts';
 
 /** The supervisor starts the server again some time after it has exited. */

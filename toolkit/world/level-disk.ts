@@ -1,5 +1,5 @@
 /** The server's data directory: a store of sorted keys with latency, explicit syncs and faults. */
-import type { Level, LevelRange, LevelOperation } from '../../../src/storage/key-value/leveldb-connection.ts';
+import type { Level, LevelRange, LevelOperation } from '../../src/storage/key-value/leveldb-connection.ts';
 import type { Dice } from './dice.ts';
 import type { SimProcess } from './scheduler.ts';
 

@@ -1,6 +1,6 @@
 /** One end of a simulated WebSocket, with the parts of the browser's API and of the `ws` package that Flotilla uses. */
 import { EventEmitter } from 'node:events';
-import type { Network, Pipe } from './network.ts';
+import type { Network, Pipe } from './pipes.ts';
 import type { SimProcess } from './scheduler.ts';
 
 const [connecting, open, closed] = [0, 1, 3];

@@ -3,8 +3,8 @@
  * run before the next event. So `current` always names the process whose code is running, and `globals.ts` can give
  * each process its own timers, clock and network.
  */
-import type { Clock } from '../../../src/clock.ts';
-import { EventQueue } from '../../world/event-queue.ts';
+import type { Clock } from '../../src/clock.ts';
+import { EventQueue } from './event-queue.ts';
 
 /** The true date at which every run starts. */
 const epoch = Date.UTC(2025, 0, 6, 9);

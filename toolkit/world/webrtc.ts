@@ -5,9 +5,9 @@ import type {
   Connection,
   ConnectionFacts,
   ConnectionListener,
-} from '../../../src/transport/network/connection.ts';
-import type { ConnectionSignal } from '../../../src/transport/signaling/signals.ts';
-import type { Network, Pipe } from './network.ts';
+} from '../../src/transport/network/connection.ts';
+import type { ConnectionSignal } from '../../src/transport/signaling/signals.ts';
+import type { Network, Pipe } from './pipes.ts';
 import type { SimProcess } from './scheduler.ts';
 
 const candidate = '\na=candidate:simulated';

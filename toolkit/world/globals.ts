@@ -4,7 +4,7 @@
  */
 import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
-import { installCrypto } from './crypto.ts';
+import { installCrypto } from './instant-crypto.ts';
 import type { Dice } from './dice.ts';
 import type { Environment, Scheduler, SimProcess, SimRequest } from './scheduler.ts';
 

@@ -1,5 +1,5 @@
 /** Seeded choices for one part of a run. Each part has its own stream, so a change in one does not shift the others. */
-import { type Random, seededRandom } from '../../../src/core/random.ts';
+import { type Random, seededRandom } from '../../src/core/random.ts';
 
 export class Dice {
   readonly #random: Random;
