@@ -51,7 +51,9 @@ function simulate(usage: Usage, hasServer: boolean, random: () => number): { pau
   let leader = newUser();
   const users = [leader, ...Array.from({ length: usage.users - 1 }, newUser)];
   let voters = hasServer ? [leader] : users;
-  let [now, changedAt, pausedUntil] = [0, 0, 0];
+  let now = 0;
+  let changedAt = 0;
+  let pausedUntil = 0;
   const isConnected = (user: User): boolean => user.isOnline && user.connectedAt <= now;
 
   const toggle = (user: User): void => {

@@ -39,9 +39,11 @@ async function measure(run: Run, load: string, latencies: number[]): Promise<voi
   const pids = { server: server.pid, ...(databasePid !== null && { database: databasePid }) };
   await sleep(warmUpMs);
   latencies.length = 0;
-  const [begun, before] = [performance.now(), Object.values(pids).map(treeProcessorMs)];
+  const begun = performance.now();
+  const before = Object.values(pids).map(treeProcessorMs);
   await sleep(measureMs);
-  const [ms, n] = [performance.now() - begun, latencies.length];
+  const ms = performance.now() - begun;
+  const n = latencies.length;
   const figure = (name: string, value: number, unit: string): void =>
     report({ name: `capacity.${store}.${load}.${name}`, value, unit, n });
   for (const [i, [part, pid]] of Object.entries(pids).entries()) {

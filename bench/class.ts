@@ -82,12 +82,16 @@ interface Cost {
 }
 
 async function costOf(page: Page, browser: CDPSession, writer: Phone | undefined): Promise<Cost> {
-  const [before, bytes, start] = [await rendererOf(browser), await bytesOf(page), performance.now()];
+  const before = await rendererOf(browser);
+  const bytes = await bytesOf(page);
+  const start = performance.now();
   for (let at = start; at < start + measuredMs; at += 1000) {
     await writer?.propose({ op: 'add', key: 'boats', amount: 1 });
     await pause(at + 1000 - performance.now());
   }
-  const [after, now, seconds] = [await rendererOf(browser), await bytesOf(page), (performance.now() - start) / 1000];
+  const after = await rendererOf(browser);
+  const now = await bytesOf(page);
+  const seconds = (performance.now() - start) / 1000;
   const kilobytes = Number(execFileSync('ps', ['-o', 'rss=', '-p', String(after.id)], { encoding: 'utf8' }));
   return {
     load: (100 * (after.cpuTime - before.cpuTime)) / seconds,

@@ -76,11 +76,13 @@ export const commit: Measure = async (report, rounds = 10) => {
   const detour = { leader: 0, follower: quantile(times.roundTrip, 0.5) };
   for (const from of ['leader', 'follower'] as const) {
     for (const share of [0.5, 0.99]) {
-      const [value, n] = [quantile(times[from], share), times[from].length];
+      const value = quantile(times[from], share);
+      const n = times[from].length;
       const floor = quantile(times.bare, share) + detour[from];
       report({ name: `commit.${from}.p${share * 100}`, value, floor, unit: 'ms', n });
     }
-    const [value, floor] = [quantile(rates[from], 0.5), quantile(rates.bare, 0.5)];
+    const value = quantile(rates[from], 0.5);
+    const floor = quantile(rates.bare, 0.5);
     report({ name: `commit.${from}.throughput`, value, floor, unit: 'commands/s', n: rounds * burst });
   }
 };
@@ -106,9 +108,11 @@ export const authors: Measure = async (report, rounds = 10) => {
   });
   await signaling.close();
   for (const share of [0.5, 0.99]) {
-    const [value, floor] = [quantile(times.people, share), quantile(times.plain, share)];
+    const value = quantile(times.people, share);
+    const floor = quantile(times.plain, share);
     report({ name: `authors.leader.p${share * 100}`, value, floor, unit: 'ms', n: times.people.length });
   }
-  const [value, floor] = [quantile(rates.people, 0.5), quantile(rates.plain, 0.5)];
+  const value = quantile(rates.people, 0.5);
+  const floor = quantile(rates.plain, 0.5);
   report({ name: 'authors.leader.throughput', value, floor, unit: 'commands/s', n: rounds * signed });
 };

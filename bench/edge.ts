@@ -55,7 +55,8 @@ async function sentInMinute({ pages }: Room): Promise<number> {
 
 /** Wakes each room by a command. Returns the times until it is committed, and until all pages have it. */
 async function wake(rooms: readonly Room[]): Promise<{ commit: number[]; everywhere: number[] }> {
-  const [commit, everywhere]: [number[], number[]] = [[], []];
+  const commit: number[] = [];
+  const everywhere: number[] = [];
   await pause(evictedMs);
   for (const [i, { groups }] of rooms.entries()) {
     const start = performance.now();

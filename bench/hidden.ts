@@ -24,7 +24,8 @@ async function framesPerSecond(cluster: TabCluster<Registers, RegisterCommand, K
     return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
   };
   await pause(settledMs);
-  const [before, start] = [await sent(), performance.now()];
+  const before = await sent();
+  const start = performance.now();
   await pause(restMs);
   return ((await sent()) - before) / ((performance.now() - start) / 1000);
 }

@@ -21,7 +21,8 @@ export const outbox: Measure = (report, rounds = 1000) =>
     for (const durability of ['strict', 'relaxed'] as const) {
       const measure = async (name: string, page: Page): Promise<void> => {
         const { ours, floor } = await page.evaluate((count) => bench.measure(count), rounds);
-        const [value, least] = [quantile(ours, 0.5), quantile(floor, 0.5)];
+        const value = quantile(ours, 0.5);
+        const least = quantile(floor, 0.5);
         report({ name: `outbox.${name}.${durability}`, value, floor: least, unit: 'ms', n: rounds });
       };
       const first = await openTab(browser);

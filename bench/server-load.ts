@@ -39,7 +39,8 @@ function processorMs(pid: number): number {
 
 /** Writes in the given rooms, evenly spread over time, and returns the server's costs per command. */
 async function underLoad(server: LoadedServer, rooms: readonly Room[], warmUpMs: number, measureMs: number) {
-  let [commands, isOver] = [0, false];
+  let commands = 0;
+  let isOver = false;
   const writing = rooms.map(async (room, i) => {
     const startAt = performance.now() + (i * commandIntervalMs) / rooms.length;
     const writes: Promise<unknown>[] = [];
@@ -85,7 +86,8 @@ async function costsOf(name: string, start: typeof startYjs, count: number, meas
 
     progress(`${name}: idle`);
     await sleep(settleMs);
-    const [beforeIdle, idleAt] = [processorMs(server.pid), performance.now()];
+    const beforeIdle = processorMs(server.pid);
+    const idleAt = performance.now();
     await sleep(measureMs);
     const idlePercent = (100 * (processorMs(server.pid) - beforeIdle)) / (performance.now() - idleAt);
 

@@ -65,9 +65,11 @@ async function measureUse(
 ): Promise<void> {
   progress(name);
   await sleep(settleMs);
-  const [memory, load]: [number[], number[]] = [[], []];
+  const memory: number[] = [];
+  const load: number[] = [];
   for (let round = 0; round < rounds; round++) {
-    const [before, at] = [useOf(server), performance.now()];
+    const before = useOf(server);
+    const at = performance.now();
     await sleep(turnMs);
     const after = useOf(server);
     memory.push(after.megabytes);
@@ -88,7 +90,8 @@ async function measureGroups(count: number, report: Parameters<Measure>[0], roun
   try {
     if (count === 100) await measureUse(server, 'server.0', report, rounds);
     const visitors: Visitor[] = [];
-    let [served, isOver] = [0, false];
+    let served = 0;
+    let isOver = false;
     const arrival = forEachAtOnce(count, atOnce, async (i) => {
       if (isOver) return;
       progress(`visitors: ${i} of ${count}`);

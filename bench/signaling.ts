@@ -23,7 +23,8 @@ function couples(clients: readonly LoadClient[]): Couple[] {
   const found: Couple[] = [];
   for (let i = 0; i + topics < clients.length; i += 2 * topics) {
     for (let j = i; j < i + topics; j++) {
-      const [one, other] = [clients[j], clients[j + topics]];
+      const one = clients[j];
+      const other = clients[j + topics];
       if (one !== undefined && other !== undefined) found.push({ topic: topicOf(j), one, other });
     }
   }
@@ -67,22 +68,20 @@ export const signaling: Measure = async (report, rounds = 4) => {
     report({ name: 'signaling.memory', value: memory, unit: 'bytes/connection', n: connections });
 
     const clients = await openAll(server.url, topics * members, topicOf);
-    const [relaying, floor] = [
-      new Relaying(couples(clients), messagesPerSecond),
-      new Relaying(couples(floorClients), messagesPerSecond),
-    ];
+    const relaying = new Relaying(couples(clients), messagesPerSecond);
+    const floor = new Relaying(couples(floorClients), messagesPerSecond);
     await inTurns([relaying, floor]);
     for (const share of [0.5, 0.99]) {
-      const [value, least] = [quantile(relaying.latencies, share), quantile(floor.latencies, share)];
+      const value = quantile(relaying.latencies, share);
+      const least = quantile(floor.latencies, share);
       const n = relaying.latencies.length;
       report({ name: `signaling.relay.p${100 * share}`, value, floor: least, unit: 'ms', n });
     }
-    const [throughput, fastest] = [
-      new Throughput(couples(clients).slice(0, topics), underWay),
-      new Throughput(couples(floorClients).slice(0, topics), underWay),
-    ];
+    const throughput = new Throughput(couples(clients).slice(0, topics), underWay);
+    const fastest = new Throughput(couples(floorClients).slice(0, topics), underWay);
     await inTurns([throughput, fastest]);
-    const [value, n] = [throughput.rate, throughput.arrived];
+    const value = throughput.rate;
+    const n = throughput.arrived;
     report({ name: 'signaling.throughput', value, floor: fastest.rate, unit: 'messages/s', n });
     const faults = [relaying, floor, throughput, fastest].flatMap((measured) => measured.faults);
     if (faults.length > 0) throw new Error([...new Set(faults)].join('\n'));

@@ -20,8 +20,10 @@ export const snapshots: Measure = (report) => {
       ),
     );
     const machine = defineMachine({ name: 'cards', initial: { cards }, apply: (state) => ({ state, result: null }) });
-    const [from, to] = [new ReplicatedMachine(machine), new ReplicatedMachine(machine)];
-    const [taken, restored]: [number[], number[]] = [[], []];
+    const from = new ReplicatedMachine(machine);
+    const to = new ReplicatedMachine(machine);
+    const taken: number[] = [];
+    const restored: number[] = [];
     const step = <Value>(times: number[], act: () => Value): Value => {
       const start = performance.now();
       const value = act();
@@ -29,7 +31,8 @@ export const snapshots: Measure = (report) => {
       return value;
     };
     const parts = step(taken, () => splitIntoChunks(from.snapshot(), partBytes));
-    const [reader, restorer] = [new SectionReader(), to.restorer()];
+    const reader = new SectionReader();
+    const restorer = to.restorer();
     for (;;) {
       const next = step(taken, (): IteratorResult<Uint8Array, void> => parts.next());
       if (next.done === true) break;

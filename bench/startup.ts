@@ -41,8 +41,10 @@ export const startup: Measure = (report, rounds = 9) =>
         await page.close();
         return { url, invite, isSigned, commands };
       };
-      const [small, large] = [await store(10), await store(9000)];
-      const [floors, samples]: [number[], number[]] = [[], []];
+      const small = await store(10);
+      const large = await store(9000);
+      const floors: number[] = [];
+      const samples: number[] = [];
       for (let round = 0; round < rounds; round++) {
         floors.push(await openStored(browser, small));
         samples.push(await openStored(browser, large));

@@ -40,7 +40,8 @@ export const storage: Measure = async (report, rounds = 300) => {
         progress(`loading ${name}`);
         const call = [entries, together, loads] as const;
         const times = await page.evaluate((given) => bench.load(...given), call);
-        const [value, least] = [quantile(times.ours, 0.5), quantile(times.floor, 0.5)];
+        const value = quantile(times.ours, 0.5);
+        const least = quantile(times.floor, 0.5);
         report({ name: `storage.load.${name}${suffix}`, value, floor: least, unit: 'ms', n: loads });
       }
     });

@@ -108,7 +108,8 @@ export class ThreeMembers<State, Command> {
   async commit(commands: Commands<Command>, inFlight: number): Promise<void> {
     const [leader] = this.#members;
     if (leader === undefined) throw new Error('there is no member');
-    let [proposed, ended] = [0, 0];
+    let proposed = 0;
+    let ended = 0;
     const proposeNext = (): void => {
       const command = commands.at(proposed++);
       if (command !== undefined) leader.propose(command, settle);

@@ -45,7 +45,8 @@ export const throughput: Measure = async (report, rounds = 7) => {
     alone: (command: Command) => void,
   ): Promise<void> => {
     const commands = Array.from({ length: 20_000 }, (_, i) => make(i));
-    const [members, floors]: [number[], number[]] = [[], []];
+    const members: number[] = [];
+    const floors: number[] = [];
     const group = await ThreeMembers.found(machine);
     for (let round = 0; round <= rounds; round++) {
       const member = await processorTime(commands.length, () => group.commit(commands, inFlight));
@@ -81,7 +82,8 @@ export const signed: Measure = async (report, rounds = 5) => {
     group.close();
     return quantile(times.slice(1), 0.5);
   };
-  const [value, floor] = [await measured(withPeople), await measured(notes)];
+  const value = await measured(withPeople);
+  const floor = await measured(notes);
   report({ name: 'signed', value, floor, unit: 'µs', n: rounds });
 };
 
@@ -123,7 +125,8 @@ export const digests: Measure = async (report, rounds = 15) => {
   };
   const commands = Array.from({ length: 20_000 }, (_, i) => makeNote(i));
   const group = await ThreeMembers.found(machine);
-  const [times, floors]: [number[], number[]] = [[], []];
+  const times: number[] = [];
+  const floors: number[] = [];
   for (let round = 0; round <= rounds; round++) {
     spent = 0;
     const time = await processorTime(commands.length, () => group.commit(commands, inFlight));
@@ -140,7 +143,8 @@ export const digests: Measure = async (report, rounds = 15) => {
  */
 export const burst: Measure = async (report, rounds = 3) => {
   const commands = Array.from({ length: 100_000 }, makeBytes);
-  const [atOnce, steady]: [number[], number[]] = [[], []];
+  const atOnce: number[] = [];
+  const steady: number[] = [];
   for (let round = 0; round <= rounds; round++) {
     for (const [times, together] of [
       [steady, inFlight],

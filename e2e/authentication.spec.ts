@@ -14,7 +14,8 @@ declare const group: Awaited<ReturnType<Flotilla['createGroup']>>;
 
 /** Starts an application that serves the pages of `site`, and records the credentials that `authorize` gets. */
 async function startApplication(site: string, directory: string, given: ServerOptions = {}, isPublic = false) {
-  const [seen, log] = [new Set<string>(), [] as string[]];
+  const seen = new Set<string>();
+  const log = [] as string[];
   const server = await createServer({
     ...given,
     store: { directory },

@@ -56,7 +56,8 @@ for (const { name, configuration, run } of proxies) {
     profile,
   }) => {
     test.skip(spawnSync(name, ['version']).error !== undefined, `${name} is not installed: apt-get install ${name}`);
-    const [port, inner] = [await freePort(), await freePort()];
+    const port = await freePort();
+    const inner = await freePort();
     const adapted = (text: string): string =>
       text
         .replaceAll('127.0.0.1:8080', `127.0.0.1:${inner}`)

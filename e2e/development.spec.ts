@@ -73,7 +73,8 @@ test('an edited reducer runs in every tab and browser, and never in a production
   // Vite takes the build mode from this variable, which it has set when it built the pages of the tests.
   process.env.NODE_ENV = 'development';
   const vite = await (await createServer({ ...config, plugins: [react()] })).listen();
-  const [ann, ben] = [await browser.newContext(), await browser.newContext()];
+  const ann = await browser.newContext();
+  const ben = await browser.newContext();
   const problems: string[] = [];
   const open = async (context: typeof ann, url: string): Promise<Page> => {
     const page = await context.newPage();

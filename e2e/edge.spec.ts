@@ -51,7 +51,8 @@ test('the edge example serves pages of today and of both releases, and survives 
   harness,
 }) => {
   test.setTimeout(240_000);
-  const [folder, port] = [mkdtempSync(join(tmpdir(), 'flotilla-edge-')), await freePort()];
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-edge-'));
+  const port = await freePort();
   const addressOf = async (name: string): Promise<string> => (await fetch(`http://127.0.0.1:${port}/g/${name}`)).text();
   /** Opens a group in a page with a build. Each `host` is a separate browser to the library. */
   const enter = async (host: string, build: string, to: object): Promise<Page> => {

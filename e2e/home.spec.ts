@@ -35,7 +35,8 @@ test('two tabs share one state, fail over when the leader closes, and catch up w
 }) => {
   const page = await openTab(demo);
   const story = page.locator('#story');
-  const [blue, orange] = [tabOf(page, 'blue'), tabOf(page, 'orange')];
+  const blue = tabOf(page, 'blue');
+  const orange = tabOf(page, 'orange');
   for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: /boat$/ })).toHaveCount(3);
   await blue.getByRole('button', { name: 'Place 3, free' }).click();
   for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: 'Place 3, blue boat' })).toBeVisible();

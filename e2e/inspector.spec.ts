@@ -30,7 +30,8 @@ test('the inspector shows the state and each command as text, and keeps the keyb
 }) => {
   const page = await openTab(`${harness}inspector.html`);
   const inspector = page.locator('raft-inspector');
-  const [state, commands] = [page.getByLabel('State'), page.getByLabel('Commands').getByRole('listitem')];
+  const state = page.getByLabel('State');
+  const commands = page.getByLabel('Commands').getByRole('listitem');
   await expect(state).toContainText('Table(20000)');
   await page.evaluate(() => Promise.all([propose('<img src=x>'), propose('')]));
   await expect(commands).toHaveText([

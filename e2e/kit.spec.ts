@@ -48,7 +48,8 @@ test('`toBeLinearizable` accepts a linearizable history and rejects a read of a 
 
 /** How many messages a member has received from another one. */
 async function countReceived(group: Group, by: Member, from: Member): Promise<number> {
-  const [to, sender] = [(await by.status()).member.id, (await from.status()).member.id];
+  const to = (await by.status()).member.id;
+  const sender = (await from.status()).member.id;
   const lines = (await group.trace()).trim().split('\n');
   return lines.filter((line) => {
     const { node, name, msg } = JSON.parse(line) as { node: string; name: string; msg?: { from: string } };
@@ -65,7 +66,8 @@ test('`cut`, `slow` and `lossy` inject a one-way cut, latency and packet loss @l
   await test.step('a one-way cut lets the other direction through', async () => {
     const cut = await group.cut(leader, one);
     await group.until('the follower has lost its leader', ({ member }) => member.leader === null, [one]);
-    const [silent, heard] = [await countReceived(group, one, leader), await countReceived(group, leader, one)];
+    const silent = await countReceived(group, one, leader);
+    const heard = await countReceived(group, leader, one);
     await expect.poll(() => countReceived(group, leader, one)).toBeGreaterThan(heard);
     expect(await countReceived(group, one, leader)).toBe(silent);
     await cut.undo();
@@ -100,7 +102,8 @@ test('`throttle` limits the bandwidth, and the links survive a transfer that out
   const leader = await group.untilLeader();
   for (const member of group.members) if (member !== leader) await group.throttle(leader, member, 16_000);
   const sentBytes = async (): Promise<number> => (await leader.metrics()).traffic.sent.bulk.bytes;
-  const [before, begun] = [await sentBytes(), performance.now()];
+  const before = await sentBytes();
+  const begun = performance.now();
   await leader.propose({ ...append(1), key: 'k'.repeat(128_000) }, { timeoutMs: Infinity });
   // Only a lower bound, which a busy machine cannot violate.
   expect(performance.now() - begun).toBeGreaterThanOrEqual(7900);
@@ -126,7 +129,8 @@ test('the test cluster can freeze, hide and disconnect a page, shift its clock, 
 
   await test.step('a frozen page does not run', async () => {
     const frozen = await a.freeze();
-    const [before, running] = [await ticks(a), await ticks(b)];
+    const before = await ticks(a);
+    const running = await ticks(b);
     const late = a.propose(append(1));
     await expect.poll(() => ticks(b)).toBeGreaterThan(running + 50);
     expect(await b.propose(append(2))).toEqual([2]);

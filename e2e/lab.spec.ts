@@ -115,7 +115,8 @@ test('keyboard shortcuts freeze, crash and isolate members and step time, and a 
   };
   // The layout may still change after the panel has closed, so the search can start again.
   await expect(async () => {
-    const [[x1, y1], [x2, y2]] = [await middleOf(from), await middleOf(to)];
+    const [x1, y1] = await middleOf(from);
+    const [x2, y2] = await middleOf(to);
     for (let step = 0; step <= 50; step++) {
       // A click has whole coordinates, so a fractional position could hover over the message's edge and miss it.
       await page.mouse.move(Math.round(x1 + ((x2 - x1) * step) / 50), Math.round(y1 + ((y2 - y1) * step) / 50));
@@ -240,7 +241,8 @@ test('on a phone, the cluster diagram and the actions for the tapped member are 
   const page = await lab('?embed=1#task=lost-entry');
   await page.setViewportSize({ width: 390, height: 578 });
   await leader(page).click();
-  const [last, time] = [page.getByRole('button', { name: 'Remove' }), page.locator('.time-controls')];
+  const last = page.getByRole('button', { name: 'Remove' });
+  const time = page.locator('.time-controls');
   const topOf = async (part: Locator): Promise<number> => (await part.boundingBox())?.y ?? Number.NaN;
   await expect.poll(async () => (await topOf(time)) - (await topOf(last))).toBeGreaterThan(30);
   await expect(page.locator('.ring')).toBeInViewport({ ratio: 0.99 });

@@ -232,7 +232,8 @@ test('a group of three tabs rejects forged, replayed and intercepted handshakes,
   });
 
   await attack('one that has a wrong key', async () => {
-    const [own, other] = [await newSigner(), await newSigner()];
+    const own = await newSigner();
+    const other = await newSigner();
     // Its signals are signed with the right key, since others would be dropped before the handshake.
     const isHandshake = (message: Uint8Array): boolean => Buffer.from(message).includes('flotilla handshake');
     const sign = (message: Uint8Array): Promise<Uint8Array> => (isHandshake(message) ? other : own).sign(message);

@@ -39,7 +39,8 @@ test('a page can open groups with different storage options, and an in-memory gr
   browserContext,
   harness,
 }) => {
-  const [page, beside] = [await browserContext.newPage(), await browserContext.newPage()];
+  const page = await browserContext.newPage();
+  const beside = await browserContext.newPage();
   for (const each of [page, beside]) await each.goto(`${harness}library.html?{}`);
   const invite = await page.evaluate(async () => {
     const kept = await flotilla.createGroup(options);

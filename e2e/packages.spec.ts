@@ -98,11 +98,9 @@ test('the packed packages provide the entry points, both CLI commands, and a bun
   const server = await preview({ ...quiet, root: folder, build: { outDir: 'packed' } });
   try {
     const address = server.resolvedUrls?.local[0] ?? '';
-    const [first, second, third] = [
-      await browserContext.newPage(),
-      await browserContext.newPage(),
-      await browserContext.newPage(),
-    ];
+    const first = await browserContext.newPage();
+    const second = await browserContext.newPage();
+    const third = await browserContext.newPage();
     await first.goto(`${address}kept/`);
     await expect(first).toHaveURL(/#flotilla=/);
     await second.goto(first.url());

@@ -46,7 +46,8 @@ test('neither of two players can forge a move for the other, even as the leader 
 }) => {
   const group = await cluster({ members: 2, machine: game, ...at('game') });
   const [ann, ben] = group.members;
-  const [one, two] = [await personOf(ann), await personOf(ben)];
+  const one = await personOf(ann);
+  const two = await personOf(ben);
   await ann.propose(0);
   await ben.propose(1);
 

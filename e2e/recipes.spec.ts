@@ -230,7 +230,8 @@ test('the encrypted diary survives a reload, and refuses a wrong passphrase and 
       await tab.getByLabel('Passphrase').fill(passphrase);
       await button(tab, 'Unlock').click();
     };
-    const [page, other] = [await browserContext.newPage(), await browserContext.newPage()];
+    const page = await browserContext.newPage();
+    const other = await browserContext.newPage();
     await unlock(page, 'right');
     await page.getByLabel('Note').fill('a secret note');
     await button(page, 'Add').click();

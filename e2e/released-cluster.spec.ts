@@ -20,13 +20,15 @@ test('pages of release 9e36701 meet through different processes, also after a fa
   const pool = new pg.Pool({ connectionString: database.url() });
   const front = await listen(createHttpServer());
   const base = `ws://127.0.0.1:${(front.address() as AddressInfo).port}/sync`;
-  const [running, ports]: [FlotillaServer[], Server[]] = [[], [front]];
+  const running: FlotillaServer[] = [];
+  const ports: Server[] = [front];
   let turn = 0;
   front.on('upgrade', (...upgrade) => running[turn++ % running.length]?.handleUpgrade(...upgrade));
   try {
     for (const path of ['', '/g/board']) {
       while (running.length < 2) {
-        const [server, http] = [await createServer({ url: base, store: postgres(pool) }), createHttpServer()];
+        const server = await createServer({ url: base, store: postgres(pool) });
+        const http = createHttpServer();
         server.attach(await listen(http));
         running.push(server);
         ports.push(http);

@@ -18,7 +18,8 @@ test('an idle group sends fewer frames while all its pages are hidden, and resum
     (await Promise.all(group.members.map(framesSent))).reduce((sum, count) => sum + count, 0);
   /** Measures the group's frames per second, over at least 20 frames. */
   const rate = async (): Promise<number> => {
-    const [before, start] = [await sent(), performance.now()];
+    const before = await sent();
+    const start = performance.now();
     let frames = 0;
     await expect.poll(async () => (frames = (await sent()) - before), { intervals: [50] }).toBeGreaterThanOrEqual(20);
     return (1000 * frames) / (performance.now() - start);

@@ -124,7 +124,8 @@ test('two groups created independently under the same room name report ROOM_CONF
   const [here] = await gather(group.signaling.url);
   const there = await gather(elsewhere.url);
   const [far] = there;
-  const [one, another] = [await idOf(here), await idOf(far)];
+  const one = await idOf(here);
+  const another = await idOf(far);
   expect(one).not.toBe(another);
   here.entry = inRoom({ signaling: elsewhere.url });
   await here.reload();

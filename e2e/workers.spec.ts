@@ -77,7 +77,8 @@ test('workers share a group with each other, keep it across a restart, and can b
   harness,
 }) => {
   const page = await openPage(browserContext, harness, 'one');
-  const [first, second] = [await openWorker(page), await openWorker(page)];
+  const first = await openWorker(page);
+  const second = await openWorker(page);
   const invite = await open(first, {});
   const { id } = (await status(first)).member;
   await open(second, { invite });

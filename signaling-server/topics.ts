@@ -168,7 +168,8 @@ export function findPeerToEvict(
   topic: string,
   maxPeers: number,
 ): Peer | null {
-  let [idlest, most]: [Peer | null, number] = [null, 0];
+  let idlest: Peer | null = null;
+  let most = 0;
   let busy = 0;
   let ofAddress = 0;
   for (const peer of members.values()) {

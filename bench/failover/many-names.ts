@@ -26,7 +26,9 @@ export async function measureManyNames(run: FailoverRun, title: string, pagesPer
   await sleep(settleMs);
 
   const serversMs = (): number => survivors.reduce((sum, port) => sum + treeProcessorMs(fleet.at(port).pid), 0);
-  const [killedAt, serversBefore, pagesBefore] = [performance.now(), serversMs(), process.cpuUsage()];
+  const killedAt = performance.now();
+  const serversBefore = serversMs();
+  const pagesBefore = process.cpuUsage();
   await fleet.at(owner).end('SIGKILL');
   const resumed = rooms.flatMap(({ pages }) => pages.map((page) => timeCommand(page).then(() => performance.now())));
   const pauses = (await Promise.all(resumed)).map((at) => at - killedAt);

@@ -79,7 +79,8 @@ async function time(action: () => Promise<unknown>): Promise<number> {
 /** Writes entries with `inFlight` at a time; resolves when all are durable. */
 function pump(storage: Storage, entries: readonly Entry[], inFlight: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    let [issued, durable] = [0, 0];
+    let issued = 0;
+    let durable = 0;
     const issue = (): void => {
       const entry = entries[issued++];
       if (entry === undefined) return;

@@ -48,8 +48,11 @@ export const peers: Measure = (report, rounds = 9) => {
   requireGo();
   const outputFolder = mkdtempSync(join(tmpdir(), 'flotilla-peers-'));
   try {
-    const [hashicorp, etcd] = [goDriver('hashicorp', outputFolder), goDriver('etcd', outputFolder)];
-    const [wire, member, core] = [flotillaDriver('wire'), flotillaDriver('member'), flotillaDriver('core')];
+    const hashicorp = goDriver('hashicorp', outputFolder);
+    const etcd = goDriver('etcd', outputFolder);
+    const wire = flotillaDriver('wire');
+    const member = flotillaDriver('member');
+    const core = flotillaDriver('core');
     for (let round = 1; round <= rounds; round++) {
       progress(`peers: round ${round} of ${rounds}`);
       for (const { program, args, samples } of [wire, hashicorp, member, etcd, core]) {

@@ -47,7 +47,8 @@ async function networkSwitch({ rig, server, rounds, report }: Setup): Promise<vo
 }
 
 async function largeJoin({ rig, server, webrtc, report }: Setup): Promise<void> {
-  const [bytes, conditions] = [5_000_000, { roundTripMs, loss: 0.01, kbitPerSecond: 2000 }];
+  const bytes = 5_000_000;
+  const conditions = { roundTripMs, loss: 0.01, kbitPerSecond: 2000 };
   const floor = await measureTransfer(rig, { upBytes: 0, downBytes: bytes }, conditions);
   for (const [path, connection] of Object.entries({ server, webrtc })) {
     const { durationMs, downBytes } = await measureJoin(
@@ -62,7 +63,8 @@ async function largeJoin({ rig, server, webrtc, report }: Setup): Promise<void> 
 }
 
 async function slowCommand({ rig, server, report }: Setup): Promise<void> {
-  const [bytes, conditions] = [200_000, { roundTripMs, kbitPerSecond: 128 }];
+  const bytes = 200_000;
+  const conditions = { roundTripMs, kbitPerSecond: 128 };
   const floor = await measureTransfer(rig, { upBytes: bytes, downBytes: 0 }, conditions);
   const { durationMs, upBytes, downBytes } = await measureCommand(
     rig,

@@ -10,7 +10,8 @@ import { createHostedGroup, measureJoin, withTimeout } from '../../scripts/share
 import { stunServers } from '../../scripts/shared/wan/servers.ts';
 import type { YjsRoom } from './yjs-page.ts';
 
-const [shortMs, longMs] = [80, 400];
+const shortMs = 80;
+const longMs = 400;
 
 const yjsServers = {
   'y-websocket': 'node_modules/y-websocket/bin/server.cjs',
@@ -18,7 +19,8 @@ const yjsServers = {
 };
 
 async function slopeOf(rounds: number, join: (roundTripMs: number) => Promise<number>): Promise<number> {
-  let [short, long] = [Infinity, Infinity];
+  let short = Infinity;
+  let long = Infinity;
   for (let round = 0; round < rounds; round++) {
     // The long join is first, so the cold start of the browsers cannot make the slope smaller.
     long = Math.min(long, await join(longMs));

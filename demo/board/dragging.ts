@@ -53,7 +53,8 @@ export function useDragging(drop: (id: string, to: Place) => void): Dragging {
   const dragOf = (event: PointerEvent): Drag | null => {
     if (grip.current === null) return null;
     const { id } = grip.current;
-    const [x, y] = [event.pageX - grip.current.x, event.pageY - grip.current.y];
+    const x = event.pageX - grip.current.x;
+    const y = event.pageY - grip.current.y;
     return drag === null && Math.hypot(x, y) < clickPixels ? null : { id, x, y, to: placeAt(event, id) };
   };
   const onPointerMove = (event: PointerEvent): void => {

@@ -20,7 +20,8 @@ const find = (selector: string, within: ParentNode = document): HTMLElement => {
 const story = find('#story');
 const contest = find('#contest') as HTMLButtonElement;
 
-const [blue, orange] = [tabOf('blue'), tabOf('orange')];
+const blue = tabOf('blue');
+const orange = tabOf('orange');
 const otherOf = (tab: Tab): Tab => (tab === blue ? orange : blue);
 
 /** When the leader was closed, until the other tab has taken over. */

@@ -40,7 +40,10 @@ const find = (selector: string, within: ParentNode = document): HTMLElement => {
   return element;
 };
 
-const [plan, stage, black, slide] = [find('#plan'), find('#stage'), find('#black'), find('#slide')];
+const plan = find('#plan');
+const stage = find('#stage');
+const black = find('#black');
+const slide = find('#slide');
 
 const idIn = (hash: string): string => hash.replace(/&step=\d+$/, '');
 const stops = stopsOf(plan);
@@ -144,7 +147,8 @@ function tick(): void {
   localStorage.setItem(storedAs, JSON.stringify(begun));
   history.replaceState(null, '', begun.hash);
   const minutes = (Date.now() - begun.at) / 60_000;
-  const [behind, ahead] = [Math.ceil(minutes - stop.ends), Math.floor(stop.begins - minutes)];
+  const behind = Math.ceil(minutes - stop.ends);
+  const ahead = Math.floor(stop.begins - minutes);
   const pace = behind > 0 ? `${behind} min behind` : ahead > 0 ? `${ahead} min ahead` : 'on schedule';
   find('#part').textContent = stop.part;
   find('#pace').textContent = `${Math.floor(minutes)} of ${minutesInAll} min, ${pace}`;

@@ -150,7 +150,8 @@ export class Classroom {
   /** Asks both ends of a link to let nothing through for a while; without the other end, all links of a member. */
   cut(one: NodeId, other: NodeId | null, ms: number): void {
     const { ids } = this.view;
-    const [first, second = null] = [ids.get(one), other === null ? null : ids.get(other)];
+    const first = ids.get(one);
+    const second = other === null ? null : (ids.get(other) ?? null);
     if (first === undefined || (second === null && other !== null)) return;
     const number = (this.#wishes.at(-1)?.number ?? Date.now()) + 1;
     const between = [shortId(first), second && shortId(second)] as const;
@@ -333,7 +334,8 @@ function cutsAmong(
   const cut = (from: NodeId, to: NodeId): LinkRecord => ({ from, to, isCut: true, ms: null, loss: 0 });
   return all.flatMap(({ member, value: { isCutFrom } }) =>
     isCutFrom.flatMap((other) => {
-      const [one, two] = [nameOf(shortId(member)), nameOf(other)];
+      const one = nameOf(shortId(member));
+      const two = nameOf(other);
       return one === null || two === null ? [] : [cut(one, two), cut(two, one)];
     }),
   );

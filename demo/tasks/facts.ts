@@ -47,7 +47,8 @@ export function entriesAfter({ log }: MemberPicture, index: number): readonly En
 
 /** Whether a candidate with this log gets the vote of a member with the other one (section 5.4.1). */
 export function isUpToDate({ log: one }: MemberPicture, { log: other }: MemberPicture): boolean {
-  const [term = 0, asked = 0] = [termIn(one, lastOf(one)), termIn(other, lastOf(other))];
+  const term = termIn(one, lastOf(one)) ?? 0;
+  const asked = termIn(other, lastOf(other)) ?? 0;
   return term > asked || (term === asked && lastOf(one) >= lastOf(other));
 }
 

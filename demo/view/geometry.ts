@@ -87,7 +87,8 @@ export function boxAround(places: ReadonlyMap<NodeId, Place>): Box {
 }
 
 function stretchOf(values: readonly number[]): readonly [start: number, length: number] {
-  const [least, most] = [Math.min(...values), Math.max(...values)];
+  const least = Math.min(...values);
+  const most = Math.max(...values);
   const length = Math.max(leastSide, most - least);
   return [(least + most - length) / 2, length];
 }

@@ -38,7 +38,8 @@ export function troubleOf(member: NodeId, links: readonly LinkRecord[], at: numb
     ...unheard.flatMap((id) => (both.includes(id) ? [] : `cannot receive from ${letterOf(id)}`)),
     ...links.flatMap(({ from, to, ms, loss, isCut }) => {
       if (from !== member || isCut) return [];
-      const [slow, lossy] = [ms === null ? '' : `${ms} ms`, loss === 0 ? '' : `${loss} % lost`];
+      const slow = ms === null ? '' : `${ms} ms`;
+      const lossy = loss === 0 ? '' : `${loss} % lost`;
       return `${[slow, lossy].filter((text) => text !== '').join(', ')} to ${letterOf(to)}`;
     }),
   ];

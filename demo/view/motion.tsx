@@ -22,14 +22,16 @@ export function messagesAt(
 ): readonly MovingMessage[] {
   return flights.flatMap((flight) => {
     const { msg, sent, due } = flight;
-    const [from, to] = [places.get(msg.from), places.get(msg.to)];
+    const from = places.get(msg.from);
+    const to = places.get(msg.to);
     if (lookOf(msg) === null || from === undefined || to === undefined) return [];
     const share = Math.min(1, (time - sent) / Math.max(1, due - sent));
     const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
     // From the edge of one member to the edge of the other.
     const way = (nodeRadius + (length - 2 * nodeRadius) * share) / length;
     // To the right of its way, so that question and answer pass each other.
-    const [sideX, sideY] = [(-(to.y - from.y) / length) * 12, ((to.x - from.x) / length) * 12];
+    const sideX = (-(to.y - from.y) / length) * 12;
+    const sideY = ((to.x - from.x) / length) * 12;
     return { flight, x: from.x + (to.x - from.x) * way + sideX, y: from.y + (to.y - from.y) * way + sideY };
   });
 }

@@ -22,7 +22,8 @@ export const typeSize = (): number => Number.parseFloat(getComputedStyle(documen
 export function cleared(canvas: HTMLCanvasElement): CanvasRenderingContext2D | null {
   const { clientWidth, clientHeight } = canvas;
   const context = canvas.getContext('2d');
-  const [width, height] = [Math.round(clientWidth * devicePixelRatio), Math.round(clientHeight * devicePixelRatio)];
+  const width = Math.round(clientWidth * devicePixelRatio);
+  const height = Math.round(clientHeight * devicePixelRatio);
   if (canvas.width !== width || canvas.height !== height) Object.assign(canvas, { width, height });
   context?.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
   context?.clearRect(0, 0, clientWidth, clientHeight);

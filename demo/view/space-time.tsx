@@ -165,7 +165,8 @@ function drawFlight(
 ): void {
   const end = Math.min(until, lost ?? due);
   const share = (end - sent) / Math.max(1, due - sent);
-  const [y1, y2] = [y(msg.from), y(msg.to)];
+  const y1 = y(msg.from);
+  const y2 = y(msg.to);
   const endY = y1 + (y2 - y1) * share;
   line(context, x(sent), y1, x(end), endY);
   if (lost === null || lost > until) return;

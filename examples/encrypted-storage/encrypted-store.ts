@@ -7,7 +7,8 @@ export class WrongPassphraseError extends Error {
 /** The record with the salt and a value that verifies the passphrase. All other records start with `prefix`. */
 const header = 'header';
 const prefix = 'data/';
-const [saltBytes, ivBytes] = [16, 12];
+const saltBytes = 16;
+const ivBytes = 12;
 const iterations = 600_000;
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
@@ -66,7 +67,8 @@ export function encryptedStore(inner: KeyValueStore, passphrase: string): KeyVal
   });
   return {
     async get(name) {
-      const [key, record] = [await secret(), await inner.get(prefix + name)];
+      const key = await secret();
+      const record = await inner.get(prefix + name);
       if (record === undefined) return undefined;
       return decrypt(key, prefix + name, record).catch(() => {
         throw new Error(`the record ${name} was modified or damaged`);

@@ -8,7 +8,8 @@ const diary = defineMachine({
   apply: (notes, note: string) => ({ state: [...notes, note], result: null }),
 });
 
-const [unlock, write] = [document.forms[0]!, document.forms[1]!];
+const unlock = document.forms[0]!;
+const write = document.forms[1]!;
 const raw = await openIndexedDbStore('diary');
 
 async function open(passphrase: string): Promise<void> {

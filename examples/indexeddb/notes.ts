@@ -62,11 +62,14 @@ class StoredNotes extends MemoryNotes implements PersistentMachine<Notes> {
 
   /** Captures the changes synchronously, because further commands are applied while they are being written. */
   async commit(checkpoint: Checkpoint): Promise<void> {
-    const [previous, from, added] = [this.#checkpoint, this.saved, this.state.slice(this.saved)];
+    const previous = this.#checkpoint;
+    const from = this.saved;
+    const added = this.state.slice(this.saved);
     this.#checkpoint = checkpoint;
     this.saved = this.state.length;
     const transaction = this.#db.transaction(['notes', 'meta'], 'readwrite');
-    const [notes, meta] = [transaction.objectStore('notes'), transaction.objectStore('meta')];
+    const notes = transaction.objectStore('notes');
+    const meta = transaction.objectStore('meta');
     // The changes only fit the previous commit. It is missing if it failed, or if another tab has taken over.
     const stored = await meta.get('checkpoint');
     if (indexedDB.cmp(stored?.data ?? 0, previous?.data ?? 0) !== 0)

@@ -24,11 +24,9 @@ async function send(change: Change | undefined, back: Change[]) {
 }
 
 const inputs = days.map((day) => {
-  const [label, name, input] = [
-    document.createElement('label'),
-    document.createElement('span'),
-    document.createElement('input'),
-  ];
+  const label = document.createElement('label');
+  const name = document.createElement('span');
+  const input = document.createElement('input');
   name.textContent = day;
   input.onchange = () => {
     redo.length = 0;

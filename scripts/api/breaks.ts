@@ -266,7 +266,8 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
   }
   // Do this after all functions, because they determine whether users write or read a type.
   for (const [entry, symbol, other] of types) {
-    const [old, today] = [checker.getDeclaredTypeOfSymbol(symbol), checker.getDeclaredTypeOfSymbol(other)];
+    const old = checker.getDeclaredTypeOfSymbol(symbol);
+    const today = checker.getDeclaredTypeOfSymbol(other);
     for (const use of uses.get(symbol) ?? (['returned'] as const)) add(entry, compare(old, today, use, symbol.name));
   }
   return [...gone, ...[...breaks].map(([problem, entry]) => `${entry}: ${problem}`)];

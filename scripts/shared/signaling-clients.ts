@@ -166,7 +166,8 @@ export async function openPairs(
 ): Promise<HonestPairs> {
   const pairs = new HonestPairs(bytes);
   for (let i = 0; i < count; i++) {
-    const [from, to] = [await LoadClient.open(url, options), await LoadClient.open(url, options)];
+    const from = await LoadClient.open(url, options);
+    const to = await LoadClient.open(url, options);
     const topic = `honest ${i}`;
     await from.join(topic);
     await to.join(topic);

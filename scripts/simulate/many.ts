@@ -49,7 +49,8 @@ export async function runMany(options: ManyOptions): Promise<boolean> {
     (asJson ? process.stderr : process.stdout).write(`${failure}\n`);
   };
   await performAll(jobs, workers, (result) => {
-    const [violations, vacuous] = [totals.violations.length, totals.vacuous.length];
+    const violations = totals.violations.length;
+    const vacuous = totals.vacuous.length;
     if (result.kind === 'run') totals.add(result);
     else if (result.kind === 'weeks') totals.addWeeks(result);
     for (const { seed, invariant, message, again } of totals.violations.slice(violations)) {

@@ -17,7 +17,8 @@ const field = (form: FormData, name: string): string =>
 /** DEMO ONLY: whoever types a name gets that account. Verify a password or use an identity provider here. */
 export async function signIn(form: FormData): Promise<void> {
   const { database, sessions } = getBackend();
-  const [name, board] = [field(form, 'name'), encodeURIComponent(field(form, 'board'))];
+  const name = field(form, 'name');
+  const board = encodeURIComponent(field(form, 'board'));
   if (name === '') redirect(`/sign-in?board=${board}`);
   const upsert = 'INSERT INTO users VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET name = $2 RETURNING id, name';
   const { rows } = await database.query<User>(upsert, [randomUUID(), name]);
@@ -45,7 +46,9 @@ export async function createBoard(form: FormData): Promise<void> {
 
 /** Lets a facilitator change another user's role, or remove that user. */
 export async function changeRole(form: FormData): Promise<void> {
-  const [board, user, role] = [field(form, 'board'), field(form, 'user'), field(form, 'role')];
+  const board = field(form, 'board');
+  const user = field(form, 'user');
+  const role = field(form, 'role');
   const caller = await requireMember(board);
   if (caller.role !== 'facilitator' || caller.id === user) throw new Error('Only another facilitator may do this.');
   if (!['editor', 'reader', 'removed'].includes(role)) throw new Error('There is no such role.');

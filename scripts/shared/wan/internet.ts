@@ -80,7 +80,8 @@ export class Internet {
     const destination = packet.subarray(16, 20).join('.');
     const to = siteNames.find((name) => this.#sites[name].address === destination);
     if (to === undefined) return;
-    const [sender, receiver] = [this.#sites[from], this.#sites[to]];
+    const sender = this.#sites[from];
+    const receiver = this.#sites[to];
     const countArrival = isBareAcknowledgement(packet) ? null : this.#trackRoundTrip(sender, receiver);
     sender.uplink.carry(packet.length, () =>
       receiver.downlink.carry(packet.length, () => {

@@ -125,7 +125,8 @@ export class WanNetwork {
 
   async #joinNewNetwork(client: ClientName): Promise<void> {
     const number = 10 + (this.#clientNetworks++ % 240);
-    const [subnet, device] = [`10.0.${number}`, `eth${number}`];
+    const subnet = `10.0.${number}`;
+    const device = `eth${number}`;
     await this.#setAddress(client, gatewayOf(client), publicAddress(number));
     this.#namespaces.run(
       gatewayOf(client),

@@ -79,7 +79,8 @@ export class WanServers {
    * @param script a Node script, relative to the repository, that reads `HOST` and `PORT` from its environment
    */
   async startBehindTls(script: string, ready: RegExp): Promise<string> {
-    const [port, plainPort] = [this.#nextPort++, this.#nextPort++];
+    const port = this.#nextPort++;
+    const plainPort = this.#nextPort++;
     const env = { HOST: '127.0.0.1', PORT: String(plainPort) };
     await this.#namespaces.start('server', [process.execPath, at(script)], { ready, env });
     const options = [this.#certificate, this.#key, String(port), String(plainPort)];

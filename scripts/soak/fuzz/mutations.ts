@@ -29,7 +29,8 @@ const mutations: readonly Mutation[] = [
   // Removes or repeats a piece, or takes one from another frame.
   (bytes, _other, random) => bytes.subarray(0, random.below(bytes.length)),
   (bytes, _other, random) => {
-    const [from, to] = [random.below(bytes.length), random.below(bytes.length)];
+    const from = random.below(bytes.length);
+    const to = random.below(bytes.length);
     return join(bytes.subarray(0, Math.max(from, to)), bytes.subarray(Math.min(from, to)));
   },
   (bytes, other, random) =>

@@ -116,7 +116,8 @@ function checkMemory(samples: readonly SignalingMetrics[], before: number, peak:
   const third = Math.floor(samples.length / 3);
   const highest = (from: number, to: number): number =>
     Math.max(...samples.slice(from, to).map(({ residentBytes }) => residentBytes));
-  const [middle, end] = [highest(third, 2 * third), highest(2 * third, samples.length)];
+  const middle = highest(third, 2 * third);
+  const end = highest(2 * third, samples.length);
   if (end > allowedDrift * middle + driftSlackBytes)
     faults.push(`the signaling server grows: ${mebi(middle)}, then ${mebi(end)}`);
   return faults;

@@ -161,7 +161,8 @@ const commands: Decoder = {
     { a: { b: { c: [[[1]]] } } },
   ].map(encodeBounded),
   check: (body) => {
-    const [live, restored] = [new ReplicatedMachine(keeping), new ReplicatedMachine(keeping)];
+    const live = new ReplicatedMachine(keeping);
+    const restored = new ReplicatedMachine(keeping);
     const effect = live.apply(callEntry(encodePayload({ kind: 'command', version: 1, body }), { index: 1 }));
     if (effect?.kind !== 'effect' || effect.verdict.kind !== 'applied') return null;
     const snapshot = [...live.snapshot()];
@@ -170,7 +171,8 @@ const commands: Decoder = {
   },
 };
 
-const [owner, guest] = ['A' as HostId, 'B' as HostId];
+const owner = 'A' as HostId;
+const guest = 'B' as HostId;
 const at = { index: 1, time: 1, wallTime: 1 };
 const terms: InviteTerms = {
   id: 'choir' as InviteId,
@@ -191,7 +193,8 @@ const operations: Decoder = {
     { kind: 'remove-device', device: guest } as const,
   ].map(encodeOperation),
   check: (body) => {
-    const [live, restored] = [new PeopleTable(), new PeopleTable()];
+    const live = new PeopleTable();
+    const restored = new PeopleTable();
     const people = [owner, guest].map((device) => ({ device, role: 'owner' }));
     live.enable({ people, invites: [terms] }, at);
     try {

@@ -132,7 +132,8 @@ export class Clients {
     if (!this.#servedAt.has(client)) this.#servedAt.set(client, 0);
     while (!isDone()) {
       const input = random.below(3) === 0 ? null : `${client}.${++this.#commands}`;
-      const [invokedAt, end] = [performance.now(), this.history.invoke(client, input)];
+      const invokedAt = performance.now();
+      const end = this.history.invoke(client, input);
       const ending = await call(input);
       end(ending);
       if (input !== null && typeof ending !== 'string') this.#servedAt.set(client, invokedAt);

@@ -50,7 +50,8 @@ class Soak {
   /** Runs until `end`, checks the histories, and returns the summary. */
   async run(end: number): Promise<Record<string, number>> {
     const { fleet, random, pace } = this.#deployment;
-    const [usedBefore, isOver] = [treeProcessorMs(process.pid), () => this.#isOver];
+    const usedBefore = treeProcessorMs(process.pid);
+    const isOver = () => this.#isOver;
     for (const name of names) {
       const answer = await askBackend<string>(fleet.host, `/invite/${name}`);
       if (!('value' in answer)) throw new Error(`the backend has not created ${name}: ${answer.code}`);
@@ -98,7 +99,8 @@ class Soak {
       await sleep(random.below(longestCalmMs));
       if (next.length === 0) next.push(...(Object.keys(faults) as Fault[]));
       const [fault = 'kill'] = next.splice(random.below(next.length), 1);
-      const [atSeconds, begun] = [this.#seconds, performance.now()];
+      const atSeconds = this.#seconds;
+      const begun = performance.now();
       this.#takeLongestWait();
       await faults[fault](this.#deployment);
       const faultMs = Math.round(performance.now() - begun);
