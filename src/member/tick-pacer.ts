@@ -178,7 +178,7 @@ export class TickPacer {
   /**
    * Whether slow detection of a failed leader is acceptable: either all pages are hidden, or the leader is a server and
    * the other of two voters could not take over anyway (W1). Fewer heartbeats let a server host five times as many idle
-   * visitors.
+   * pages.
    */
   get #toleratesSlowFailover(): boolean {
     const { raft, peers } = this.#deps;

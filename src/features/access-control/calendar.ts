@@ -93,7 +93,7 @@ export class Calendar implements MissedTime {
       // Use the latest of all clocks, so that a slow clock that is corrected later cannot make the owner look inactive.
       this.#anchorOwner(owner.seen, Math.max(owner.lastSeen, ...member().clocks.values()));
     } else if (this.#lastOwnerCommand !== null && this.#lastOwnerCommand.wallTime > clock.wallTime() + minuteMs) {
-      // The anchor is in the future, so its clock may have been fast. Correct it with the clocks of two people.
+      // The anchor is in the future, so its clock may have been fast. Correct it with the clocks of two users.
       const { time: seen, wallTime } = this.#lastOwnerCommand;
       const latest = this.#clockRange(people)?.latest ?? wallTime;
       if (latest + minuteMs < wallTime) this.#anchorOwner(seen, latest);
@@ -119,7 +119,7 @@ export class Calendar implements MissedTime {
 
   /**
    * Returns the earliest and latest wall clock of the connected members, excluding readers. Returns null unless these
-   * clocks belong to at least two people.
+   * clocks belong to at least two users.
    */
   #clockRange(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
     const witnesses = [...this.#init.member().clocks].flatMap(([id, wallTime]) => {

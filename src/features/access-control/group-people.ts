@@ -126,7 +126,7 @@ export class GroupPeople {
     this.#me = memoizeByChange<Me | null>(table, find, null);
     const invites = new GroupInvites(init);
     this.invites = invites;
-    this.people = new GroupUsers(init, invites);
+    this.people = new PeopleApi(init, invites);
   }
 
   get me(): Me | null {
@@ -156,7 +156,7 @@ export class GroupPeople {
   }
 }
 
-class GroupUsers implements People {
+class PeopleApi implements People {
   readonly #init: GroupPeopleInit;
   readonly #invites: GroupInvites;
   readonly #list: () => readonly PersonEntry[];
@@ -259,7 +259,7 @@ class GroupInvites implements Invites {
     this.#init = init;
     const describe = (table: PeopleTable): readonly InviteEntry[] =>
       table.invites.map((invite) => {
-        // A device link is stored with the role `reader`, but grants the role of the person who created it.
+        // A device link is stored with the role `reader`, but grants the role of the user who created it.
         const maker = invite.isForDevice && invite.by !== null ? table.person(invite.by) : null;
         return { ...invite, role: maker?.role ?? invite.role, link: init.invites.linkOf(invite.id) };
       });

@@ -1,6 +1,6 @@
 /**
  * The rotating secret of an access-controlled group. The private signaling topic is derived from the newest secret, so
- * a removed person cannot see who is online there. The log identifies each secret by its hash, called its name.
+ * a removed user cannot see who is online there. The log identifies each secret by its hash, called its name.
  */
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { encode } from '../../encoding/msgpack.ts';

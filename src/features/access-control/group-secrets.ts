@@ -1,6 +1,6 @@
 /**
- * Stores, distributes and rotates the secret of an access-controlled group. The secret is rotated when a person leaves,
- * a person or device is removed, or the group is force-recovered (P10). The log contains only its hash, called its name
+ * Stores, distributes and rotates the secret of an access-controlled group. The secret is rotated when a user leaves,
+ * a user or device is removed, or the group is force-recovered (P10). The log contains only its hash, called its name
  * (P11). Members send each other the current and earlier secrets, so that a member that was offline can authenticate
  * peers by the last secret it knows (P13).
  */

@@ -55,7 +55,7 @@ export async function repeatRestrictions(
     const people = table();
     if (people === null || !isNeeded(operation, people, recoveredAt)) continue;
     await act(operation).catch((error: unknown) => {
-      // For example, this person is not an owner in the recovered group.
+      // For example, this user is not an owner in the recovered group.
       if (!(error instanceof RaftError) || error.code !== 'NOT_ALLOWED') throw error;
     });
   }

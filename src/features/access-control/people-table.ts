@@ -63,7 +63,7 @@ const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right
  * Returns whether an operation counts as user activity, which blocks a takeover (P7). Automatic `secret` and `join`
  * operations do not.
  */
-const isUserActivity = ({ kind }: Operation): boolean => kind !== 'secret' && kind !== 'join';
+const countsAsActivity = ({ kind }: Operation): boolean => kind !== 'secret' && kind !== 'join';
 
 const minuteMs = 60_000;
 
@@ -158,7 +158,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     if (operation.kind === 'join' && proof !== 'device-and-invite') {
       throw new NotAllowed('this invite link could not be verified: ask for a new one');
     }
-    if (isUserActivity(operation)) this.#recordActivity(author.id, at);
+    if (countsAsActivity(operation)) this.#recordActivity(author.id, at);
     const result = this.act(operation, author, at);
     return { result, value: result === undefined ? new Uint8Array(0) : encode(result) };
   }

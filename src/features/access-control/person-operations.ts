@@ -1,4 +1,4 @@
-/** The changes of people and their devices. `PeopleTable` checks the author's permission first. */
+/** The changes of users and their devices. `PeopleTable` checks the author's permission first. */
 import type { Index } from '../../core/types.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import type { Moment } from '../../machine/command-policy.ts';

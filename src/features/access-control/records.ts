@@ -63,7 +63,7 @@ export class PeopleRecords {
   readonly rules: PeopleRules;
   persons: Map<PersonId, Person> = new Map();
   #devices: Map<HostId, Device> = new Map();
-  /** An index of `#devices` by person, in the same order. */
+  /** An index of `#devices` by user, in the same order. */
   #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
   /** The devices that were removed and have not rejoined, limited to the latest `peopleLimits.gone`. */
   removedDevices: Map<HostId, RemovedDevice> = new Map();

@@ -20,7 +20,7 @@ export interface JoinTarget {
 export type JoinOutcome =
   | { readonly kind: 'admitted'; readonly answer: JoinAnswer }
   | { readonly kind: 'refused'; readonly code: string; readonly error: RaftError }
-  /** The visitor has no account, or pages have created the name's groups. */
+  /** The user has no account, or pages have created the name's groups. */
   | { readonly kind: 'room' }
   /** Something responds that does not know the route, such as a released server. */
   | { readonly kind: 'unsupported' }

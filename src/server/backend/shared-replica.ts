@@ -1,15 +1,15 @@
-/** A backend's replica together with its users. It stays open for a while after the last one, for the next request. */
+/** A backend's replica with its callers. It stays open for a while after the last one, for the next request. */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { BackendReplica } from './backend-replica.ts';
 
 export interface SharedReplicaInit {
   readonly clock: Clock;
-  /** How long the replica stays open without users. */
+  /** How long the replica stays open without callers. */
   readonly lingerMs: number;
   /** Opens the replica. The signal is aborted if it is closed meanwhile. */
   readonly open: (signal: AbortSignal) => Promise<BackendReplica>;
-  /** Called once, when the replica must not get further users. */
+  /** Called once, when the replica must not get further callers. */
   readonly retired: () => void;
 }
 
@@ -18,7 +18,7 @@ export class SharedReplica {
   readonly #init: SharedReplicaInit;
   readonly #closing = new AbortController();
   #replica: BackendReplica | null = null;
-  #users = 0;
+  #callers = 0;
   #isRetired = false;
   #stopLingering: () => void = () => undefined;
 
@@ -47,19 +47,19 @@ export class SharedReplica {
     return this.#replica;
   }
 
-  /** Adds a user, and returns the function that removes it. Call that once. */
+  /** Adds a caller, and returns the function that removes it. Call that once. */
   retain(): () => void {
     const { clock, lingerMs } = this.#init;
-    this.#users++;
+    this.#callers++;
     this.#stopLingering();
     return () => {
-      if (--this.#users > 0 || this.closed.aborted) return;
+      if (--this.#callers > 0 || this.closed.aborted) return;
       if (lingerMs === 0 || this.#isRetired) this.close();
       else this.#stopLingering = clock.after(lingerMs, () => this.close());
     };
   }
 
-  /** Leaves the replica to its current users. The next caller opens a new one. */
+  /** Leaves the replica to its current callers. The next caller opens a new one. */
   retire(): void {
     if (!this.#isRetired) this.#init.retired();
     this.#isRetired = true;

@@ -49,7 +49,7 @@ export class ObjectServer {
   #opening: Promise<Assembly> | null = null;
   #assembly: Assembly | null = null;
   /** The number of unfinished calls of `#with`. */
-  #users = 0;
+  #calls = 0;
 
   constructor(init: ObjectServerInit) {
     this.#init = init;
@@ -93,11 +93,11 @@ export class ObjectServer {
   }
 
   async #with<Result>(action: (assembly: Assembly) => Promise<Result>): Promise<Result> {
-    this.#users++;
+    this.#calls++;
     try {
       return await action(await (this.#opening ??= this.#open()));
     } finally {
-      if (--this.#users === 0 && this.#assembly === null) this.#opening = null;
+      if (--this.#calls === 0 && this.#assembly === null) this.#opening = null;
     }
   }
 
@@ -120,7 +120,7 @@ export class ObjectServer {
     });
     const backend: WorkerBackend = new WorkerBackend({ env, binding, clock, url, own: { name, names } });
     const stopChecking = clock.every(checkMs, () => {
-      if (this.#users > 0 || store.isClaimed) return;
+      if (this.#calls > 0 || store.isClaimed) return;
       stopChecking();
       this.#opening = this.#assembly = null;
       backend.close();

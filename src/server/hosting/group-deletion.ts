@@ -49,7 +49,7 @@ export async function deleteExpiredGroup(deps: ServerDeps, group: GroupId): Prom
   await erase(deps, group);
 }
 
-/** Retains a checkpoint without names: if the group returns from an outdated copy, removed people stay removed. */
+/** Retains a checkpoint without names: if the group returns from an outdated copy, removed users stay removed. */
 async function retainRights({ database, index }: ServerDeps, group: GroupId): Promise<void> {
   const record = await database.group(group);
   const checkpoint = record && (await checkpointOfStore(database, record));

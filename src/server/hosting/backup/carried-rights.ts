@@ -40,7 +40,7 @@ export class CarriedRights extends PeopleTable {
     ]);
   }
 
-  /** Removes the names of people and the labels of invites. */
+  /** Removes the names of users and the labels of invites. */
   anonymize(): this {
     for (const person of this.people) this.persons.set(person.id, { ...person, name: '' });
     for (const [id, gone] of this.removedDevices) this.removedDevices.set(id, { ...gone, name: '' });
