@@ -9,6 +9,8 @@ export const minorWith = {
   slowHeartbeats: 5,
   /** Acknowledges early, and counts any bytes as proof of liveness. */
   progress: 5,
+  /** Restores omitted payloads, and answers an empty `Propose`. */
+  slowLinks: 5,
   /** Knows the `Compression` message. */
   compression: 6,
 } as const;

@@ -11,10 +11,8 @@ import { crc32c } from '../../encoding/crc32c.ts';
 import { decodeHeader, proofBytes, type SessionId } from '../../machine/log-command.ts';
 import type { MemberMessage, Propose } from '../../transport/messages.ts';
 import type { Lane, Transport } from '../../transport/transport.ts';
+import { minorWith } from '../../transport/wire-minors.ts';
 import type { PeerReports } from '../peer-reports.ts';
-
-/** The first minor version of the wire format that restores omitted payloads and answers an empty `Propose`. */
-export const minorForSlowLinks = 5;
 
 /** Smaller payloads are never omitted, because they take little time on any link. */
 const minOmittedBytes = 4096;
@@ -54,7 +52,7 @@ export class OmittedPayloads {
   accepted({ from, session, sequence, payloads }: Propose): void {
     const { peers } = this.#init;
     const link = peers.linkTo(from);
-    if (link === null || peers.minorOf(from) < minorForSlowLinks) return;
+    if (link === null || peers.minorOf(from) < minorWith.slowLinks) return;
     payloads.forEach(({ byteLength }, i) => {
       if (byteLength < minOmittedBytes) return;
       const keys = this.#uploaded.get(link) ?? new Set();

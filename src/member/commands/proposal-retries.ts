@@ -8,8 +8,8 @@
 import type { NodeId, Term } from '../../core/types.ts';
 import type { ProposeRefused } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
+import { minorWith } from '../../transport/wire-minors.ts';
 import { isDeliveringUpTo } from '../deliveries.ts';
-import { minorForSlowLinks } from './omitted-payloads.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
@@ -73,7 +73,7 @@ export class ProposalRetries {
     const { inFlight } = proposals;
     const before = this.#route;
     const link = peers.linkTo(to);
-    const isAnswered = peers.minorOf(leader) >= minorForSlowLinks;
+    const isAnswered = peers.minorOf(leader) >= minorWith.slowLinks;
     const isSameLeader = to === before?.to && term === before.term;
     if (!isSameLeader || link !== before.link) {
       this.#route = { to, link, term };

@@ -1,6 +1,6 @@
 /**
  * The `LinkAttempt` interface: one attempt to connect to another host, from the first signal to an open link.
- * `TabAttempt` and `NetworkAttempt` implement it, and `MeshPeer` starts and abandons attempts.
+ * `TabAttempt`, `RoutedAttempt` and `NetworkAttempt` implement it, and `Dialer` starts and abandons attempts.
  */
 import type { Clock } from '../../clock.ts';
 import type { Link, LinkListener } from '../link.ts';

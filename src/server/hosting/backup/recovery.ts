@@ -69,7 +69,7 @@ async function load({ groups }: ServerDeps, id: GroupId): Promise<HostedGroup> {
 }
 
 /**
- * Waits until the catch-up from the connected browsers has ended (see `CatchUp.poll`), and the group has had
+ * Waits until the catch-up from the connected browsers has ended (see `RecoveryCatchUp.poll`), and the group has had
  * `majorityMs` to form a quorum. A clone skips the catch-up. Returns at once if no page is present or expected, and the
  * server is not a voter. Rejects with NOT_RECOVERABLE if the group has a quorum.
  * @param writers the replicas with write access that were connected during this recovery; new ones are added
