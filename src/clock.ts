@@ -16,6 +16,7 @@ export interface Clock {
   random(): number;
 }
 
+/** Resolves after about `milliseconds`, or never if the clock is closed first. */
 export const pause = (clock: Pick<Clock, 'after'>, milliseconds: number): Promise<void> =>
   new Promise((resolve) => void clock.after(milliseconds, resolve));
 

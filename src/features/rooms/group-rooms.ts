@@ -54,6 +54,9 @@ export class GroupRooms implements GroupFeature {
   /** Called when another member reports a room list that includes all our changes. */
   #confirmed: () => void = () => undefined;
   #cancelRetry: () => void = () => undefined;
+  #resolveClosed: () => void = () => undefined;
+  /** Ends the waits of `setOpen`, whose timers no longer fire once the host has closed. */
+  readonly #closed = new Promise<void>((resolve) => (this.#resolveClosed = resolve));
 
   constructor(context: FeatureContext, invites: RoomInviteSource | null) {
     this.#context = context;
@@ -67,6 +70,10 @@ export class GroupRooms implements GroupFeature {
 
   start(): void {
     if (this.#invites?.isRequired() === false) this.#invites = null;
+  }
+
+  close(): void {
+    this.#resolveClosed();
   }
 
   onAttached(): void {
@@ -127,7 +134,7 @@ export class GroupRooms implements GroupFeature {
     ]);
     if (!wasSent) return;
     const confirmed = new Promise<void>((resolve) => (this.#confirmed = resolve));
-    await Promise.race([confirmed, pause(this.#context.platform.clock, confirmMs)]);
+    await Promise.race([confirmed, this.#closed, pause(this.#context.platform.clock, confirmMs)]);
   }
 
   /** Applies, persists and broadcasts changed rooms. Returns whether they were sent to at least one member. */

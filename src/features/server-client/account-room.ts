@@ -202,8 +202,7 @@ class AccountRoom {
         if (!(error instanceof RaftError) || !['INVALID_ARGUMENT', 'NO_SUCH_GROUP'].includes(error.code)) throw error;
         const reason = 'Another tab still has this open for the previous user. Close that tab to continue.';
         call.waiting?.({ present: 1, signaling: 'connected', reason }, { kind: 'stale-data' });
-        await pause(target.clock, lockRetryMs);
-        signal.throwIfAborted();
+        await unlessAborted(signal, pause(target.clock, lockRetryMs));
       }
     }
   }

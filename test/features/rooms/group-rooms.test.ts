@@ -1,5 +1,6 @@
 /** Every member with write access offers its group in the group's rooms, no matter how it joined. */
 import { describe, expect, test, vi } from 'vitest';
+import { scoped } from '../../../src/clock.ts';
 import { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
@@ -239,6 +240,24 @@ describe('two groups with the same room name', () => {
     await tabs.outcome(full.setFindable(true));
     expect((await tabs.outcome(enter(tabs.open(3)))).id).toBe(full.id);
   });
+});
+
+test('setFindable resolves if its host closes before another member has confirmed the change', async () => {
+  const tabs = new Tabs();
+  const { friend } = await invited(tabs);
+  const { database } = friend.internals().groups.platform;
+  friend.close();
+  const clock = scoped(tabs.clock);
+  const host = tabs.hostOn(database, database.host, { clock, release: () => clock.close() });
+  const group = await tabs.outcome(enter(host));
+  await tabs.outcome(group.barrier());
+  const resolved = vi.fn();
+  void group.setFindable(false).then(resolved);
+  // Virtual time stands still, so no confirmation arrives.
+  await tabs.until(async () => (await recordIn(tabs, 1)).rooms?.[0]?.changes === 1, 'the change to be stored', 0);
+  expect(resolved).not.toHaveBeenCalled();
+  host.close();
+  await expect.poll(() => resolved).toHaveBeenCalled();
 });
 
 describe('a room name that differs from its normalized form', () => {

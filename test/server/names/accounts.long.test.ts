@@ -3,8 +3,10 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
+import { invalid } from '../../../src/arguments.ts';
 import type * as Table from '../../../src/features/access-control/people-table.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { Host } from '../../../src/host/host.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
 import type * as Machine from '../../../src/machine/replicated-machine.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
@@ -91,6 +93,22 @@ test('P25 a tab of the previous user proposes nothing once its device has moved'
   expect(await writing).toMatchObject({ code: 'NOT_ALLOWED' });
   await backend.barrier();
   expect(backend.state.filter(({ by }) => by !== 'ann')).toEqual([]);
+});
+
+test('rejects with CLOSED if the host closes while it waits for a tab of the previous user', async () => {
+  const server = await mount(withAccounts);
+  await server.flotilla.open(board);
+  const database = await newBrowser();
+  (await signIn(server, 'editor:ann', { database })).close();
+  // Node has no other tab that could hold the store.
+  const forget = vi.spyOn(Host.prototype, 'forget').mockImplementationOnce(function (this: Host) {
+    this.close();
+    return Promise.reject(invalid('the group is open in another tab'));
+  });
+  onTestFinished(() => forget.mockRestore());
+  const failed = vi.fn();
+  signIn(server, 'editor:ben', { database }).catch(failed);
+  await expect.poll(() => failed, polling).toHaveBeenCalledWith(expect.objectContaining({ code: 'CLOSED' }));
 });
 
 test('waits for an unreachable server, and does not create the group when the first request has failed', async () => {
