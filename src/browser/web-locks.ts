@@ -26,31 +26,45 @@ const reloadGraceMs = 300;
 /** Returns the name of a store's lock, which is also that of the channel for its pings. */
 export const nameOf = (store: GroupId): string => `flotilla.store.${store}`;
 
-/** Records in `sessionStorage` that this tab held the lock, so that it waits briefly for it after a reload. */
-function remember(store: GroupId): void {
-  try {
-    sessionStorage.setItem(nameOf(store), '');
-  } catch {
-    // `sessionStorage` is full or missing. After a reload, the tab then starts as a secondary until the lock is free.
-  }
+interface PingChannel extends Pick<BroadcastChannel, 'postMessage' | 'close'> {
+  onmessage: ((event: MessageEvent) => void) | null;
 }
+
+/** The globals of a page that `WebLocks` uses. A simulated tab provides its own. */
+export interface PageApis {
+  openChannel(name: string): PingChannel;
+  /** Returns `sessionStorage`, which a worker does not have. */
+  session(): Pick<Storage, 'getItem' | 'setItem'> | undefined;
+  /** Starts a timer that outlives the host's clock, so that a host that closes leaves no lock or request behind. */
+  after(milliseconds: number, callback: () => void): void;
+}
+
+const globalApis: PageApis = {
+  openChannel: (name) => new BroadcastChannel(name),
+  session: () => (globalThis as Partial<typeof globalThis>).sessionStorage,
+  after: (milliseconds, callback) => void setTimeout(callback, milliseconds),
+};
 
 export class WebLocks implements StoreLocks {
   readonly #locks: LockManager;
   readonly #clock: Pick<Clock, 'now' | 'every'>;
+  readonly #page: PageApis;
   /** For each group whose lock this tab is waiting for, the function that steals that lock. */
   readonly #waits = new Map<GroupId, () => Promise<void>>();
 
-  constructor(locks: LockManager, clock: Pick<Clock, 'now' | 'every'>) {
+  constructor(locks: LockManager, clock: Pick<Clock, 'now' | 'every'>, page: PageApis = globalApis) {
     this.#locks = locks;
     this.#clock = clock;
+    this.#page = page;
   }
 
   async take(store: GroupId): Promise<StoreLock | null> {
     const lock = await this.#request(store, { ifAvailable: true });
-    // A worker has no `sessionStorage`.
-    const wasHere = (globalThis as Partial<typeof globalThis>).sessionStorage?.getItem(nameOf(store)) === '';
-    return lock ?? (wasHere ? this.#request(store, { signal: AbortSignal.timeout(reloadGraceMs) }) : null);
+    const wasHere = this.#page.session()?.getItem(nameOf(store)) === '';
+    if (lock !== null || !wasHere) return lock;
+    const grace = new AbortController();
+    this.#page.after(reloadGraceMs, () => grace.abort());
+    return this.#request(store, { signal: grace.signal });
   }
 
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null> {
@@ -89,7 +103,7 @@ export class WebLocks implements StoreLocks {
    * Pings the lock holder until `signal` aborts, and calls `relieve` to steal the lock if the holder is unresponsive.
    */
   #watch(group: GroupId, signal: AbortSignal, relieve: () => Promise<void>): void {
-    const channel = new BroadcastChannel(nameOf(group));
+    const channel = this.#page.openChannel(nameOf(group));
     let answeredAt = this.#clock.now();
     let checkedAt = answeredAt;
     /** Whether the last attempt found that another tab held the `.relief` lock. */
@@ -116,7 +130,7 @@ export class WebLocks implements StoreLocks {
         wasRefused = granted === null;
         if (granted === null || signal.aborted) return;
         await relieve();
-        await new Promise((resolve) => setTimeout(resolve, announceMs));
+        await new Promise<void>((resolve) => this.#page.after(announceMs, resolve));
       });
       relief.catch(() => undefined);
     });
@@ -131,7 +145,7 @@ export class WebLocks implements StoreLocks {
    * a frozen Chromium page still receives messages while its timers, and so its member, are stopped.
    */
   #respondToPings(store: GroupId): () => void {
-    const channel = new BroadcastChannel(nameOf(store));
+    const channel = this.#page.openChannel(nameOf(store));
     let stopTimer: (() => void) | null = null;
     const answer = (): void => {
       stopTimer?.();
@@ -148,9 +162,18 @@ export class WebLocks implements StoreLocks {
     };
   }
 
+  /** Records in `sessionStorage` that this tab held the lock, so that it waits briefly for it after a reload. */
+  #remember(store: GroupId): void {
+    try {
+      this.#page.session()?.setItem(nameOf(store), '');
+    } catch {
+      // `sessionStorage` is full or blocked. After a reload, the tab starts as a secondary until the lock is free.
+    }
+  }
+
   #request(store: GroupId, options: LockOptions): Promise<StoreLock | null> {
     return requestLock(this.#locks, nameOf(store), options, () => {
-      remember(store);
+      this.#remember(store);
       // Only group locks respond to pings, because an outbox lock is never stolen.
       return isGroupId(store) ? this.#respondToPings(store) : () => undefined;
     });
