@@ -3,7 +3,7 @@ import 'fake-indexeddb/auto';
 import { RTCPeerConnection } from 'node-datachannel/polyfill';
 import { vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { ProcessLocks } from '../transport/tabs/web-locks.ts';
+import { instantLocks } from '../transport/tabs/instant-locks.ts';
 
 function storageOfPage(): Pick<Storage, 'getItem' | 'setItem'> {
   const items = new Map<string, string>();
@@ -12,7 +12,7 @@ function storageOfPage(): Pick<Storage, 'getItem' | 'setItem'> {
 
 /** Installs the page's globals, with new locks and a new session. Its databases stay. */
 export function openPage(): void {
-  vi.stubGlobal('navigator', { locks: new ProcessLocks(), userAgent: 'a test' });
+  vi.stubGlobal('navigator', { locks: instantLocks(), userAgent: 'a test' });
   vi.stubGlobal('sessionStorage', storageOfPage());
   vi.stubGlobal('localStorage', storageOfPage());
   vi.stubGlobal('document', { visibilityState: 'visible' });

@@ -1,10 +1,17 @@
 /** Web Locks and BroadcastChannels, as the tabs of one simulated browser share them. */
-import type { SimProcess } from './scheduler.ts';
+
+/** What locks and channels need from the process of a tab. */
+export interface TabProcess {
+  /** Schedules an event of the tab. It waits while the tab is frozen, and never runs within this call. */
+  after(milliseconds: number, action: () => void): void;
+  /** Registers what the browser releases when the tab closes or crashes. */
+  atExit(cleanup: () => void): void;
+}
 
 interface LockRequest {
   readonly name: string;
   readonly mode: LockMode;
-  readonly tab: SimProcess;
+  readonly tab: TabProcess;
   readonly grant: () => void;
   readonly reject: (reason: unknown) => void;
 }
@@ -14,23 +21,30 @@ type LockCallback = (lock: Lock | null) => unknown;
 /** From a tab to the browser's main process and back. */
 const roundTripMs = 0.5;
 
+const infoOf = ({ name, mode }: LockRequest): LockInfo => ({ name, mode });
+
 export class SimLocks {
   #held: LockRequest[] = [];
   #waiting: LockRequest[] = [];
 
+  /** How many locks are held. */
+  get held(): number {
+    return this.#held.length;
+  }
+
   /** `navigator.locks` of a tab. Its locks are released when it exits. */
-  of(tab: SimProcess): LockManager {
+  of(tab: TabProcess): LockManager {
     tab.atExit(() => this.#drop((request) => request.tab === tab));
     const request = (name: string, ...rest: [LockCallback] | [LockOptions, LockCallback]): Promise<unknown> =>
       rest.length === 1 ? this.#request(tab, name, {}, rest[0]) : this.#request(tab, name, ...rest);
     const query = async (): Promise<LockManagerSnapshot> => {
-      await tab.pause(roundTripMs);
-      return { held: this.#held.map(({ name, mode }) => ({ name, mode })) };
+      await new Promise<void>((resolve) => tab.after(roundTripMs, resolve));
+      return { held: this.#held.map(infoOf), pending: this.#waiting.map(infoOf) };
     };
     return { request, query } as LockManager;
   }
 
-  #request(tab: SimProcess, name: string, options: LockOptions, callback: LockCallback): Promise<unknown> {
+  #request(tab: TabProcess, name: string, options: LockOptions, callback: LockCallback): Promise<unknown> {
     const { mode = 'exclusive', ifAvailable = false, steal = false, signal } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -87,18 +101,18 @@ export class SimLocks {
 
 interface Channel extends Pick<BroadcastChannel, 'postMessage' | 'close'> {
   readonly name: string;
-  onmessage: ((event: { readonly data: unknown }) => void) | null;
+  onmessage: ((event: MessageEvent) => void) | null;
   readonly deliver: (data: unknown) => void;
 }
 
 export class SimChannels {
   readonly #open = new Set<Channel>();
 
-  open(tab: SimProcess, name: string): Channel {
+  open(tab: TabProcess, name: string): Channel {
     const inbox: unknown[] = [];
     const take = (): void => {
       const data = inbox.shift();
-      if (this.#open.has(channel)) channel.onmessage?.({ data });
+      if (this.#open.has(channel)) channel.onmessage?.({ data } as MessageEvent);
     };
     const channel: Channel = {
       name,

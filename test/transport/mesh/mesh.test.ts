@@ -20,7 +20,7 @@ import type { ConnectionProblem, ExclusionReason, PeerLink, RefusalNotice } from
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';
 import { startSilentProxy } from '../../silent-proxy.ts';
-import { ProcessLocks } from '../tabs/web-locks.ts';
+import { instantLocks, pausedLocks } from '../tabs/instant-locks.ts';
 import { credentialsOf, group, memberOf, newSigner } from './peers.ts';
 
 const openWebSocket = (url: string) => new NodeWebSocket(url) as unknown as WebSocket;
@@ -363,7 +363,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
   const broadcast = 'broadcast-channel';
 
   test('connect and authenticate without a signaling server, exchange frames, and leave', async () => {
-    const parts = { tabLocks: new ProcessLocks() };
+    const parts = { tabLocks: instantLocks() };
     const credentials = await credentialsOf(7);
     const peers = await Promise.all([1, 2, 3].map(() => join(null, credentials, { parts })));
     const [a, b, c] = peers as [Peer, Peer, Peer];
@@ -379,7 +379,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
   });
 
   test('refuse a tab that does not know the secret, or whose key is banned', async () => {
-    const parts = { tabLocks: new ProcessLocks() };
+    const parts = { tabLocks: instantLocks() };
     const credentials = await credentialsOf(7);
     const banned = await newSigner();
     const mayEnter = (host: HostId) => (host === banned.id ? ('banned-key' as const) : null);
@@ -402,9 +402,8 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
 
   test('replace their WebRTC link with a BroadcastChannel link once they discover each other', async () => {
     const signaling = await startServer();
-    const locks = new ProcessLocks();
     // Prevents the two tabs from discovering each other for now.
-    locks.pause();
+    const { locks, resume } = pausedLocks();
     const parts = { tabLocks: locks };
     const credentials = await credentialsOf(7);
     const [a, b] = [
@@ -414,7 +413,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, b), 'the link');
     expect([...(await kinds(a)), ...(await kinds(b))]).toEqual(['webrtc', 'webrtc']);
     const [before] = a.links.values();
-    locks.resume();
+    resume();
     await until(
       async () => [await kinds(a), await kinds(b)].flat().every((kind) => kind === broadcast),
       'the other link',
@@ -428,7 +427,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
     const credentials = await credentialsOf(7);
     const signers = await Promise.all([newSigner(), newSigner()]);
     const [first, second] = signers.sort((one, other) => (one.id < other.id ? -1 : 1));
-    const a = await join(signaling.url, credentials, { signer: second, parts: { tabLocks: new ProcessLocks() } });
+    const a = await join(signaling.url, credentials, { signer: second, parts: { tabLocks: instantLocks() } });
     await until(async () => (await a.mesh.diagnose(group)).signaling === 'connected', 'the signaling server');
     const talker = await speak(signaling.url, first);
     await talker.say(a.run, { kind: 'hello', answerMe: true });

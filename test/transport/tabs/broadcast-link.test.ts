@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { LinkEnd } from '../../../src/transport/link.ts';
 import { BroadcastLink } from '../../../src/transport/tabs/broadcast-link.ts';
-import { ProcessLocks } from './web-locks.ts';
+import { instantLocks, pausedLocks } from './instant-locks.ts';
 
 interface End {
   readonly link: BroadcastLink;
@@ -27,14 +27,8 @@ function openPair(locks: LockManager): { readonly late: End; readonly other: End
   return { late: openEnd(name, 'late', 'other', locks), other: openEnd(name, 'other', 'late', null) };
 }
 
-function pausedLocks(): ProcessLocks {
-  const locks = new ProcessLocks();
-  locks.pause();
-  return locks;
-}
-
 test('sends nothing before it holds its lock, and then sends the waiting frames unchanged and in order', async () => {
-  const locks = pausedLocks();
+  const { locks, resume } = pausedLocks();
   const { late, other } = openPair(locks);
   const buffer = Uint8Array.of(1);
   late.link.send(buffer, 'control');
@@ -44,13 +38,13 @@ test('sends nothing before it holds its lock, and then sends the waiting frames 
   await expect.poll(() => late.frames).toEqual([[9]]);
   expect(other.frames).toEqual([]);
 
-  locks.resume();
+  resume();
   await expect.poll(() => other.frames).toEqual([[1], [2]]);
   await expect.poll(() => other.link.bufferedBytes('control')).toBe(0);
 });
 
 test('delivers the waiting frames and the close if it is closed before it holds its lock', async () => {
-  const { late, other } = openPair(pausedLocks());
+  const { late, other } = openPair(pausedLocks().locks);
   late.link.send(Uint8Array.of(1), 'control');
   late.link.close();
   await expect.poll(() => other.ends).toEqual(['closed-by-peer']);
@@ -58,7 +52,7 @@ test('delivers the waiting frames and the close if it is closed before it holds 
 });
 
 test('closes both ends if the browser refuses the lock', async () => {
-  const locks = new ProcessLocks();
+  const locks = instantLocks();
   locks.request = () => Promise.reject(new DOMException('the document is not active', 'InvalidStateError'));
   const { late, other } = openPair(locks);
   await expect.poll(() => other.ends).toEqual(['closed-by-peer']);

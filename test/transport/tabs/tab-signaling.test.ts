@@ -4,7 +4,7 @@ import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { SignalingChannelListener } from '../../../src/transport/signaling/signaling-channel.ts';
 import { TabSignaling } from '../../../src/transport/tabs/tab-signaling.ts';
 import { until } from '../mesh/peers.ts';
-import { ProcessLocks } from './web-locks.ts';
+import { instantLocks } from './instant-locks.ts';
 
 /** One tab in one topic, and the events that it has seen. */
 class Tab implements SignalingChannelListener {
@@ -61,7 +61,7 @@ afterEach(() => {
 });
 
 test('each tab sees the earlier tabs, receives only messages addressed to it, and is notified when a tab leaves', async () => {
-  const locks = new ProcessLocks();
+  const locks = instantLocks();
   const a = new Tab('a', locks);
   await a.until('joined ');
   const b = new Tab('b', locks);
@@ -82,7 +82,7 @@ test('each tab sees the earlier tabs, receives only messages addressed to it, an
 });
 
 test('invalid messages from another same-origin script are ignored', async () => {
-  const a = new Tab('a', new ProcessLocks());
+  const a = new Tab('a', instantLocks());
   await a.until('joined ');
   const script = new BroadcastChannel('flotilla.topic.topic');
   for (const nonsense of [null, 7, 'a', {}, { to: 'a', data: 'x' }, { from: 'x'.repeat(65), to: 'a', data: 'x' }]) {
@@ -96,7 +96,7 @@ test('invalid messages from another same-origin script are ignored', async () =>
 
 describe('the bootstrap token', () => {
   test('goes to the first tab that requests it, and to the next tab when the holder leaves', async () => {
-    const locks = new ProcessLocks();
+    const locks = instantLocks();
     const [a, b, c] = [new Tab('a', locks), new Tab('b', locks, 'ask'), new Tab('c', locks, 'ask')];
     await b.until('token true');
     await c.until('joined a,b');
@@ -106,7 +106,7 @@ describe('the bootstrap token', () => {
   });
 
   test('goes to no tab after the group is bootstrapped, while any tab of that group remains', async () => {
-    const locks = new ProcessLocks();
+    const locks = instantLocks();
     const [a, b] = [new Tab('a', locks, 'ask'), new Tab('b', locks, 'ask')];
     await a.until('token true');
     a.place.founded('topic');
