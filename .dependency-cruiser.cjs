@@ -38,7 +38,8 @@ const tools = {
   world: ['core', 'encoding', 'storage', 'transport', 'member', 'features'],
   // Of `group` only the types of invites.
   simulation: [...belowMember, 'member', 'group', 'features', 'world', 'linearizability', 'trace'],
-  testing: [...belowFeatures, 'features', 'world', 'linearizability', 'simulation', 'trace'],
+  // Of `browser` only the store locks.
+  testing: [...belowFeatures, 'features', 'browser', 'world', 'linearizability', 'simulation', 'trace'],
   'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'server', 'world'],
   devtools: ['core', 'encoding', 'machine', 'group', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'identity', 'browser', 'linearizability', 'simulation', 'testing', 'trace'],

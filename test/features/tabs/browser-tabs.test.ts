@@ -183,7 +183,7 @@ test('a page restored from the back-forward cache becomes the primary tab if no 
     await tabs.until(async () => (await browser.database.outboxes(first.id)).length === 0, 'the outbox to be empty');
     host.pause();
     // A page that holds locks is not cached.
-    expect(browser.locks.held).toBe(0);
+    await tabs.until(() => browser.locks.held === 0, 'the locks to be released without time passing', 0);
     host.resume();
     await tabs.outcome(first.propose(`y${time}`));
     await tabs.until(() => first.memberId === memberId, 'it to take over');
@@ -197,7 +197,7 @@ test('a tab does not acquire the lock while its page is in the back-forward cach
   const [[running, waiting], [, second]] = [hosts, groups] as [[Host, Host], [List, List]];
   waiting.pause();
   running.close();
-  expect(browser.locks.held).toBe(0);
+  await tabs.until(() => browser.locks.held === 0, 'the locks to be released without time passing', 0);
   waiting.resume();
   expect(await tabs.outcome(second.propose('back'))).toBe(1);
 });
