@@ -11,7 +11,7 @@ import type { PlanOptions } from '../../toolkit/simulation/plan-options.ts';
 import { drawPlan, type Plan } from '../../toolkit/simulation/plan.ts';
 import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
 import { type RegisterReport, type RunOptions, runPlan } from '../../toolkit/simulation/run.ts';
-import { playYear, type YearReport } from '../../toolkit/testing/year/year.ts';
+import { playYear, type YearReport } from '../../toolkit/server-simulation/year/year.ts';
 
 export interface RunJob {
   readonly kind: 'run';
@@ -33,7 +33,7 @@ export interface MutantJob {
   readonly maxSeeds: number;
 }
 
-/** A run with real hosts, which covers cloned disks and new builds. See `toolkit/testing/year`. */
+/** A run with real hosts, which covers cloned disks and new builds. See `toolkit/server-simulation/year`. */
 export interface WeeksJob {
   readonly kind: 'weeks';
   readonly seed: number;

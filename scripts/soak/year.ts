@@ -1,5 +1,5 @@
-/** Rounds of `npm run soak -- year`: see `toolkit/testing/year`. */
-import { playYear } from '../../toolkit/testing/year/year.ts';
+/** Rounds of `npm run soak -- year`: see `toolkit/server-simulation/year`. */
+import { playYear } from '../../toolkit/server-simulation/year/year.ts';
 
 export async function playWeeks(
   seed: number,

@@ -13,12 +13,12 @@ import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import { VirtualClock } from '../../world/virtual-clock.ts';
-import { isCryptographyPending } from '../virtual/cryptography.ts';
-import { VirtualNetwork } from '../virtual/network.ts';
-import { copyOf, type VirtualStores } from '../virtual/virtual-database.ts';
+import { isCryptographyPending } from '../../testing/virtual/cryptography.ts';
+import { VirtualNetwork } from '../../testing/virtual/network.ts';
+import { copyOf, type VirtualStores } from '../../testing/virtual/virtual-database.ts';
 import { areEqual, type Build, compile, type Source } from './builds.ts';
 import { DuplicateGroups } from './duplicate-groups.ts';
-import type { HostMutant } from './mutants.ts';
+import type { HostMutant } from '../host-mutants.ts';
 import { commandsOn, type JoinMethod, Laptop, type Surroundings } from './laptop.ts';
 
 export interface YearOptions {

@@ -1,7 +1,7 @@
 /** Tests which duplicate groups the multi-week simulation tolerates. */
 import { expect, test } from 'vitest';
 import type { GroupId } from '../../../src/ids.ts';
-import { DuplicateGroups } from '../../../toolkit/testing/year/duplicate-groups.ts';
+import { DuplicateGroups } from '../../../toolkit/server-simulation/year/duplicate-groups.ts';
 
 const original = 'original' as GroupId;
 const duplicate = 'duplicate' as GroupId;

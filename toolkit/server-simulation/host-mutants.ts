@@ -2,18 +2,18 @@
  * Host mutants: each disables one rule that hosts enforce, to test that the simulated year detects the consequences.
  * Mutants of member rules are in `toolkit/simulation/mutants`.
  */
-import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';
-import { logComparison } from '../../../src/features/recovery/log-comparison.ts';
-import { GroupRooms } from '../../../src/features/rooms/group-rooms.ts';
-import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
-import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
-import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
-import { RecoveryPolicy } from '../../../src/features/access-control/recovery-policy.ts';
-import { cloneRules } from '../../../src/identity/cloned-store.ts';
-import { rulesViolatedByClones } from '../../../src/member/driver.ts';
-import { Member } from '../../../src/member/member.ts';
-import { standardPeopleRules } from '../../../src/features/access-control/rules.ts';
-import { StateComparison } from '../../../src/member/snapshots/state-comparison.ts';
+import { watermarkRules } from '../../src/features/recovery/clone-detection.ts';
+import { logComparison } from '../../src/features/recovery/log-comparison.ts';
+import { GroupRooms } from '../../src/features/rooms/group-rooms.ts';
+import { AdmissionGate } from '../../src/features/access-control/admission-gate.ts';
+import { GroupSecrets } from '../../src/features/access-control/group-secrets.ts';
+import { PeopleAccess } from '../../src/features/access-control/people-access.ts';
+import { RecoveryPolicy } from '../../src/features/access-control/recovery-policy.ts';
+import { cloneRules } from '../../src/identity/cloned-store.ts';
+import { rulesViolatedByClones } from '../../src/member/driver.ts';
+import { Member } from '../../src/member/member.ts';
+import { standardPeopleRules } from '../../src/features/access-control/rules.ts';
+import { StateComparison } from '../../src/member/snapshots/state-comparison.ts';
 
 export interface HostMutant {
   readonly name: string;

@@ -13,11 +13,11 @@ import type { LogEntry } from '../../../src/member/member-status.ts';
 import type { Connector } from '../../../src/transport/transport.ts';
 import type { MemoryDisk } from '../../world/memory-disk.ts';
 import type { VirtualClock } from '../../world/virtual-clock.ts';
-import type { Fault } from '../cluster.ts';
-import type { VirtualNetwork } from '../virtual/network.ts';
-import { copyOf, VirtualDatabase, VirtualStores } from '../virtual/virtual-database.ts';
-import { VirtualLocks } from '../virtual/virtual-locks.ts';
-import { VirtualMember } from '../virtual/virtual-member.ts';
+import type { Fault } from '../../testing/cluster.ts';
+import type { VirtualNetwork } from '../../testing/virtual/network.ts';
+import { copyOf, VirtualDatabase, VirtualStores } from '../../testing/virtual/virtual-database.ts';
+import { VirtualLocks } from '../../testing/virtual/virtual-locks.ts';
+import { VirtualMember } from '../../testing/virtual/virtual-member.ts';
 import type { Build, Notes } from './builds.ts';
 
 const signaling = 'ws://signaling.example';

@@ -4,9 +4,9 @@
  * `test/features/recovery/copies-chaos.long.test.ts`.
  */
 import { expect, test } from 'vitest';
-import { hostMutants } from '../../../toolkit/testing/year/mutants.ts';
-import { playYear } from '../../../toolkit/testing/year/year.ts';
-import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
+import { hostMutants } from '../../toolkit/server-simulation/host-mutants.ts';
+import { playYear } from '../../toolkit/server-simulation/year/year.ts';
+import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 
 test('three simulated weeks of cloned laptops, restored disks and deployments end with one group and one state', async () => {
   const report = await playYear({ seed: 1, weeks: 3 });
