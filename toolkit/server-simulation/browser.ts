@@ -15,16 +15,20 @@ import { Computer, SimProcess } from '../world/scheduler.ts';
 import { SimChannels, SimLocks } from '../world/tab-apis.ts';
 import type { SimWebRtc } from '../world/webrtc.ts';
 
+/** What a browser needs of a server. */
+export type ReachableServer = Pick<SimServer, 'dial' | 'fetch'>;
+
 export class Browser {
   readonly name: string;
   readonly computer: Computer = new Computer();
   readonly identity: HostIdentity;
   readonly hasWebRtc: boolean;
-  readonly #server: SimServer;
+  readonly #server: ReachableServer;
   readonly #webRtc: SimWebRtc;
-  readonly #stores = new MemoryStores();
   readonly #locks = new SimLocks();
   readonly #channels = new SimChannels();
+  /** Its disk. Replace it only while no tab is open. */
+  stores: MemoryStores = new MemoryStores();
   /** The users who have signed in here, in order. */
   readonly users: string[] = [];
   tabsOpened = 0;
@@ -32,7 +36,7 @@ export class Browser {
   dials = 0;
 
   /** @param hasWebRtc without it, the browser reaches only the server */
-  constructor(name: string, identity: HostIdentity, server: SimServer, webRtc: SimWebRtc, hasWebRtc: boolean) {
+  constructor(name: string, identity: HostIdentity, server: ReachableServer, webRtc: SimWebRtc, hasWebRtc: boolean) {
     this.name = name;
     this.identity = identity;
     this.#server = server;
@@ -47,12 +51,12 @@ export class Browser {
 
   /** Returns how many recoveries of a group this browser's store has recorded. */
   async recoveriesOf(group: GroupId): Promise<number> {
-    return (await new MemoryDatabase(this.identity, this.#stores).group(group))?.generation?.length ?? 0;
+    return (await new MemoryDatabase(this.identity, this.stores).group(group))?.generation?.length ?? 0;
   }
 
   /** Whether the browser has given up its stored member, and has not caught up with the group since. */
   async hasStaleStore(group: GroupId): Promise<boolean> {
-    return (await new MemoryDatabase(this.identity, this.#stores).group(group))?.isCopy === true;
+    return (await new MemoryDatabase(this.identity, this.stores).group(group))?.isCopy === true;
   }
 
   newTab(): SimProcess {
@@ -68,7 +72,7 @@ export class Browser {
 
   /** Assembles a host as `openBrowserHost` does. Call it in an event of the tab. */
   async openHost(tab: SimProcess): Promise<Host> {
-    const database = new MemoryDatabase(this.identity, this.#stores);
+    const database = new MemoryDatabase(this.identity, this.stores);
     database.durability = 'strict';
     const [owner, identity] = [await hostSigner(database), await hostSigner(await makeIdentity())];
     const tabLocks = this.#locks.of(tab);

@@ -3,7 +3,6 @@
  */
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
-import type { Host } from '../../src/host/host.ts';
 import { joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import { openByAccount } from '../../src/features/server-client/account-room.ts';
@@ -14,6 +13,7 @@ import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
 import type { Site, Visitor } from './site.ts';
+import { type CloseManner, Tab } from './tab.ts';
 import type { Dice } from '../world/dice.ts';
 import type { Scheduler, SimProcess } from '../world/scheduler.ts';
 
@@ -69,7 +69,7 @@ export class Page {
   readonly build: Build;
   readonly #stage: PageContext;
   readonly #visitor: Visitor;
-  #host: Host | null = null;
+  readonly #tab: Tab;
   /** Null until it is open, and after it has stopped. */
   group: SimGroup | null = null;
   /** Why the page has no group, for the story. */
@@ -99,7 +99,8 @@ export class Page {
     for (const other of stage.pages) {
       if (other.site === site && other.browser === browser) other.#isOnlyTab = this.#isOnlyTab = false;
     }
-    this.process = browser.newTab();
+    this.#tab = new Tab(browser);
+    this.process = this.#tab.process;
     this.name = `${browser.name}/${browser.tabsOpened}`;
     this.#visitor = site.visitors.get(browser) ?? { link, admission: null, mayBeRemoved: false };
     this.#visitor.link = link;
@@ -119,7 +120,7 @@ export class Page {
 
   async #open(link: Link | null): Promise<SimGroup> {
     const { plan, id } = this.site;
-    const host = (this.#host = await this.browser.openHost(this.process));
+    const host = await this.#tab.openHost();
     const options = {
       machine: machineOf(plan, this.build, this.#stage.report),
       server: this.#stage.server.addressOf(plan.serverName),
@@ -146,7 +147,7 @@ export class Page {
   async #identify(group: SimGroup): Promise<SimGroup> {
     const { site, browser } = this;
     if (site.accounts === null) return group;
-    this.#account = (await this.#host?.groups())?.find((record) => record.group === group.id)?.account;
+    this.#account = (await this.#tab.host?.groups())?.find((record) => record.group === group.id)?.account;
     if (this.#account !== undefined && !browser.users.includes(this.#account)) {
       this.#stage.report.fail('rights', `${this.name} is ${this.#account}, who has never signed in on that browser`);
     }
@@ -338,7 +339,7 @@ export class Page {
         throw error;
       }
     };
-    return new Promise((resolve) => this.process.later(() => resolve(attempt())));
+    return this.#tab.run(attempt);
   }
 
   /** Resolves with the write once it is acknowledged. */
@@ -415,7 +416,7 @@ export class Page {
   }
 
   /** A page that is left says goodbye in its last event. A frozen one is discarded without it. */
-  close(manner: 'leaves' | 'crashes'): void {
+  close(manner: CloseManner): void {
     const { process } = this;
     this.#stage.report.tell(`${this.name} ${manner}`);
     if (manner === 'crashes' || process.isStalled) {
@@ -423,7 +424,6 @@ export class Page {
       return;
     }
     if (this.#isOnlyTab && this.#lastAcknowledged !== null) this.#visitor.closedAfter = this.#lastAcknowledged;
-    process.later(() => this.#host?.close());
-    process.later(() => process.exit());
+    this.#tab.leave();
   }
 }

@@ -71,6 +71,8 @@ export class SimProcess implements Clock {
   readonly #scheduler: Scheduler;
   readonly #startedAt: number;
   readonly #cleanups = new Set<() => void>();
+  /** The events that wait for `resume`; null unless the process is suspended. */
+  #backlog: (() => void)[] | null = null;
   /** In virtual time. */
   stalledUntil = 0;
   isAlive = true;
@@ -93,6 +95,10 @@ export class SimProcess implements Clock {
     return this.stalledUntil > this.#scheduler.now;
   }
 
+  get isSuspended(): boolean {
+    return this.#backlog !== null;
+  }
+
   now(): number {
     return this.#scheduler.now - this.#startedAt;
   }
@@ -107,6 +113,10 @@ export class SimProcess implements Clock {
     let isCancelled = false;
     const fire = (): void => {
       if (isCancelled || !this.isAlive) return;
+      if (this.#backlog !== null) {
+        this.#backlog.push(fire);
+        return;
+      }
       if (this.isStalled) {
         scheduler.queue.after(this.stalledUntil - scheduler.now, fire);
         return;
@@ -147,6 +157,16 @@ export class SimProcess implements Clock {
   /** Runs nothing for a while, like a frozen tab or a process in a long garbage collection. */
   stall(milliseconds: number): void {
     this.stalledUntil = Math.max(this.stalledUntil, this.#scheduler.now + milliseconds);
+  }
+
+  /** Runs nothing until `resume`, like a tab on a laptop whose lid is closed. */
+  suspend(): void {
+    this.#backlog ??= [];
+  }
+
+  resume(): void {
+    for (const fire of this.#backlog ?? []) this.#scheduler.queue.after(0, fire);
+    this.#backlog = null;
   }
 
   /** Registers what the operating system releases when the process ends. The returned function unregisters it. */
