@@ -8,6 +8,8 @@ import { bundleServerWorker } from './bundle.ts';
 
 export interface PoolOptions {
   readonly mutant?: ServerMutant | null;
+  /** Runs so many weeks of the plan without a hosting server, instead of the seed's own plan. */
+  readonly weeks?: number;
   /** One for each core by default. */
   readonly workers?: number | null;
   /** Called with each result. With `stop`, no further seed is started. */
@@ -19,7 +21,7 @@ export const seedsFrom = (first: number, count: number): number[] =>
 
 /** Starts the seeds in order. Returns their results, with stories only for those that failed or ran alone. */
 export async function runSeeds(seeds: readonly number[], options: PoolOptions = {}): Promise<readonly RunResult[]> {
-  const { mutant = null, workers = null, done } = options;
+  const { mutant = null, workers = null, weeks, done } = options;
   const waiting = seeds.toReversed();
   const results: RunResult[] = [];
   const bundle = await bundleServerWorker(mutant);
@@ -27,7 +29,7 @@ export async function runSeeds(seeds: readonly number[], options: PoolOptions = 
     const worker = new Worker(bundle.path, { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 192 } });
     try {
       for (let seed = waiting.pop(); seed !== undefined; seed = waiting.pop()) {
-        worker.postMessage(seed);
+        worker.postMessage(weeks === undefined ? seed : { seed, weeks });
         const [result] = (await once(worker, 'message')) as [RunResult];
         results.push(result.violation === null && seeds.length > 1 ? { ...result, story: [] } : result);
         if (done?.(result) === 'stop') waiting.length = 0;

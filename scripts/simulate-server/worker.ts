@@ -4,18 +4,20 @@ import { accessScenarios } from '../../toolkit/server-simulation/access-scenario
 import { expiryScenarios } from '../../toolkit/server-simulation/expiry-scenarios.ts';
 import { networkScenarios } from '../../toolkit/server-simulation/network-scenarios.ts';
 import { outboxScenarios } from '../../toolkit/server-simulation/outbox-scenarios.ts';
-import { runSeed } from '../../toolkit/server-simulation/run.ts';
+import type { RunResult } from '../../toolkit/server-simulation/report.ts';
+import { runSeed, runYear } from '../../toolkit/server-simulation/run.ts';
 import { scenarios } from '../../toolkit/server-simulation/scenarios.ts';
+import type { YearPlan } from '../../toolkit/server-simulation/year/year.ts';
 
-parentPort?.on('message', (job: number | { readonly seed: number; readonly scenario: string }) => {
-  const run =
-    typeof job === 'number'
-      ? runSeed(job)
-      : runSeed(
-          job.seed,
-          { ...scenarios, ...accessScenarios, ...networkScenarios, ...expiryScenarios, ...outboxScenarios }[
-            job.scenario
-          ],
-        );
-  void run.then((result) => parentPort?.postMessage(result));
+export type Job = number | { readonly seed: number; readonly scenario: string } | YearPlan;
+
+const allScenarios = { ...scenarios, ...accessScenarios, ...networkScenarios, ...expiryScenarios, ...outboxScenarios };
+
+function perform(job: Job): Promise<RunResult> {
+  if (typeof job === 'number') return runSeed(job);
+  return 'weeks' in job ? runYear(job) : runSeed(job.seed, allScenarios[job.scenario]);
+}
+
+parentPort?.on('message', (job: Job) => {
+  void perform(job).then((result) => parentPort?.postMessage(result));
 });

@@ -1,6 +1,6 @@
 /**
- * The jobs of the simulator's workers: run one seed, simulate real hosts for some weeks, or search for a seed that
- * catches one mutant. Jobs and results are plain data.
+ * The jobs of the simulator's workers: run one seed, or search for a seed that catches one mutant. Jobs and results are
+ * plain data.
  */
 import type { Probe } from '../../toolkit/simulation/checkers/probes.ts';
 import type { FaultKind } from '../../toolkit/simulation/faults/fault-kinds.ts';
@@ -11,7 +11,6 @@ import type { PlanOptions } from '../../toolkit/simulation/plan-options.ts';
 import { drawPlan, type Plan } from '../../toolkit/simulation/plan.ts';
 import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
 import { type RegisterReport, type RunOptions, runPlan } from '../../toolkit/simulation/run.ts';
-import { playYear, type YearReport } from '../../toolkit/server-simulation/year/year.ts';
 
 export interface RunJob {
   readonly kind: 'run';
@@ -33,14 +32,7 @@ export interface MutantJob {
   readonly maxSeeds: number;
 }
 
-/** A run with real hosts, which covers cloned disks and new builds. See `toolkit/server-simulation/year`. */
-export interface WeeksJob {
-  readonly kind: 'weeks';
-  readonly seed: number;
-  readonly weeks: number;
-}
-
-export type Job = RunJob | MutantJob | WeeksJob;
+export type Job = RunJob | MutantJob;
 
 export interface RunResult extends Omit<RegisterReport, 'history' | 'faults' | 'probes'> {
   readonly kind: 'run';
@@ -63,22 +55,11 @@ export interface MutantResult {
   readonly message: string | null;
 }
 
-export interface WeeksResult extends WeeksJob {
-  readonly happened: YearReport;
-  /** A description of the failure; null if the run passed. */
-  readonly message: string | null;
-}
+export type JobResult = RunResult | MutantResult;
 
-export type JobResult = RunResult | MutantResult | WeeksResult;
-
-export async function perform(job: Job): Promise<JobResult> {
+export function perform(job: Job): JobResult {
   if (job.kind === 'run') return resultOf(runPlan(planOf(job), { minSteps }), job);
-  if (job.kind === 'mutant') return huntMutant(job);
-  try {
-    return { ...job, happened: await playYear(job), message: null };
-  } catch (error) {
-    return { ...job, happened: {}, message: String(error) };
-  }
+  return huntMutant(job);
 }
 
 /** A run is extended to `minSteps`, unless its mutant shows only in runs of a certain length. */

@@ -2,7 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { progress } from '../shared/figures.ts';
 import { drawSeed } from '../shared/command-line.ts';
-import type { Job, RunJob, WeeksJob } from './jobs.ts';
+import { type PoolOptions, runSeeds } from '../simulate-server/pool.ts';
+import type { RunJob } from './jobs.ts';
 import { performAll } from './pool.ts';
 import { Totals } from './totals.ts';
 
@@ -37,10 +38,8 @@ export async function runMany(options: ManyOptions): Promise<boolean> {
     mixedTiming,
   }));
   const isOfAll = members === null && hours === null && !slowLinks && !mixedTiming;
-  const withHosts = runs
-    .filter((_, i) => isOfAll && i % seedsForWeeks === seedsForWeeks - 1)
-    .map(({ seed }): WeeksJob => ({ kind: 'weeks', seed, weeks }));
-  const jobs: readonly Job[] = [...withHosts, ...runs];
+  const withHosts = runs.filter((_, i) => isOfAll && i % seedsForWeeks === seedsForWeeks - 1).map(({ seed }) => seed);
+  const jobs = withHosts.length + runs.length;
   if (!asJson) console.log(`seeds ${first} to ${first + seeds - 1}`);
   const totals = new Totals();
   const announce = (failure: string): void => {
@@ -48,20 +47,27 @@ export async function runMany(options: ManyOptions): Promise<boolean> {
     // With --json, standard output is reserved for the result.
     (asJson ? process.stderr : process.stdout).write(`${failure}\n`);
   };
-  await performAll(jobs, workers, (result) => {
+  const record = (add: () => void): void => {
     const violations = totals.violations.length;
     const vacuous = totals.vacuous.length;
-    if (result.kind === 'run') totals.add(result);
-    else if (result.kind === 'weeks') totals.addWeeks(result);
+    add();
     for (const { seed, invariant, message, again } of totals.violations.slice(violations)) {
       announce(`seed ${seed} violates ${invariant}: ${message.split('\n', 1).join('')}\n  ${again}`);
     }
     for (const seed of totals.vacuous.slice(vacuous)) announce(`seed ${seed} is vacuous: too little happened`);
-    progress(totals.progress(jobs.length));
+    progress(totals.progress(jobs));
+  };
+  const done: PoolOptions['done'] = (result) => {
+    record(() => totals.addWeeks(result, weeks));
+    return 'continue';
+  };
+  if (withHosts.length > 0) await runSeeds(withHosts, { weeks, workers, done });
+  await performAll(runs, workers, (result) => {
+    if (result.kind === 'run') record(() => totals.add(result));
   });
   progress('');
   const failures = totals.violations.length + totals.vacuous.length + totals.unfired.length;
-  const figure = { name: 'simulate', value: failures, unit: 'failures', n: jobs.length };
+  const figure = { name: 'simulate', value: failures, unit: 'failures', n: jobs };
   const text = JSON.stringify({
     ...figure,
     from: first,

@@ -1,7 +1,8 @@
 /** Adds up the results of many runs, and prints them. */
 import { allProbes, type Probe } from '../../toolkit/simulation/checkers/probes.ts';
 import { allFaultKinds, type FaultKind, faultRoles, rolesOf } from '../../toolkit/simulation/faults/fault-kinds.ts';
-import type { RunResult, WeeksResult } from './jobs.ts';
+import type { RunResult as WeeksResult } from '../../toolkit/server-simulation/report.ts';
+import type { RunResult } from './jobs.ts';
 
 /** The faults that block messages between members. */
 const partitions: readonly FaultKind[] = [
@@ -86,14 +87,14 @@ export class Totals {
     }
   }
 
-  addWeeks({ seed, weeks, happened, message }: WeeksResult): void {
+  addWeeks({ seed, counts, violation }: WeeksResult, weeks: number): void {
     this.seeds++;
-    for (const [what, count] of Object.entries(happened)) this.#weeks.set(what, (this.#weeks.get(what) ?? 0) + count);
-    if (message === null) return;
+    for (const [what, count] of Object.entries(counts)) this.#weeks.set(what, (this.#weeks.get(what) ?? 0) + count);
+    if (violation === null) return;
     this.violations.push({
       seed,
       invariant: 'hosts',
-      message,
+      message: violation.message,
       again: `npm run soak -- year --seed ${seed} --weeks ${weeks}`,
     });
   }

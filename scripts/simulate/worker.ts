@@ -3,5 +3,5 @@ import { parentPort } from 'node:worker_threads';
 import { type Job, perform } from './jobs.ts';
 
 parentPort?.on('message', (job: Job) => {
-  void perform(job).then((result) => parentPort?.postMessage(result));
+  parentPort?.postMessage(perform(job));
 });

@@ -4,19 +4,22 @@ import { installAuthorize } from './authorize.ts';
 import { createInBackend, readInBackend } from './backend-requests.ts';
 import { checkpoint } from './checkpoint.ts';
 import { watchDiagnoses } from './diagnosis.ts';
+import { hostMutants } from './host-mutants.ts';
 import { installOnOpen } from './on-open.ts';
-import type { RunResult } from './report.ts';
+import type { Report, RunResult } from './report.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Site } from './site.ts';
 import { Stage } from './stage.ts';
 import { shareLink } from './steps/access-steps.ts';
 import { openAs } from './steps/account-steps.ts';
 import { Workload } from './workload.ts';
+import { Year, type YearPlan } from './year/year.ts';
 import { Dice } from '../world/dice.ts';
 import { useGlobals } from '../world/globals.ts';
+import type { Scheduler } from '../world/scheduler.ts';
 
-/** A run has some ten thousand. Far more mean that something loops. */
-const maxEvents = 2_000_000;
+/** A run, or a week of a year, has some ten thousand. Far more mean that something loops. */
+const maxEventsPerRun = 2_000_000;
 
 /** Taken before the globals are replaced. */
 const realImmediate = setImmediate;
@@ -100,16 +103,37 @@ async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
   }
 }
 
-/** Replaces the globals of the thread: see `world/globals.ts`. Only one run may be active at a time. */
-export async function runSeed(seed: number, scenario: Scenario | null = null): Promise<RunResult> {
+export function runSeed(seed: number, scenario: Scenario | null = null): Promise<RunResult> {
   const stage = new Stage(seed);
   const { scheduler, report } = stage;
+  return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => play(stage, scenario));
+}
+
+/** Runs weeks in the life of a group that no server hosts. */
+export function runYear({ seed, weeks, mutant }: YearPlan): Promise<RunResult> {
+  const year = new Year(seed);
+  const { scheduler, report } = year;
+  const takeOut = hostMutants.find(({ name }) => name === mutant)?.plant();
+  return run({ seed, scheduler, report, maxEvents: (weeks + 1) * maxEventsPerRun }, () => year.play(weeks)).finally(
+    takeOut,
+  );
+}
+
+interface Run {
+  readonly seed: number;
+  readonly scheduler: Scheduler;
+  readonly report: Report;
+  readonly maxEvents: number;
+}
+
+/** Replaces the globals of the thread: see `world/globals.ts`. Only one run may be active at a time. */
+async function run({ seed, scheduler, report, maxEvents }: Run, direct: () => Promise<void>): Promise<RunResult> {
   const crashed = (error: unknown): void =>
     report.fail('crash', error instanceof Error ? (error.stack ?? error.message) : String(error));
   useGlobals(scheduler, new Dice(seed, 0));
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
   let isOver = false;
-  void play(stage, scenario)
+  void direct()
     .catch(crashed)
     .finally(() => (isOver = true));
   await scheduler.run(() => isOver || report.violation !== null || scheduler.events > maxEvents).catch(crashed);

@@ -4,45 +4,33 @@
  */
 import { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
-import type { Host } from '../../../src/host/host.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
-import type { RoomKey } from '../../../src/identity/group-room.ts';
-import type { GroupId, HostId } from '../../../src/ids.ts';
+import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
+import type { GroupId } from '../../../src/ids.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';
 import type { LogEntry } from '../../../src/member/member-status.ts';
-import type { Connector } from '../../../src/transport/transport.ts';
-import type { MemoryDisk } from '../../world/memory-disk.ts';
-import type { VirtualClock } from '../../world/virtual-clock.ts';
-import type { Fault } from '../../testing/cluster.ts';
-import type { VirtualNetwork } from '../../testing/virtual/network.ts';
-import { copyOf, VirtualDatabase, VirtualStores } from '../../testing/virtual/virtual-database.ts';
-import { VirtualLocks } from '../../testing/virtual/virtual-locks.ts';
-import { VirtualMember } from '../../testing/virtual/virtual-member.ts';
+import type { MemoryStores } from '../../../src/storage/memory.ts';
+import type { Browser } from '../browser.ts';
+import type { PlainSignaling } from '../plain-signaling.ts';
+import { type CloseManner, Tab } from '../tab.ts';
 import type { Build, Notes } from './builds.ts';
+import { commandsOn } from './disk.ts';
 
-const signaling = 'ws://signaling.example';
+type NotesGroup = Group<Notes, string, number>;
 
 /** How a page joins the group: by room name, or by invite. */
 export type JoinMethod = 'room' | 'invite';
 
 export interface Surroundings {
-  readonly clock: VirtualClock;
-  readonly network: VirtualNetwork;
-  readonly keys: CryptoKeyPair;
-  readonly room: RoomKey;
+  readonly signaling: PlainSignaling;
   /** The id of the only group that should exist; null until it is created. */
   readonly group: GroupId | null;
   readonly invite: string | null;
   /** The most recently deployed build. */
   readonly build: Build;
-  readonly newHost: () => HostId;
-  readonly fillRandom: (bytes: Uint8Array) => void;
   /** Called when a page reports an error to its user. `missing` lists the commands that the error reports as lost. */
   readonly reportError: (laptop: Laptop, error: RaftError, missing: Iterable<string>) => void;
 }
-
-/** Matches a command. Commands are wrapped in angle brackets, so that they can be found in raw bytes. */
-const written = /<[^<>]*>/g;
 
 /**
  * Returns a laptop's member options. Logs are short, so that each disk takes many snapshots at different indexes. Ticks
@@ -57,52 +45,38 @@ function settingsOf(laptop: number): Partial<MemberOptions> {
   };
 }
 
-/** The time after which the signaling server and peers notice a crashed page, in milliseconds. */
-const forgottenMs = 20_000;
-
 export class Laptop {
   readonly name: string;
   /** How the user returns to the group: by room name, or by invite. */
   readonly door: JoinMethod;
-  readonly owner: HostId;
-  disk: VirtualStores;
-  backup: VirtualStores | null = null;
-  group: Group<Notes, string, number> | null = null;
-  /** The build that the page was loaded with. */
-  build: Build | null = null;
+  readonly browser: Browser;
+  backup: MemoryStores | null = null;
+  group: NotesGroup | null = null;
   readonly #world: Surroundings;
   readonly #number: number;
-  #page: VirtualMember<Notes, string, number>;
-  #host: Host | null = null;
-  #connector: Connector | null = null;
-  #opening: Promise<void> | null = null;
-  #sleep: Fault | null = null;
+  #tab: Tab | null = null;
   /** Whether the room name resolved to two groups, so that the next open must name the wanted group. */
   #mustChoose = false;
 
-  constructor(
-    world: Surroundings,
-    number: number,
-    door: JoinMethod,
-    owner: HostId = world.newHost(),
-    disk: VirtualStores = new VirtualStores(),
-  ) {
+  constructor(world: Surroundings, number: number, door: JoinMethod, browser: Browser) {
     this.#world = world;
     this.#number = number;
-    this.name = `laptop ${number}`;
+    this.name = browser.name;
     this.door = door;
-    this.owner = owner;
-    this.disk = disk;
-    this.#page = this.#newPage();
+    this.browser = browser;
+  }
+
+  get disk(): MemoryStores {
+    return this.browser.stores;
   }
 
   /** Whether the page has opened the group and is not suspended. */
   get isHere(): boolean {
-    return this.group !== null && this.#sleep === null;
+    return this.group !== null && !this.isAsleep;
   }
 
   get isAsleep(): boolean {
-    return this.#sleep !== null;
+    return this.#tab?.process.isSuspended === true;
   }
 
   /** Whether the page's status reports that it is running, has a quorum, and has not halted. */
@@ -113,117 +87,83 @@ export class Laptop {
 
   /** Whether the page is open, including while it is still opening the group. */
   get isOpen(): boolean {
-    return this.group !== null || this.#opening !== null;
-  }
-
-  answersAt(links: HostId): boolean {
-    return this.#page.host === links && this.#page.isAnswering;
-  }
-
-  #newPage(): VirtualMember<Notes, string, number> {
-    const { clock, network, keys, fillRandom, newHost } = this.#world;
-    const { owner, disk } = this;
-    return new VirtualMember<Notes, string, number>({
-      name: this.name,
-      clock,
-      // `Year` advances the clock itself.
-      time: { during: (promise) => promise, stopped: (promise) => promise },
-      connector: (links) => (received) => (this.#connector = network.connector(links)(received)),
-      fillRandom,
-      newDatabase: () => new VirtualDatabase({ host: owner, keys }, disk),
-      tab: { links: newHost(), locks: new VirtualLocks(clock) },
-      crashed: (links) => {
-        network.dropFrames(links);
-      },
-      enter: (host) => this.#enter(host),
-      inflict: async (name, begin) => {
-        const undo = await begin();
-        return { name, undo: async () => undo() };
-      },
-      disconnect: () => Promise.resolve(() => undefined),
-    });
-  }
-
-  #enter(host: Host): Promise<Group<Notes, string, number>> {
-    const { build, group: wanted, invite, room } = this.#world;
-    this.#host = host;
-    const settings = settingsOf(this.#number);
-    this.build = build;
-    return this.door === 'room' || invite === null
-      ? resolveRoom(host, build, room, { signaling, wanted: this.#mustChoose ? wanted : null }, { settings })
-      : host.join(build, invite, { settings });
+    return this.#tab !== null;
   }
 
   open(): void {
     if (this.isOpen) return;
-    this.#opening = this.#page
-      .reopen()
+    const tab = new Tab(this.browser);
+    this.#tab = tab;
+    tab.process.atExit(() => {
+      this.#tab = null;
+      this.group = null;
+    });
+    void tab
+      .run(() => this.#enter(tab))
       .then(
-        () => {
-          this.#show(this.#page.group);
-        },
-        async (error: unknown) => {
-          this.#host?.close();
-          await this.#page.close();
+        (group) => this.#show(group),
+        (error: unknown) => {
+          tab.leave();
           if (!(error instanceof RaftError)) throw error;
           this.#mustChoose = error.code === 'ROOM_CONFLICT';
-          if (error.code !== 'CLOSED') this.#world.reportError(this, error, []);
+          this.#world.reportError(this, error, []);
         },
-      )
-      .finally(() => (this.#opening = null));
+      );
   }
 
-  #show(group: Group<Notes, string, number>): void {
+  async #enter(tab: Tab): Promise<NotesGroup> {
+    const { build, group, invite, signaling } = this.#world;
+    const host = await tab.openHost();
+    const options = { settings: settingsOf(this.#number) };
+    if (this.door === 'invite' && invite !== null) return host.join(build, invite, options);
+    const request = { signaling: signaling.address, wanted: this.#mustChoose ? group : null };
+    return resolveRoom(host, build, await deriveRoomKey('notes'), request, options);
+  }
+
+  #show(group: NotesGroup): void {
     this.group = group;
     const hear = (error: RaftError): void => {
       const kept = error.code === 'COPIED' ? group.status().conflicts : [];
       const lost = (error.code === 'RECOVERED' ? (error.cause ?? []) : []) as LogEntry<string>[];
-      const missing = [...commandsOn(this.disk, kept), ...lost.flatMap(({ command }) => command ?? [])];
-      this.#world.reportError(this, error, missing);
+      const dropped = lost.flatMap(({ command }) => command ?? []);
+      void commandsOn(this.disk, kept).then((setAside) =>
+        this.#world.reportError(this, error, [...setAside, ...dropped]),
+      );
     };
     group.on('conflict', hear);
     group.on('stopped', hear);
     group.on('outgrown', hear);
   }
 
-  /** Closes or crashes the page. Resolves when it has ended, which takes time if it was still opening the group. */
-  async end(how: 'close' | 'crash' = 'close'): Promise<void> {
-    await this.wake();
-    const opening = this.#opening;
-    if (opening === null) await this.#page[how]();
-    else this.#host?.close();
-    await opening;
-    await this.#page.close();
-    this.group = null;
-    const connector = this.#connector;
-    if (how === 'crash') this.#world.clock.after(forgottenMs, () => connector?.close());
+  /** Runs a call of the API in the page, which must have opened the group. Never settles if the page ends first. */
+  call<Result>(action: (group: NotesGroup) => Promise<Result>): Promise<Result> {
+    const { group } = this;
+    if (this.#tab === null || group === null) throw new Error(`${this.name} has not opened the group`);
+    return this.#tab.run(() => action(group));
   }
 
-  /** Crashes the page's process, even while it is opening the group. */
-  async kill(): Promise<void> {
-    await this.#page.crash();
+  /** Closes or crashes the page, and resolves when it has ended. */
+  async end(manner: CloseManner): Promise<void> {
+    const tab = this.#tab;
+    if (tab === null) return;
+    if (manner === 'crashes') {
+      // The whole laptop fails, so the signaling server, like the peers, only notices the silence.
+      this.browser.computer.network++;
+      tab.process.exit();
+      return;
+    }
+    this.wake();
+    tab.leave();
+    await new Promise<void>((resolve) => void tab.process.atExit(resolve));
   }
 
   /** Suspends the laptop, which freezes its page. */
-  async sleep(): Promise<void> {
-    this.#sleep ??= await this.#page.freeze();
+  sleep(): void {
+    this.#tab?.process.suspend();
   }
 
-  async wake(): Promise<void> {
-    const sleep = this.#sleep;
-    this.#sleep = null;
-    await sleep?.undo();
-  }
-
-  /** Clones the browser profile to a new laptop. */
-  copyTo(number: number): Laptop {
-    return new Laptop(this.#world, number, this.door, this.owner, copyOf(this.disk));
-  }
-
-  /** Rolls the disk back to a backup. The page must be closed. */
-  restore(backup: VirtualStores): void {
-    this.disk = copyOf(backup);
-    this.#page = this.#newPage();
+  wake(): void {
+    this.#tab?.process.resume();
   }
 
   describe(): string {
@@ -235,22 +175,4 @@ export class Laptop {
     const sleeps = this.isAsleep ? ' asleep' : '';
     return `${this.name}:${sleeps} ${what}, applied ${member.applied}, ${commands.length} commands, sum ${sum}; ${noLeader ?? ''}`;
   }
-}
-
-/**
- * Yields all commands found in a disk's logs and snapshots.
- * @param only the groups to search; default: all
- */
-export function* commandsOn({ groups, simulated: disks }: VirtualStores, only?: readonly GroupId[]): Iterable<string> {
-  const stores = only?.map((group) => groups.get(group)?.store ?? group) ?? [...disks.keys()];
-  const decoder = new TextDecoder('latin1');
-  for (const store of stores) {
-    for (const bytes of bytesOn(disks.get(store))) yield* decoder.decode(bytes).match(written) ?? [];
-  }
-}
-
-function bytesOn(disk: MemoryDisk | undefined): readonly Uint8Array[] {
-  const { entries = [], snapshot = null } = disk?.state ?? {};
-  const taken = snapshot && disk?.snapshots.read(snapshot, 0, snapshot.bytes);
-  return [...entries.map(({ data }) => data), ...(taken ? [taken] : [])];
 }

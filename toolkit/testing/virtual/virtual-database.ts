@@ -13,23 +13,6 @@ export class VirtualStores extends MemoryStores {
   readonly simulated: Map<GroupId, MemoryDisk> = new Map();
 }
 
-/** Clones the current content of the stores, as copying a browser profile would. */
-export function copyOf({ groups, simulated }: VirtualStores): VirtualStores {
-  const copy = new VirtualStores();
-  for (const [group, record] of groups) copy.groups.set(group, record);
-  for (const [store, { state, snapshots, outbox }] of simulated) {
-    const disk = new MemoryDisk();
-    copy.simulated.set(store, disk);
-    const { snapshot = null } = state ?? {};
-    const data = snapshot && snapshots.read(snapshot, 0, snapshot.bytes);
-    if (snapshot && data) disk.snapshots.stage({ snapshot, offset: 0, data });
-    if (state !== null) disk.perform({ ...state, snapshot, truncateFrom: null });
-    const { commands: add, placement } = outbox.content;
-    disk.outbox.change({ add, remove: [], placement });
-  }
-  return copy;
-}
-
 export class VirtualDatabase extends MemoryDatabase {
   /** The clock of the process that opened the database; null before it is first opened. */
   clock: ProcessClock | null = null;
