@@ -8,6 +8,7 @@ import { encode } from '../encoding/msgpack.ts';
 import { type GroupId, type HostId, hostOf, type NodeId } from '../ids.ts';
 import type { AccessKind, Credentials } from './derived-keys.ts';
 import { bufferSource, sign, verify } from './crypto.ts';
+import { subtle } from './subtle.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 import { RefusalError } from './refusals.ts';
 
@@ -56,7 +57,7 @@ export async function claimAdmission(
   const { group, kind, admissionKey, writerKey } = credentials;
   const claimed = { group, right: kind, member, tab };
   const text = bufferSource(statement(context, claimed));
-  const mac = new Uint8Array(await crypto.subtle.sign('HMAC', admissionKey, text));
+  const mac = new Uint8Array(await subtle.sign('HMAC', admissionKey, text));
   const signature = writerKey === null ? new Uint8Array() : await sign(writerKey, text);
   return { ...claimed, mac, signature, owner: owner.publicKey, ownerSignature: await owner.sign(text) };
 }
@@ -74,7 +75,7 @@ export async function checkAdmission(
   isByKey = false,
 ): Promise<void> {
   const text = bufferSource(statement(context, claim));
-  if (!(await crypto.subtle.verify('HMAC', credentials.admissionKey, bufferSource(claim.mac), text))) {
+  if (!(await subtle.verify('HMAC', credentials.admissionKey, bufferSource(claim.mac), text))) {
     throw new RefusalError('no-secret', "the peer does not know the group's secret");
   }
   const browser = await hostIdOf(bufferSource(claim.owner));

@@ -1,7 +1,6 @@
 /** Helpers for WebCrypto, which is the same in browsers, workers and Node. */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
-
-const { subtle } = crypto;
+import { subtle } from './subtle.ts';
 
 /** A Web Crypto `CryptoKey`, named so that the type is available in both browsers and Node. */
 export type Key = Awaited<ReturnType<typeof crypto.subtle.importKey>>;

@@ -11,6 +11,7 @@ import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId, RandomBytes } from '../ids.ts';
 import { bufferSource, derive, type Key, keyPairOf, randomBytes } from './crypto.ts';
+import { subtle } from './subtle.ts';
 
 /** The level of access that a group secret grants. */
 export type AccessKind = 'full' | 'read-only';
@@ -93,7 +94,6 @@ export async function deriveCredentials(group: GroupId, access: AccessSecret): P
     derive(readOnlySecret, salt, 'flotilla 2 signaling', 32),
     derive(readOnlySecret, salt, 'flotilla 2 admission', 32),
   ]);
-  const { subtle } = crypto;
   const hmac = { name: 'HMAC', hash: 'SHA-256' };
   return {
     group,

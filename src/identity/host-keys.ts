@@ -6,6 +6,7 @@ import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { type HostId, hostIdBytes } from '../ids.ts';
 import { bufferSource, exportPublicKey, type Key, sign } from './crypto.ts';
+import { subtle } from './subtle.ts';
 
 /** A host's Ed25519 key pair. */
 export interface HostKeys {
@@ -30,7 +31,7 @@ const algorithm = 'Ed25519';
  */
 export async function makeIdentity(attempts = 5): Promise<HostIdentity> {
   try {
-    const keys = await crypto.subtle.generateKey(algorithm, false, ['sign', 'verify']);
+    const keys = await subtle.generateKey(algorithm, false, ['sign', 'verify']);
     if (!isKeyPair(keys)) throw new TypeError('generateKey returned no key pair');
     return { host: await hostIdOfKey(keys.publicKey), keys };
   } catch (cause) {
@@ -51,10 +52,10 @@ export interface KeyBytes {
 
 /** Generates a new host's key pair as bytes, which `identityOf` imports. */
 export async function makeKeyBytes(): Promise<KeyBytes> {
-  const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const keys = await subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const [privateKey, publicKey] = await Promise.all([
-    crypto.subtle.exportKey('pkcs8', keys.privateKey),
-    crypto.subtle.exportKey('raw', keys.publicKey),
+    subtle.exportKey('pkcs8', keys.privateKey),
+    subtle.exportKey('raw', keys.publicKey),
   ]);
   return { privateKey: new Uint8Array(privateKey), publicKey: new Uint8Array(publicKey) };
 }
@@ -65,12 +66,12 @@ export async function makeKeyBytes(): Promise<KeyBytes> {
  */
 export async function identityOf(bytes: KeyBytes): Promise<HostIdentity> {
   const [privateKey, publicKey] = await Promise.all([
-    crypto.subtle.importKey('pkcs8', bytes.privateKey, algorithm, false, ['sign']),
-    crypto.subtle.importKey('raw', bytes.publicKey, algorithm, true, ['verify']),
+    subtle.importKey('pkcs8', bytes.privateKey, algorithm, false, ['sign']),
+    subtle.importKey('raw', bytes.publicKey, algorithm, true, ['verify']),
   ]);
   const sample = new Uint8Array(hostIdBytes);
-  const signature = await crypto.subtle.sign(algorithm, privateKey, sample);
-  if (!(await crypto.subtle.verify(algorithm, publicKey, signature, sample))) {
+  const signature = await subtle.sign(algorithm, privateKey, sample);
+  if (!(await subtle.verify(algorithm, publicKey, signature, sample))) {
     throw new RangeError('the private key does not match the public key');
   }
   return { host: await hostIdOfKey(publicKey), keys: { privateKey, publicKey } };
@@ -92,12 +93,12 @@ export function isKeyPair(value: unknown): value is HostKeys {
 }
 
 export async function hostIdOfKey(publicKey: Key): Promise<HostId> {
-  return hostIdOf(new Uint8Array(await crypto.subtle.exportKey('raw', publicKey)));
+  return hostIdOf(new Uint8Array(await subtle.exportKey('raw', publicKey)));
 }
 
 /** Computes a host id from a raw 32-byte public key: the first 16 bytes of its SHA-256 hash, in base64url. */
 export async function hostIdOf(publicKey: Uint8Array<ArrayBuffer>): Promise<HostId> {
-  const digest = await crypto.subtle.digest('SHA-256', publicKey);
+  const digest = await subtle.digest('SHA-256', publicKey);
   return toBase64Url(new Uint8Array(digest, 0, hostIdBytes)) as HostId;
 }
 

@@ -13,6 +13,7 @@ import { decode, encode } from '../encoding/msgpack.ts';
 import type { HostId } from '../ids.ts';
 import type { Credentials } from './derived-keys.ts';
 import { bufferSource, publicKeyBytes, randomBytes, signatureBytes, verify } from './crypto.ts';
+import { subtle } from './subtle.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 
 const sealVersion = 2;
@@ -90,7 +91,7 @@ export class SignalingSeal {
     const signature = await this.#signer.sign(this.#statement(...signedFields));
     const plain = bufferSource(encode([...signedFields, this.#signer.publicKey, signature]));
     const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
-    const sealed = new Uint8Array(await crypto.subtle.encrypt(algorithm, this.#key, plain));
+    const sealed = new Uint8Array(await subtle.encrypt(algorithm, this.#key, plain));
     const message = new Uint8Array(1 + ivBytes + sealed.byteLength);
     message[0] = sealVersion;
     message.set(iv, 1);
@@ -109,7 +110,7 @@ export class SignalingSeal {
       if (message[0] !== sealVersion) return 'not-sealed';
       const iv = bufferSource(message.subarray(1, 1 + ivBytes));
       const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
-      const plain = await crypto.subtle.decrypt(algorithm, this.#key, bufferSource(message.subarray(1 + ivBytes)));
+      const plain = await subtle.decrypt(algorithm, this.#key, bufferSource(message.subarray(1 + ivBytes)));
       const fields = new FieldReader(decode(new Uint8Array(plain), 1));
       const run = fields.text(isRun);
       const to = fields.textOrNull(isRun);

@@ -7,6 +7,7 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import type { HostId } from '../../ids.ts';
 import { bufferSource } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 import { isMixedOrder, isPoint, verifyPortably } from '../../identity/curve.ts';
 import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
 import { retry } from '../../retry.ts';
@@ -89,7 +90,7 @@ export class WebCryptoKeys {
     }
     try {
       const { host, key } = await this.#knownKey(publicKey);
-      const isValid = await crypto.subtle.verify('Ed25519', key, bufferSource(signature), bufferSource(statement));
+      const isValid = await subtle.verify('Ed25519', key, bufferSource(signature), bufferSource(statement));
       return isValid ? host : null;
     } catch (error) {
       // An engine may throw for bytes that are not a curve point. Such a signature is invalid in every engine.
@@ -109,6 +110,6 @@ export class WebCryptoKeys {
 }
 
 async function importKey(bytes: Uint8Array<ArrayBuffer>): Promise<KnownKey> {
-  const key = await crypto.subtle.importKey('raw', bytes, 'Ed25519', false, ['verify']);
+  const key = await subtle.importKey('raw', bytes, 'Ed25519', false, ['verify']);
   return { host: await hostIdOf(bytes), key };
 }

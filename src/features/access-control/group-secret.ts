@@ -8,6 +8,7 @@ import type { GroupId, HostId, RandomBytes } from '../../ids.ts';
 import type { SecretName } from './operations.ts';
 import { type Credentials, saltOf } from '../../identity/derived-keys.ts';
 import { bufferSource, derive, sha256 } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 import type { GroupSecret } from '../../identity/stored-keys.ts';
 
 const secretBytes = 32;
@@ -28,7 +29,7 @@ export async function privateTopicOf(
     derive(bytes, salt, 'flotilla 3 topic', 16),
     derive(bytes, salt, 'flotilla 3 signaling', 32),
   ]);
-  const sealingKey = await crypto.subtle.importKey('raw', bufferSource(seal), 'AES-GCM', false, ['encrypt', 'decrypt']);
+  const sealingKey = await subtle.importKey('raw', bufferSource(seal), 'AES-GCM', false, ['encrypt', 'decrypt']);
   return { group, topic: toBase64Url(topic), sealingKey };
 }
 

@@ -9,6 +9,7 @@ import { text, type Validator } from '../../arguments.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 import { fullAccess } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import { type GroupId, groupIdBytes } from '../../ids.ts';
@@ -45,7 +46,6 @@ export async function deriveRoomKey(name: string, password?: string): Promise<Ro
   const secretText = password?.normalize('NFC') ?? null;
   const known = bufferSource(encode(['flotilla room', composed, secretText]));
   const salt = new TextEncoder().encode(`flotilla room ${composed}`);
-  const { subtle } = crypto;
   const material = await subtle.importKey('raw', known, 'PBKDF2', false, ['deriveBits']);
   const slow = { name: 'PBKDF2', hash: 'SHA-256', salt, iterations };
   const secret = new Uint8Array(await subtle.deriveBits(slow, material, 8 * keyBytes));

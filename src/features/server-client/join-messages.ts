@@ -6,6 +6,7 @@ import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import { bufferSource, publicKeyBytes, randomBytes, signatureBytes, verify } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 import { isAccessSecret } from '../../identity/derived-keys.ts';
 import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
 import type { DecodedInvite } from '../../identity/invite.ts';
@@ -34,7 +35,7 @@ const isUser = (text: string): text is PersonId => text !== '';
 const statement = (serverKey: string, name: string, fields: readonly unknown[]): Uint8Array =>
   encode(['flotilla account', serverKey, name, ...fields]);
 const cipherKey = (bytes: Uint8Array): Promise<CryptoKey> =>
-  crypto.subtle.importKey('raw', bufferSource(bytes), 'AES-GCM', false, ['encrypt', 'decrypt']);
+  subtle.importKey('raw', bufferSource(bytes), 'AES-GCM', false, ['encrypt', 'decrypt']);
 
 /**
  * Creates the body of a request, and the function that decrypts its response.
@@ -53,7 +54,7 @@ export async function sealJoinRequest(
     const sealed = fromBase64Url(text);
     const iv = bufferSource(sealed.slice(0, ivBytes));
     const bytes = bufferSource(sealed.slice(ivBytes));
-    const plain = await crypto.subtle.decrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), bytes);
+    const plain = await subtle.decrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), bytes);
     const fields = new FieldReader(decode(new Uint8Array(plain), 1));
     const group = fields.text(isGroupId);
     const access = fields.text(isAccessSecret);
@@ -85,7 +86,7 @@ export async function openJoinRequest(key: ServerKey, name: string, body: Uint8A
   const seal = async ({ group, access, key: invite, user, isMemberRemoved }: JoinAnswer): Promise<string> => {
     const iv = bufferSource(randomBytes(ivBytes));
     const plain = bufferSource(encode([group, access, invite ?? null, user, isMemberRemoved]));
-    const sealed = await crypto.subtle.encrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), plain);
+    const sealed = await subtle.encrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), plain);
     return toBase64Url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
   };
   return { device: await hostIdOf(bufferSource(publicKey)), member, openAs, seal };

@@ -9,6 +9,7 @@
  */
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 
 /** A server's key pair. Anyone who has the private key can decrypt the invites that pages send to the server. */
 export interface ServerKey {
@@ -17,7 +18,6 @@ export interface ServerKey {
   readonly privateKey: string;
 }
 
-const { subtle } = crypto;
 const curve = { name: 'ECDH', namedCurve: 'P-256' } as const;
 const keyText = /^[A-Za-z0-9]{43}$/;
 /** The size of an uncompressed P-256 public key, as Web Crypto exports it: the byte 4, then x and y. */

@@ -7,6 +7,7 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 import { type Outcome, RaftError, type RaftErrorCode } from '../../errors.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { bufferSource, derive, type Key, randomBytes } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 import { messageOf } from '../hosting/server-settings.ts';
 import type { ClaimOptions } from '../names/name-store.ts';
 import type { CallKind } from '../names/owner-calls.ts';
@@ -65,14 +66,14 @@ export class PeerCipher {
 
   constructor({ privateKey }: ServerKey, target: string) {
     this.#key = derive(utf8.encode(privateKey), utf8.encode(target), 'flotilla peer 1', 32).then((bytes) =>
-      crypto.subtle.importKey('raw', bufferSource(bytes), 'AES-GCM', false, ['encrypt', 'decrypt']),
+      subtle.importKey('raw', bufferSource(bytes), 'AES-GCM', false, ['encrypt', 'decrypt']),
     );
   }
 
   async seal(purpose: Purpose, value: unknown): Promise<Uint8Array> {
     const iv = randomBytes(ivBytes);
     const plain = bufferSource(encode(value));
-    const encrypted = await crypto.subtle.encrypt(parametersOf(iv, purpose), await this.#key, plain);
+    const encrypted = await subtle.encrypt(parametersOf(iv, purpose), await this.#key, plain);
     const sealed = new Uint8Array(ivBytes + encrypted.byteLength);
     sealed.set(iv);
     sealed.set(new Uint8Array(encrypted), ivBytes);
@@ -83,7 +84,7 @@ export class PeerCipher {
   async open(purpose: Purpose, sealed: Uint8Array): Promise<unknown> {
     const iv = sealed.subarray(0, ivBytes);
     const encrypted = bufferSource(sealed.subarray(ivBytes));
-    return decode(new Uint8Array(await crypto.subtle.decrypt(parametersOf(iv, purpose), await this.#key, encrypted)));
+    return decode(new Uint8Array(await subtle.decrypt(parametersOf(iv, purpose), await this.#key, encrypted)));
   }
 }
 

@@ -13,6 +13,7 @@ import { encodeLinkFrame, heartbeatKey } from '../wire/frame-codec.ts';
 import { maxMessageBytes } from '../wire/fragments.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
+import type { Clock } from '../../clock.ts';
 
 /** The maximum overhead in bytes of a batch, and (`headerBytesOfEach`) of each frame in it. */
 const headerBytes = 16;
@@ -29,6 +30,7 @@ const maxBytes = maxMessageBytes - headerBytes;
 
 export interface FrameBatcherInit {
   readonly link: Link;
+  readonly clock: Pick<Clock, 'defer'>;
   /** Sends a frame on the control lane. The lane's capacity has already been checked. */
   readonly send: (frame: Uint8Array) => void;
 }
@@ -69,7 +71,7 @@ export class FrameBatcher {
       return isSent;
     }
     if (this.#waitingBytes === 0) {
-      queueMicrotask(() => this.flush());
+      this.#init.clock.defer(() => this.flush());
     }
     const noted = this.#heartbeats.record(frame);
     // A batch holds at most one heartbeat per cache index, so that the order within the batch does not matter.

@@ -37,6 +37,8 @@ export interface MeshDeps extends ConnectionDeps {
   readonly identity: HostSigner;
   /** The device key, which owns this host's member ids. Defaults to `identity`. */
   readonly owner?: HostSigner;
+  /** The minor wire version that this host announces, if a test simulates another release. */
+  readonly minor?: number | undefined;
   readonly openWebSocket: WebSocketFactory;
   /**
    * Called when a host is discovered that is neither a tab of this browser nor a server, so WebRTC will soon be needed.
@@ -86,7 +88,7 @@ export class Mesh implements Connector {
     });
     this.#peerDeps = {
       ...deps,
-      link: { identity, owner, clock, entry: (group) => this.#groups.get(group)?.entry },
+      link: { identity, owner, clock, minor: deps.minor, entry: (group) => this.#groups.get(group)?.entry },
       linkListener: this.#linkListener(received),
       nextAttempt: () => ++this.#attempts,
       isUsable: (path) => this.#isUsable(path),

@@ -57,6 +57,8 @@ export interface SecureLinkInit {
   /** The id that the remote host must authenticate as; null to accept any host. */
   readonly expected: HostId | null;
   readonly clock: Clock;
+  /** See `MeshDeps.minor`. */
+  readonly minor?: number | undefined;
   /** Whether the link connects a client (the offerer) to a server. Such a link pings rarely while it is idle. */
   readonly isServerLink?: boolean;
   /** Returns the entry of a group that is open on this host; undefined for any other group. */
@@ -144,9 +146,10 @@ export class SecureLink implements PeerLink, LinkListener {
     );
     this.#batcher = new FrameBatcher({
       link,
+      clock: init.clock,
       send: (frame) => this.#sendNow(frame),
     });
-    const { identity, owner = identity, role, expected, clock, entry } = init;
+    const { identity, owner = identity, role, expected, clock, entry, minor = wireMinor } = init;
     this.#rateLimits = {
       link: new RateLimit(linkFrameRate.burst, linkFrameRate.perSecond, clock.now()),
       relay: new RateLimit(relayFrameRate.burst, relayFrameRate.perSecond, clock.now()),
@@ -173,7 +176,7 @@ export class SecureLink implements PeerLink, LinkListener {
       peerDisconnected: (group) => listener.peerDisconnected(this, group),
     });
     const { binding } = link;
-    this.#handshake = new Handshake({ identity, role, expected, binding, major: wireMajor, minor: wireMinor });
+    this.#handshake = new Handshake({ identity, role, expected, binding, major: wireMajor, minor });
     this.#awaitHandshakeStep();
     this.#send({ kind: 'Hello', ...this.#handshake.hello() });
   }

@@ -10,12 +10,12 @@
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
+import { subtle } from '../../identity/subtle.ts';
 import type { ChannelBinding } from '../link.ts';
 
 /** The side of a WebSocket link: the client that opens it (`page`), or the `server` that accepts it. */
 export type SocketEnd = 'page' | 'server';
 
-const { subtle } = crypto;
 const curve = { name: 'ECDH', namedCurve: 'P-256' } as const;
 const secretBits = 256;
 const keyBytes = 32;
