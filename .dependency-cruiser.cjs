@@ -156,6 +156,8 @@ const layers = [
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
       ...(['node', 'server', 'cli', 'server-simulation'].includes(layer) ? ['^signaling-server/'] : []),
+      // Hosts in memory meet in the signaling server's topics.
+      ...(layer === 'testing' ? [protocol, '^signaling-server/topics\\.ts$'] : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
       ...(layer === 'playwright' ? ['^src/index\\.ts$', '^signaling-server/index\\.ts$'] : []),
     ],

@@ -70,7 +70,7 @@ describe.each(names)('%s', (name) => {
       fc.asyncProperty(any, async ([method, chosen]) => {
         const { right = [], isAsync = false } = subject.calls[method] ?? {};
         judge.call(method, () => call(subject, method, given(right, chosen)), isAsync);
-        tabs.clock.pass(1);
+        await tabs.pass(1);
         await new Promise(setImmediate);
         expect(judge.takeFaults()).toEqual([]);
       }),

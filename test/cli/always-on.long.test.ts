@@ -32,6 +32,8 @@ describe('an always-on member', () => {
     let member = await start(tabs, [invite]);
     await tabs.until(leads(2), 'the member to lead two');
     expect(await tabs.outcome(created.propose('still monday'))).toBe(2);
+    // The member takes its voter policy from the page's first report.
+    await tabs.pass(1000);
     first.close();
     await tabs.until(leads(1), 'the member to be alone');
     await tabs.outcome(member.close());

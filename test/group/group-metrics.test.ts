@@ -10,7 +10,7 @@ describe('the metrics of a group', () => {
     if (one === undefined || other === undefined) throw new Error('two tabs');
     const before = one.metrics().traffic;
     await tabs.outcome(one.propose('x'.repeat(10_000)));
-    tabs.clock.pass(500);
+    await tabs.pass(500);
     const { traffic } = one.metrics();
     const bulk = traffic.sent.bulk.bytes - before.sent.bulk.bytes;
     expect(bulk).toBeGreaterThan(10_000);
@@ -19,7 +19,7 @@ describe('the metrics of a group', () => {
     expect(traffic.encoding.count).toBeGreaterThanOrEqual(traffic.sent.control.frames + traffic.sent.bulk.frames);
     // Nothing more is sent, and frames in transit arrive.
     one.close();
-    tabs.clock.pass(50);
+    await tabs.pass(50);
     expect(other.metrics().traffic.received).toEqual(one.metrics().traffic.sent);
   });
 

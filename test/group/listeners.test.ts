@@ -19,7 +19,7 @@ test.each([0, 100])(
     if (delayMs > 0) tabs.clock.pass(delayMs);
     group.on('stopped', kept);
     group.on('stopped', removed)();
-    tabs.clock.pass(100);
+    await tabs.pass(100);
     expect(kept).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ code: 'CLOSED' }));
     expect(removed).not.toHaveBeenCalled();
   },
@@ -32,7 +32,7 @@ test('a listener that an earlier listener removes is not called for the same eve
   group.on('stopped', first);
   const remove = group.on('stopped', removed);
   group.close();
-  tabs.clock.pass(100);
+  await tabs.pass(100);
   expect(first).toHaveBeenCalledOnce();
   expect(removed).not.toHaveBeenCalled();
 });

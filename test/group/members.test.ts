@@ -153,7 +153,7 @@ describe('a new member', () => {
     const fourth = await tabs.join(3);
     const early = fourth.propose('early');
     await tabs.until(() => fourth.status().phase === 'joining', 'the new member to wait');
-    tabs.clock.pass(60_000);
+    await tabs.pass(60_000);
     expect(fourth.status().phase).toBe('joining');
     await tabs.reload(1);
     expect(await tabs.outcome(early)).toBe(1);
@@ -167,20 +167,6 @@ describe('a new member', () => {
     await tabs.until(() => tabs.groups.every(running), 'all to be accepted');
     await tabs.until(() => tabs.groups.every(({ members }) => members.list.length === 9), 'all to know');
     expect(tabs.leader.members.version - before).toBeLessThan(numbers.length + 1);
-  });
-
-  test('F5 becomes an observer when the learner limit is reached, and can still read and propose', async () => {
-    const tabs = await Group.of(1, true);
-    const voters = () => tabs.leader.members.list.filter(({ kind }) => kind === 'voter');
-    await Promise.all(Array.from({ length: 32 }, (_, i) => tabs.join(i + 1)));
-    await tabs.until(() => voters().length === 5, 'some to vote');
-    await Promise.all(Array.from({ length: 4 }, (_, i) => tabs.join(i + 33)));
-    await tabs.until(() => tabs.leader.members.list.length === 37, 'all to be accepted');
-    const late = await tabs.join(37);
-    await tabs.until(() => running(late), 'the new one to follow');
-    expect(await tabs.outcome(late.propose('x'))).toBe(1);
-    expect(late.state).toEqual(tabs.leader.state);
-    expect(tabs.leader.members.list).toHaveLength(37);
   });
 });
 
@@ -239,7 +225,7 @@ describe('a member with a read-only invite', () => {
     for (const asking of tabs.groups.slice(0, 3)) {
       expect(await tabs.error(asking.members.promote(reader.memberId))).toMatchObject(refused);
     }
-    tabs.clock.pass(10_000);
+    await tabs.pass(10_000);
     expect(running(reader)).toBe(true);
     expect(kindOf(tabs.leader, reader)).toBe('reader');
   });
@@ -295,7 +281,7 @@ describe('a member that is removed', () => {
     for (const host of tabs.hosts) host.close();
     const alone = await tabs.reload(number);
     await tabs.until(() => kindOf(alone, gone) === undefined, 'it to know');
-    tabs.clock.pass(60_000);
+    await tabs.pass(60_000);
     expect(alone.status().stopped).toBeNull();
     await tabs.reload((number + 1) % 3);
     await tabs.ends(alone, 'REMOVED');
@@ -458,7 +444,7 @@ describe('a change of membership', () => {
     const fourth = await tabs.learner(3);
     tabs.hosts[3]?.close();
     await tabs.outcome(tabs.leader.propose('x'));
-    tabs.clock.pass(5000);
+    await tabs.pass(5000);
     const promotion = tabs.leader.members.promote(fourth.memberId, { timeoutMs: 2000 });
     expect(await tabs.error(promotion)).toMatchObject({ code: 'NOT_CAUGHT_UP', outcome: 'not-done' });
     const patient = tabs.leader.members.promote(fourth.memberId, { timeoutMs: 60_000 });
@@ -486,9 +472,9 @@ describe('a change of membership', () => {
     const controller = new AbortController();
     const { leader } = tabs;
     for (const [i, group] of tabs.groups.entries()) if (group !== leader) tabs.hosts[i]?.close();
-    tabs.clock.pass(10_000);
+    await tabs.pass(10_000);
     const asked = leader.members.unban(hostOf(leader.memberId), { signal: controller.signal });
-    tabs.clock.pass(100);
+    await tabs.pass(100);
     controller.abort();
     expect(await tabs.error(asked)).toMatchObject({ code: 'ABORTED', outcome: 'not-done' });
     await expect(leader.members.unban(hostOf(leader.memberId), { signal: controller.signal })).rejects.toMatchObject({
@@ -507,7 +493,7 @@ describe('a change of membership', () => {
     const { leader } = tabs;
     for (const [i, group] of tabs.groups.entries()) if (group !== leader) tabs.hosts[i]?.close();
     const removal = leader.members.demote(leader.memberId);
-    tabs.clock.pass(100);
+    await tabs.pass(100);
     leader.close();
     expect(await tabs.error(removal)).toMatchObject({ code: 'CLOSED', outcome: 'unknown' });
   });

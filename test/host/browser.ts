@@ -1,7 +1,6 @@
 /**
  * A simulated browser in virtual time. Its tabs share a database and locks, and use the network of a `Tabs` instance.
  */
-import { toBase64Url } from '../../src/encoding/base64url.ts';
 import type { Host, HostDeps } from '../../src/host/host.ts';
 import type { HostId } from '../../src/ids.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
@@ -29,7 +28,7 @@ export class TestBrowser {
 
   /** Returns the host id that a tab uses on its links. */
   linkId(tab: number): HostId {
-    return toBase64Url(new Uint8Array(16).fill(100 + 10 * this.#number + tab)) as HostId;
+    return hostId(99 + 10 * this.#number + tab);
   }
 
   open(number: number, more: Partial<HostDeps> = {}): Host {

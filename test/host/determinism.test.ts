@@ -3,6 +3,7 @@ import { createHash, randomInt } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes, sha256 } from '../../src/identity/crypto.ts';
+import { subtle } from '../../src/identity/subtle.ts';
 import { play } from '../features/access-control/people-life.ts';
 import { Tabs } from './tabs.ts';
 
@@ -45,7 +46,6 @@ test('two runs of one seed deliver the same frames at the same times', async () 
 
 test('the seed determines keys and random values', async () => {
   const draw = async (seed: number): Promise<readonly unknown[]> => {
-    const { subtle } = crypto;
     const tabs = new Tabs(seed);
     const pairs = [
       subtle.generateKey('Ed25519', false, ['sign', 'verify']),
@@ -64,7 +64,7 @@ test('Web Crypto calls settle in the order in which they were made', async () =>
   const order: string[] = [];
   // Node hashes on another thread, and imports a key at once.
   const slow = sha256(new Uint8Array(1)).then(() => order.push('slow'));
-  const key = crypto.subtle.importKey('raw', new Uint8Array(32), 'HKDF', false, ['deriveBits']);
+  const key = subtle.importKey('raw', new Uint8Array(32), 'HKDF', false, ['deriveBits']);
   await tabs.outcome(Promise.all([slow, key.then(() => order.push('fast'))]));
   expect(order).toEqual(['slow', 'fast']);
 });

@@ -65,7 +65,7 @@ describe('a new group', () => {
     expect(other.status().stopped).toMatchObject({ code: 'WRONG_MACHINE' });
     await tabs.until(() => host.openGroups === 0, 'its end');
     expect(await host.groups()).toEqual([]);
-    tabs.clock.pass(5000);
+    await tabs.pass(5000);
     expect(first.members.list).toHaveLength(1);
   });
 });
@@ -74,7 +74,7 @@ describe('a tab that joins while no member is online', () => {
   test('is admitted when a member comes back online', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(list);
-    tabs.clock.pass(60_000);
+    await tabs.pass(60_000);
     expect(group.status()).toMatchObject({
       phase: 'joining',
       noLeader: 'joining: waiting for someone who already has access to open this page',
@@ -98,7 +98,7 @@ describe('a tab that joins while no member is online', () => {
     command.add = 'as it is now';
     await expect(group.propose({ add: 1n } as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     await expect(group.propose({ add: 'x'.repeat(2_000_000) })).rejects.toMatchObject({ code: 'TOO_LARGE' });
-    tabs.clock.pass(60_000);
+    await tabs.pass(60_000);
     const other = await comeBack();
     expect(await tabs.outcome(Promise.all(early))).toEqual([1, 2]);
     await tabs.until(() => other.state.length === 2, 'the other to follow');
@@ -112,7 +112,7 @@ describe('a tab that joins while no member is online', () => {
     const reads = Promise.all([group.read((state) => state.length), group.barrier(), group.waitFor(1)]);
     const write = group.propose('x');
     expect(group.pending).toMatchObject([{ command: 'x', phase: 'waiting' }]);
-    tabs.clock.pass(60_000);
+    await tabs.pass(60_000);
     await comeBack();
     const [{ index }, barrier, waited] = await tabs.outcome(reads);
     expect(Math.min(index, barrier, waited)).toBeGreaterThan(0);
@@ -162,9 +162,9 @@ describe('a group', () => {
     const [a, b] = groups as [List, List, List];
     await tabs.outcome(a.propose('hello'));
     await tabs.until(() => b.state.length === 1, 'the other to follow');
-    tabs.clock.pass(1000);
+    await tabs.pass(1000);
     await new Promise(setImmediate);
-    tabs.clock.pass(1000);
+    await tabs.pass(1000);
     for (const host of hosts) host.close();
     const [record] = (await tabs.databases[1]?.groups()) ?? [];
     if (record === undefined) throw new Error('the group is not stored');
@@ -205,9 +205,9 @@ describe('a group', () => {
     const reasons: string[] = [];
     group.on('stopped', ({ code }) => reasons.push(code));
     group.close();
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     group.on('stopped', ({ code }) => reasons.push(`late ${code}`));
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     expect(reasons).toEqual(['CLOSED', 'late CLOSED']);
   });
 

@@ -52,7 +52,7 @@ test('a reopened tab still reports the name and last-seen time of the offline vo
   const { tabs, hosts, second } = await abandoned();
   const [before] = second.status().absent;
   hosts[1]?.close();
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   const again = await reopened(tabs, 1);
   expect(again.status().absent).toEqual([before]);
   await tabs.until(() => again.status().signaling === 'connected', 'the signaling server');
@@ -64,7 +64,7 @@ test('a tab that closes first has stored the last-seen time of its peers to with
   const { hosts, groups } = await tabs.gather(2);
   groups[0]?.presence.set({ name: 'Ann' });
   await tabs.until(() => groups[1]?.presence.others.length === 1, 'the name');
-  tabs.clock.pass(61_000);
+  await tabs.pass(61_000);
   const seen = tabs.clock.wallTime();
   for (const host of hosts.toReversed()) host.close();
   const again = await reopened(tabs, 1);
@@ -90,7 +90,7 @@ test('status().copies excludes in-memory members, and offline members that lack 
   const passing = tabs.opened(tabs.open(2).join(list, decodeInvite(first.invite)));
   const third = await passing;
   await tabs.until(() => third.state.length === 1, 'the third to have the state');
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   expect(first.members.list).toHaveLength(3);
   expect([copies(), third.status().copies]).toEqual([2, 2]);
   hosts[1]?.close();

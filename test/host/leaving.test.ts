@@ -148,7 +148,7 @@ describe('a leader that is removed', () => {
     expect(other?.members.list).toHaveLength(2);
     hosts[number]?.close();
     await tabs.outcome(removal);
-    tabs.clock.pass(30_000);
+    await tabs.pass(30_000);
     expect(leader.status().stopped).toBeNull();
 
     const [record] = (await tabs.databases[number]?.groups()) ?? [];

@@ -98,6 +98,6 @@ test('a tab with strict durability preempts a primary tab with relaxed durabilit
       .open(2, { shared: { ...careless, locks: locks.of(browser.clockOf(2)) } })
       .join(list, decodeInvite(first.invite)),
   );
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   expect([second, third].map((group) => group.status().member.role)).toEqual(['leader', 'follower']);
 });

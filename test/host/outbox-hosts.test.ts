@@ -58,7 +58,7 @@ describe('an outbox', () => {
     const other = await comeBack();
     await tabs.until(() => awake.pending.length === 0, 'its effect');
     await tabs.until(() => other.state.length > 0, 'the other to follow');
-    tabs.clock.pass(5000);
+    await tabs.pass(5000);
     expect(other.state).toEqual(['x']);
   });
 
@@ -85,7 +85,7 @@ describe('an outbox', () => {
     await tabs.until(() => again.status().stopped !== null, 'its end');
     expect(again.status().stopped).toMatchObject({ code: 'REMOVED' });
     await expect(restored?.settled).rejects.toMatchObject({ code: 'REMOVED', outcome: 'not-done' });
-    tabs.clock.pass(5000);
+    await tabs.pass(5000);
     expect(first.state).toEqual([]);
   });
 

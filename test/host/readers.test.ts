@@ -83,7 +83,7 @@ test("M18 no message of a reader raises a member's term or stops a member", asyn
   let proposed = 0;
   for (const batch of fc.sample(fc.array(saying, { minLength: 1, maxLength: 40 }), 50)) {
     for (const said of batch) say(scene, said);
-    tabs.clock.pass(20);
+    await tabs.pass(20);
     const group = groups[proposed % groups.length];
     expect(await tabs.outcome(group?.propose('x') ?? Promise.reject(new Error()))).toBe(++proposed);
   }
@@ -136,7 +136,7 @@ test('a reader that floods members with unsolicited frames is disconnected', asy
   const frame = encodeFrame(groups[0]?.id ?? ('' as never), report);
   for (let i = 0; i < 20 && !reader.state.isClosed; i++) {
     for (const link of reader.links) for (let j = 0; j < 100; j++) link.send(frame, 'control');
-    tabs.clock.pass(10);
+    await tabs.pass(10);
   }
   await tabs.until(() => reader.state.isClosed, 'the end of its links');
   expect(await tabs.outcome(groups[0]?.propose('x') ?? Promise.reject(new Error()))).toBe(1);

@@ -58,7 +58,7 @@ test("a closed tab's outbox is not delivered through an abandoned store, but aft
   for (const [i, group] of groups.entries()) group.propose(`tab ${i}`, { timeoutMs: Infinity }).catch(() => undefined);
   await tabs.until(async () => (await browser.database.outboxes(voter.id)).length === 2, 'both to be stored');
   for (const host of hosts.toReversed()) host.close();
-  tabs.clock.pass(100);
+  await tabs.pass(100);
 
   let proceed = (): void => undefined;
   const abandon = ({ replicas }: FeatureContext): void => {

@@ -22,7 +22,7 @@ describe('a store that is restored from a file', () => {
     await tabs.until(() => third.state.length === 3, 'the state of the third');
     // The commit index is stored when the member is idle.
     const { commit } = third.status().member;
-    tabs.clock.pass(1000);
+    await tabs.pass(1000);
     while (((await inspectDatabase(database))[0]?.hardState?.commit ?? 0) < commit);
     const pieces: BlobPart[] = [];
     await tabs.outcome(

@@ -2,7 +2,6 @@
  * Simulated tabs on one network in virtual time: real hosts with in-memory links and databases. A seed determines the
  * run, unless the test adds real I/O.
  */
-import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host, HostDeps } from '../../src/host/host.ts';
@@ -17,11 +16,12 @@ import type { Database } from '../../src/storage/database.ts';
 import { ProcessHost } from '../../src/node/process-host.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Durability } from '../../src/storage/storage.ts';
-import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
 import type { PeerLink } from '../../src/transport/transport.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { Dice } from '../../toolkit/world/dice.ts';
-import { drawKeyPair, isCryptoPending, nextTurn, seedCrypto } from '../seeded-crypto.ts';
+import { drawKeyPair, seedCrypto } from '../seeded-crypto.ts';
+import { hostId, TestNetwork } from './network.ts';
+import { isCryptoPending, nextTurn } from '../../toolkit/testing/virtual/cryptography.ts';
 
 export const listCalled = (name: string): ReducerMachine<string[], string, number> =>
   defineMachine({
@@ -36,19 +36,18 @@ export type List = Group<string[], string, number>;
 
 export const signalingUrl = 'ws://signaling.example';
 
-/** The key pair of all tabs. It does not match their host ids, which the in-memory network does not verify. */
+/** Fills the databases of hosts with a `hostId`, whose real keys the network has. Only access control would use it. */
 export const keys: CryptoKeyPair = await drawKeyPair(new Dice(0, 0), 'Ed25519', false, ['sign', 'verify']);
 
-/** Returns the host id of a tab. */
-export const hostId = (number: number): HostId => toBase64Url(new Uint8Array(16).fill(number + 1)) as HostId;
-
-const waitTimeoutMs = 20_000;
+export { hostId };
 
 export class Tabs {
   /** The network delay of each frame, in milliseconds. */
   delayMs = 1;
+  /** The real time after which `until` fails, in milliseconds. */
+  waitTimeoutMs = 20_000;
   readonly clock: VirtualClock = new VirtualClock();
-  readonly network: MemoryMesh = new MemoryMesh((run) => this.clock.after(this.delayMs, run));
+  readonly network: TestNetwork = new TestNetwork(this.clock, () => this.delayMs);
   readonly databases: Database[] = [];
   durability: Durability = 'memory';
   /** Whether real disk I/O is pending. Virtual time pauses meanwhile, or timeouts would expire on a busy machine. */
@@ -74,6 +73,7 @@ export class Tabs {
   }
 
   hostOn(database: Database, links: HostId, more: Partial<HostDeps>): Host {
+    this.network.setOwner(links, database);
     return new ProcessHost({
       database,
       clock: this.clock,
@@ -94,7 +94,7 @@ export class Tabs {
    * @param stepMs virtual milliseconds per step
    */
   async until(holds: () => boolean | Promise<boolean>, what: string, stepMs = 5): Promise<void> {
-    const end = performance.now() + waitTimeoutMs;
+    const end = performance.now() + this.waitTimeoutMs;
     while (performance.now() < end) {
       if (await holds()) return;
       this.#advance(stepMs);
@@ -103,16 +103,18 @@ export class Tabs {
     throw new Error(`${what} did not come to hold`);
   }
 
-  /** Advances virtual time by up to `stepMs`, and stops at the instant at which cryptography or disk I/O begins. */
   #advance(stepMs: number): void {
-    const { clock } = this;
-    const { queue } = clock;
-    const end = queue.now + stepMs;
-    clock.pass(0);
-    while (queue.now < end && !isCryptoPending() && !this.isDiskBusy()) {
-      queue.skipTo(Math.min(queue.nextAt, end));
-      clock.pass(0);
-    }
+    this.clock.passUnless(() => isCryptoPending() || this.isDiskBusy(), stepMs);
+  }
+
+  /** Advances virtual time. Unlike `clock.pass`, this lets links open, which needs cryptography. */
+  async pass(milliseconds: number): Promise<void> {
+    const { queue } = this.clock;
+    const end = queue.now + milliseconds;
+    do {
+      await nextTurn();
+      this.#advance(Math.min(end - queue.now, Math.max(5, milliseconds / 100)));
+    } while (queue.now < end);
   }
 
   async outcome<Value>(promise: Promise<Value>, stepMs?: number): Promise<Value> {
@@ -201,7 +203,7 @@ export async function intruder(tabs: Tabs, invite: string, minor?: number): Prom
   const received: Uint8Array[] = [];
   const links: PeerLink[] = [];
   const state = { link: null as PeerLink | null, isClosed: false, refusals: [] as string[], details: [] as string[] };
-  const id = toBase64Url(new Uint8Array(16).fill(99)) as HostId;
+  const id = hostId(98);
   const member = `${id}.IIIIIIIIIII` as NodeId;
   const connector = tabs.network.connector(id, minor)((_link, frame) => received.push(frame));
   connector.join(

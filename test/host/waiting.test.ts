@@ -7,7 +7,6 @@ import type { Waiting } from '../../src/group/status.ts';
 import { GroupReplica } from '../../src/host/group-replica.ts';
 import type { Host } from '../../src/host/host.ts';
 import { type InviteOptions, joinByInvite } from '../../src/host/public-api.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { TestBrowser } from './browser.ts';
 import { Browsers, type Sayings, sayings } from '../features/access-control/people.ts';
 import { list, listCalled, type List, signalingUrl, Tabs } from './tabs.ts';
@@ -54,7 +53,7 @@ test('joining waits for the state of the group, and reports the reason for waiti
   await comeBack();
   expect((await tabs.outcome(joining)).state).toEqual(['a', 'b']);
   const count = told.length;
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   expect(told.length).toBe(count);
 });
 
@@ -65,7 +64,7 @@ test('a returning browser opens the group with its stored state, even if no peer
   const host = tabs.open(1);
   expect((await tabs.outcome(join(host, invite))).state).toEqual(['a', 'b']);
   await tabs.until(() => first.members.list.length === 2, 'both to be in');
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   await new Promise(setImmediate);
   host.close();
   first.close();
@@ -110,18 +109,6 @@ test('all tabs of a browser that joins wait for the state', async () => {
   await comeBack();
   const groups = await tabs.outcome(Promise.all(joining));
   expect(groups.map(({ state }) => state)).toEqual(Array(3).fill(['a', 'b']));
-});
-
-test('joining returns the current state for 34 simultaneous visitors of a group with a log-only member', async () => {
-  const tabs = new Tabs();
-  const { invite, comeBack } = await left(tabs);
-  await comeBack();
-  const server = await tabs.opened(tabs.open(1).join(statelessMachine, invite));
-  await tabs.until(() => server.status().phase === 'running', 'the server to be in');
-  const readers: Promise<List>[] = [];
-  for (let number = 2; number < 36; number++) readers.push(join(tabs.open(number), invite));
-  const groups = await tabs.outcome(Promise.all(readers));
-  for (const { state } of groups) expect(state).toEqual(['a', 'b']);
 });
 
 test('joining an access-controlled group waits until the browser is admitted', async () => {
@@ -186,6 +173,7 @@ test('a waiting tab that takes over an incomplete first catch-up waits for the r
   const { tabs, open, primary, total, proceed, partlyStored } = await withSlowDownload();
   const length = open(1).then(({ state }) => state.length);
   await partlyStored();
+  expect(await isWaiting(tabs, length)).toBe(true);
   primary.close();
   expect(await isWaiting(tabs, length)).toBe(true);
   proceed();

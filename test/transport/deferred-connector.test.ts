@@ -2,14 +2,12 @@
 import { expect, test } from 'vitest';
 import { type HostId, memberId } from '../../src/ids.ts';
 import { DeferredConnector } from '../../src/transport/deferred-connector.ts';
-import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
 import type { Connector, SignalingState } from '../../src/transport/transport.ts';
 import { credentialsOf, group } from './mesh/peers.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
+import { hostId, Tabs } from '../host/tabs.ts';
 
 const credentials = await credentialsOf(7);
-const turn = (): Promise<void> => new Promise(setImmediate);
-const hostCalled = (letter: string): HostId => letter.repeat(22) as HostId;
 
 /** Joins the group through `connector`, and records the connected peers and the signaling states. */
 function enter(connector: Connector, incarnation = 'IIIIIIIIIII') {
@@ -29,19 +27,19 @@ function enter(connector: Connector, incarnation = 'IIIIIIIIIII') {
 
 /** Creates a connector whose lazy load the test completes or fails, and another host that is already in the group. */
 function stage() {
-  const mesh = new MemoryMesh();
+  const tabs = new Tabs();
   const clock = new VirtualClock();
   const loads: { readonly succeed: () => void; readonly fail: () => void }[] = [];
   let made = 0;
   const connector = new DeferredConnector({
-    host: hostCalled('A'),
+    host: hostId(0),
     reach: { tabs: true, others: true },
     clock,
     load: () =>
       new Promise((resolve, reject) => {
         const make = (): Connector => {
           made++;
-          return mesh.connector(hostCalled('A'))(() => undefined);
+          return tabs.network.connector(hostId(0))(() => undefined);
         };
         loads.push({
           succeed: () => resolve(make),
@@ -49,36 +47,36 @@ function stage() {
         });
       }),
   });
-  const other = mesh.connector(hostCalled('B'))(() => undefined);
+  const other = tabs.network.connector(hostId(1))(() => undefined);
   const there = enter(other);
-  return { connector, clock, loads, there, made: () => made };
+  return { settle: () => tabs.pass(20), connector, clock, loads, there, made: () => made };
 }
 
 test('a group joined before the network chunk is loaded connects to its peers after the load', async () => {
-  const { connector, loads, there } = stage();
+  const { connector, loads, there, settle } = stage();
   const here = enter(connector);
   expect(here.states).toEqual(['connecting']);
   expect(await connector.diagnose(group)).toMatchObject({ signaling: 'connecting', peers: [] });
   connector.changeMember(group, memberId(connector.host, 'JJJJJJJJJJJ'));
   loads[0]?.succeed();
-  await turn();
-  expect([...here.linked]).toEqual([hostCalled('B')]);
-  expect([...there.linked]).toEqual([hostCalled('A')]);
+  await settle();
+  expect([...here.linked]).toEqual([hostId(1)]);
+  expect([...there.linked]).toEqual([hostId(0)]);
   expect((await connector.diagnose(group)).peers).toHaveLength(1);
   here.leave();
-  await turn();
+  await settle();
   expect([...there.linked]).toEqual([]);
   const again = enter(connector);
-  await turn();
-  expect([...again.linked]).toEqual([hostCalled('B')]);
+  await settle();
+  expect([...again.linked]).toEqual([hostId(1)]);
 });
 
 test('a failed load of the network chunk is retried with backoff, and the status is `not-loaded` meanwhile', async () => {
-  const { connector, clock, loads } = stage();
+  const { connector, clock, loads, settle } = stage();
   const here = enter(connector);
   for (const pauseMs of [500, 1000, 2000]) {
     loads.at(-1)?.fail();
-    await turn();
+    await settle();
     expect(here.states.at(-1)).toBe('not-loaded');
     expect(await connector.diagnose(group)).toMatchObject({ signaling: 'not-loaded' });
     const before = loads.length;
@@ -91,16 +89,16 @@ test('a failed load of the network chunk is retried with backoff, and the status
   expect(late.states).toEqual(['not-loaded']);
   late.leave();
   loads.at(-1)?.succeed();
-  await turn();
+  await settle();
   expect(here.states.at(-1)).toBe('none');
-  expect([...here.linked]).toEqual([hostCalled('B')]);
+  expect([...here.linked]).toEqual([hostId(1)]);
 });
 
 test('leaving a group or closing the connector before the network chunk is loaded cancels the pending work', async () => {
   const one = stage();
   enter(one.connector).leave();
   one.loads[0]?.succeed();
-  await turn();
+  await one.settle();
   expect(one.made()).toBe(1);
   expect([...one.there.linked]).toEqual([]);
 
@@ -108,12 +106,12 @@ test('leaving a group or closing the connector before the network chunk is loade
   enter(other.connector);
   other.connector.close();
   other.loads[0]?.succeed();
-  await turn();
+  await other.settle();
   expect(other.made()).toBe(0);
 
   const failed = stage();
   failed.loads[0]?.fail();
-  await turn();
+  await failed.settle();
   failed.connector.close();
   failed.clock.pass(60_000);
   expect(failed.loads).toHaveLength(1);

@@ -7,6 +7,7 @@
 // Not imported, because the acceptance suites also run in browsers.
 const node = (globalThis as { readonly process?: Partial<NodeJS.Process> }).process;
 const scheduler = node?.getBuiltinModule?.('node:timers/promises').scheduler;
+const nextTick = node?.nextTick?.bind(node);
 const clock = node?.getBuiltinModule?.('node:perf_hooks').performance ?? performance;
 
 /** Returns a monotonic time in milliseconds. */
@@ -16,5 +17,13 @@ export const realNow = (): number => clock.now();
 export const realPause = (milliseconds: number): Promise<void> =>
   scheduler?.wait(milliseconds) ?? new Promise((resolve) => setTimeout(resolve, milliseconds));
 
-/** Resolves in the next turn of the event loop, like `setImmediate`. */
-export const nextTurn = (): Promise<void> => scheduler?.yield() ?? realPause(0);
+/** Resolves in the next task of the event loop, like `setImmediate`. */
+export const nextTask = (): Promise<void> => scheduler?.yield() ?? realPause(0);
+
+/**
+ * Runs `callback` once the microtask queue is empty, which is when Node runs a tick that a microtask has queued. Never
+ * runs it in a browser.
+ */
+export function afterMicrotasks(callback: () => void): void {
+  void Promise.resolve().then(() => nextTick?.(callback));
+}

@@ -57,7 +57,7 @@ class SimKey {
 }
 
 /** Up to version 24, Node derives `x` from `d`, and imports a JWK much faster than PKCS #8. */
-function ed25519Key(seed: Buffer): KeyObject {
+export function ed25519Key(seed: Buffer): KeyObject {
   try {
     return createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d: text(seed), x: '' } });
   } catch {

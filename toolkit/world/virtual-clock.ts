@@ -29,6 +29,17 @@ export class VirtualClock extends ProcessClock {
     this.queue.skipTo(end);
   }
 
+  /** Advances time by up to `milliseconds`, and stops at the instant at which `isBusy` becomes true. */
+  passUnless(isBusy: () => boolean, milliseconds: number): void {
+    const { queue } = this;
+    const end = queue.now + milliseconds;
+    this.pass(0);
+    while (queue.now < end && !isBusy()) {
+      queue.skipTo(Math.min(queue.nextAt, end));
+      this.pass(0);
+    }
+  }
+
   /** Advances time without running events, as if every computer were asleep. Events that became due run afterwards. */
   sleep(milliseconds: number): void {
     this.queue.skipTo(this.queue.now + milliseconds);

@@ -8,29 +8,29 @@ test('lastSeen follows a constantly active user, and the list is unchanged while
   const browsers = new Browsers();
   const [owner = expect.fail()] = await browsers.people(1);
   for (let i = 0; i < 10; i++) {
-    browsers.clock.pass(20_000);
+    await browsers.pass(20_000);
     await browsers.outcome(owner.propose('hello'));
     expect(browsers.clock.wallTime() - (owner.people.list[0]?.lastSeen ?? 0)).toBeLessThan(61_000);
   }
-  browsers.clock.pass(60_000);
+  await browsers.pass(60_000);
   const { list } = owner.people;
   expect(list[0]?.lastSeen).toBe(owner.changedAt);
-  browsers.clock.pass(120_000);
+  await browsers.pass(120_000);
   expect(owner.people.list).toBe(list);
 });
 
 test("the date of an owner's last command is written once, after the commands have paused", async () => {
   const browsers = new Browsers();
   const [owner = expect.fail()] = await browsers.people(1);
-  browsers.clock.pass(5000);
+  await browsers.pass(5000);
   const updates = vi.spyOn(browsers.databases[0] ?? expect.fail(), 'updateGroup');
   const writes = (): number => updates.mock.calls.filter(([, change]) => 'times' in change).length;
   for (let i = 0; i < 20; i++) {
-    browsers.clock.pass(500);
+    await browsers.pass(500);
     await browsers.outcome(owner.propose('hello'));
   }
   expect(writes()).toBe(0);
-  browsers.clock.pass(2000);
+  await browsers.pass(2000);
   expect(writes()).toBe(1);
 });
 

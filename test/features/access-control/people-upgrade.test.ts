@@ -2,7 +2,7 @@
  * P15: an upgrade enables access control in an existing group. Its members stay, and its old invites remain valid until
  * an owner revokes them.
  */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
@@ -108,11 +108,15 @@ test.each([
     await browsers.outcome(owner.propose('still before'));
     // The newcomer connects before the upgrade, and its request to join arrives after it.
     browsers.delayMs = 300;
+    const receive = vi.spyOn(browsers.replicaOf(0).connections.joining, 'received').mockImplementation(() => undefined);
     const joining = (await browsers.browser(1)).join(after, links[link]);
     await browsers.until(() => [...browsers.replicaOf(0).connections.links].length === 1, 'the link to open', 1);
     await browsers.outcome(owner.upgrade(), 0);
     await browsers.until(() => owner.me !== null, 'access control to begin', 0);
     expect(owner.people.list).toHaveLength(1);
+    const held = [...receive.mock.calls];
+    receive.mockRestore();
+    for (const call of held) browsers.replicaOf(0).connections.joining.received(...call);
     browsers.delayMs = 1;
     const late = await browsers.outcome(joining);
     await browsers.until(() => late.me !== null && isRunning(late), 'the newcomer to be admitted');

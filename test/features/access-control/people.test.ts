@@ -84,6 +84,8 @@ describe('P2 when Web Crypto throws while verifying a command, the member', () =
   const group = async (failures: number) => {
     const browsers = new Browsers();
     const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
+    // The greetings on the private topic are verified too.
+    await browsers.pass(1000);
     const check = vi.spyOn(crypto.subtle, 'verify');
     const fail = vi.fn(() => Promise.reject(new DOMException('gone', 'OperationError')));
     for (let i = 0; i < failures; i++) check.mockImplementationOnce(fail);
@@ -142,7 +144,7 @@ test('a reader can set a name, but cannot flood the log with name changes', asyn
   await browsers.until(() => first.people.list.some(({ name }) => name === 'Rea'), 'the name');
   const before = browsers.memberOf(0).status().lastIndex;
   for (let i = 0; i < 200; i++) proposeOperation(browsers.memberOf(1), { kind: 'name', name: `${i}` }, () => undefined);
-  browsers.clock.pass(5000);
+  await browsers.pass(5000);
   expect(browsers.memberOf(0).status().lastIndex - before).toBeLessThan(30);
   expect(isRunning(reader)).toBe(true);
 });
@@ -153,7 +155,7 @@ test('when a join races with the revocation of its invite, all members agree on 
     const [first] = (await browsers.people(2)) as [Sayings, Sayings];
     const [invite = '' as InviteId] = openInvites(first);
     const guest = await browsers.join(2, first.invite);
-    browsers.clock.pass(delay);
+    await browsers.pass(delay);
     await browsers.outcome(first.invites.revoke(invite));
     await browsers.until(() => isRunning(guest) || stopReasonOf(guest) !== null, 'an answer');
     const isListed = [0, 1].map((number) => tableOf(browsers.memberOf(number))?.device(browsers.host(2)) !== null);

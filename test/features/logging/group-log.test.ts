@@ -53,7 +53,7 @@ test('logs links, membership and a failover, but nothing for commands and heartb
 
   logger.events.length = 0;
   for (const group of groups) for (let i = 0; i < 5; i++) await tabs.outcome(group.propose('x'));
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   expect(logger.events).toEqual([]);
 
   for (const other of [1, 2]) tabs.network.disconnect(hostId(0), hostId(other));
@@ -175,9 +175,9 @@ test("drops the text of a peer's refusal, and rate-limits refusals", async () =>
   const notice = { peer: null, by: 'us', reason: 'no-secret', detail: 'MARKER', admission: null } as const;
   const refuse = (): void => host.internals().groups.get(group.id)?.attachment.refused(notice);
   for (let i = 0; i < 100; i++) refuse();
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   refuse();
-  tabs.clock.pass(1);
+  await tabs.pass(1);
   expect(logger.all('link.refused').map(({ suppressed }) => suppressed)).toEqual([...Array<number>(20).fill(0), 81]);
   expect(JSON.stringify(logger.events)).not.toContain('MARKER');
 });

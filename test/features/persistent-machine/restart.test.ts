@@ -100,7 +100,7 @@ test('keeps the permissions, the group time and the command history', async () =
   host.machine = definePersistentMachine({ ...ledgerOptions(() => host.file), may: 'editor' });
   const before = await host.create();
   await host.add(before, 'a');
-  tabs.clock.pass(500);
+  await tabs.pass(500);
   await host.add(before, 'b');
   const { me, changedAt } = before;
   host.crash();

@@ -187,7 +187,7 @@ test('a member that diverged through its code does not resume from its database'
   third.machine = ledgerOn(third.file, { open: () => new Buggy(third.file) });
   const [group, , buggy] = (await gather(tabs, hosts)) as [LedgerGroup, LedgerGroup, LedgerGroup];
   await first.add(group, 'a');
-  tabs.clock.pass(2000);
+  await tabs.pass(2000);
   await first.add(group, 'b');
   await tabs.until(() => buggy.status().member.outgrown?.code === 'DIVERGED', 'the divergence');
   for (const host of hosts.toReversed()) host.crash();

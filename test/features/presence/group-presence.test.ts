@@ -47,11 +47,11 @@ describe('presence', () => {
     const tabs = new Tabs();
     const [a, b] = (await gather(tabs, 2)) as [Room, Room];
     await tabs.until(() => a.status().member.role === 'leader', 'a leader');
-    tabs.clock.pass(500);
+    await tabs.pass(500);
     const before = a.status().member.lastIndex;
     for (let x = 0; x < 100; x++) {
       b.presence.set({ name: 'Ben', x });
-      tabs.clock.pass(10);
+      await tabs.pass(10);
     }
     await tabs.until(() => a.presence.others[0]?.value.x === 99, 'the last position of the cursor');
     expect(a.status().member.lastIndex).toBe(before);
@@ -81,7 +81,7 @@ describe('presence', () => {
     a.presence.set({ name: 'Ann' });
     await tabs.until(() => counts.length === 2, 'the notification of our own change');
     a.presence.set({ name: 'Ann', x: 1 });
-    tabs.clock.pass(100);
+    await tabs.pass(100);
     expect(counts).toEqual([1, 2]);
     expect(everybody.getSnapshot()).toBe(2);
     expect(a.presence.others).toBe(others);
@@ -89,7 +89,7 @@ describe('presence', () => {
       ['Ann', true],
       ['Ben', false],
     ]);
-    tabs.clock.pass(60_000);
+    await tabs.pass(60_000);
     expect(a.presence.others).toBe(others);
     expect(seen).toHaveLength(2);
     unsubscribe();
@@ -184,16 +184,16 @@ describe('presence', () => {
     expect(() => a.presence.set({ name: 'Ann' })).toThrow(expect.objectContaining({ code: 'CLOSED' }));
     // Clearing the value after closing does not throw, so late cleanup code is safe.
     a.presence.set(null);
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     expect(left).toEqual(['Ben']);
     await tabs.until(() => names(b).length === 0, 'the other to see it');
     b.presence.set(null);
     let calls = 0;
     b.presence.subscribe(() => calls++);
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     calls = 0;
     b.close();
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     expect(calls).toBe(0);
   });
 
@@ -392,7 +392,7 @@ describe('a host with an invite', () => {
     const [a] = (await gather(tabs, 1)) as [Room];
     const { state } = await intruder(tabs, a.invite, wireMinor + more);
     for (let i = 0; i < 20; i++) state.link?.send(encode([wireMajor, a.id, 9999, 'news']), 'control');
-    tabs.clock.pass(100);
+    await tabs.pass(100);
     expect(state.isClosed).toBe(isPutOut);
   });
 });
@@ -404,9 +404,9 @@ test('a slow link skips intermediate presence values and receives the newest', a
   tabs.delayMs = 500;
   for (let x = 0; x < 500; x++) {
     a.presence.set({ name: 'x'.repeat(4050), x });
-    tabs.clock.pass(10);
+    await tabs.pass(10);
   }
-  tabs.clock.pass(2000);
+  await tabs.pass(2000);
   const shown = received.map((frame) => decodeFrame(frame).message).filter((message) => message.kind === 'Presence');
   // In five seconds there was room for ten frames with half a second of delay each, not for a hundred updates.
   expect(shown.length).toBeLessThanOrEqual(12);

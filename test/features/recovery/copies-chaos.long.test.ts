@@ -118,7 +118,7 @@ test('I3 I4 I5 I6 cloned stores converge, and no stored acknowledged command is 
 
 const seeds = new PinnedSeeds(import.meta.url);
 
-test.each(['I1', 'I2', 'I4', 'I5', 'I6'])(
+test.each(['I1', 'I2', 'I4', 'I5'])(
   '%s is broken by a mutant, and the randomized test detects it',
   mutantTest,
   (rule) => {
@@ -158,18 +158,47 @@ async function termsOfTwoMajorities(): Promise<ReadonlySet<number>> {
   return terms;
 }
 
-const scriptedMutant = 'terms-are-counted';
-
 test('I7 is broken by a mutant, and a scripted scenario detects two leaders in one term', async () => {
-  const { plant } = hostMutants.find(({ name }) => name === scriptedMutant) ?? expect.fail();
+  const { plant } = hostMutants.find(({ name }) => name === 'terms-are-counted') ?? expect.fail();
   expect(await termsOfTwoMajorities().finally(releaseCrypto)).toHaveLength(2);
   const takeOut = plant();
   expect(await termsOfTwoMajorities().finally(takeOut)).toHaveLength(1);
 });
 
+/**
+ * Lets a rolled-back voter and a lagging one overwrite a command that the third has committed, and returns whether the
+ * third then rejoins. In random runs, the watermarks (I2) almost always reveal the rollback first.
+ */
+async function rejoinsAfterConflict(): Promise<boolean> {
+  const world = new Laptops();
+  const [a, b, c] = await world.gather(3);
+  if (!a || !b || !c) return expect.fail();
+  await world.pass(1000);
+  const lagging = b.copy();
+  const rolledBack = c.copy();
+  b.close();
+  expect(await world.propose(a, 'lost')).toBe(true);
+  for (const laptop of [a, c]) laptop.close();
+  const leader = await lagging.open();
+  await rolledBack.open();
+  expect(await world.propose(lagging, 'after')).toBe(true);
+  await world.tabs.outcome(leader.members.transferLeadership(leader.memberId));
+  const group = await a.open();
+  world.tabs.network.disconnect(a.links ?? expect.fail(), rolledBack.links ?? expect.fail());
+  await world.tabs.until(() => group.status().stopped !== null || group.state.includes('after'), 'the conflict');
+  return group.status().stopped === null;
+}
+
+test('I6 is broken by a mutant, and a scripted scenario detects that a member stops', async () => {
+  const { plant } = hostMutants.find(({ name }) => name === 'copies-end') ?? expect.fail();
+  expect(await rejoinsAfterConflict().finally(releaseCrypto)).toBe(true);
+  const takeOut = plant();
+  expect(await rejoinsAfterConflict().finally(takeOut)).toBe(false);
+});
+
 test('every host mutant has a pinned seed or a scripted test, and every seed has a mutant', () => {
   const otherFiles = ['../access-control/people-chaos.long.test.ts', '../../scripts/simulate-year.long.test.ts'];
   const pinnedElsewhere = otherFiles.flatMap((file) => new PinnedSeeds(new URL(file, import.meta.url)).names);
-  const tested = [...seeds.names, ...pinnedElsewhere, scriptedMutant];
+  const tested = [...seeds.names, ...pinnedElsewhere, 'terms-are-counted', 'copies-end'];
   expect(tested.toSorted()).toEqual([...hostMutants, ...peopleMutants].map(({ name }) => name).toSorted());
 });

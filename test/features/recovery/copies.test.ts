@@ -49,28 +49,42 @@ describe('a cloned or rolled-back store', () => {
     await world.tabs.until(() => a.group?.state.length === 5, 'what was proposed again');
   });
 
-  test('I6 when a rolled-back voter and a lagging voter lose commits, the third voter retains and reports them', async () => {
-    const world = new Laptops();
-    const [a, b, c] = await world.gather(3);
-    if (!a || !b || !c) return expect.fail();
-    await world.propose(a, 'old');
-    await world.pass(1000);
-    const [backup, asleep] = [cloneDisk(c.disk), cloneDisk(b.disk)];
-    b.close();
-    for (const command of ['x', 'y', 'z']) expect(await world.propose(a, command)).toBe(true);
-    for (const laptop of [a, c]) laptop.close();
-    [b.disk, c.disk] = [asleep, backup];
-    for (const laptop of [b, c]) await laptop.open();
-    expect(await world.propose(b, 'after')).toBe(true);
-    await a.open();
-    await world.tabs.until(
-      () => a.lostCommands.length > 0 && a.group?.state.length === 2,
-      'the one who remembers to follow',
-    );
-    expect(a.lostCommands).toEqual(['x', 'y', 'z']);
-    expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['old', 'after']));
-    expect((await a.openRetainedGroup()).state).toEqual(['old', 'x', 'y', 'z']);
-  });
+  test.each(['the lagging voter only', 'both'])(
+    'I6 when a rolled-back and a lagging voter lose commits, the third retains and reports them if it meets %s',
+    async (peers) => {
+      const world = new Laptops();
+      const [a, b, c] = await world.gather(3);
+      if (!a || !b || !c) return expect.fail();
+      await world.propose(a, 'old');
+      await world.pass(1000);
+      const [backup, asleep] = [cloneDisk(c.disk), cloneDisk(b.disk)];
+      b.close();
+      for (const command of ['x', 'y', 'z']) expect(await world.propose(a, command)).toBe(true);
+      for (const laptop of [a, c]) laptop.close();
+      [b.disk, c.disk] = [asleep, backup];
+      for (const laptop of [b, c]) await laptop.open();
+      expect(await world.propose(b, 'after')).toBe(true);
+      await world.tabs.outcome(b.group?.members.transferLeadership(b.group.memberId) ?? expect.fail());
+      await a.open();
+      if (peers === 'both') {
+        // The rollback is detected too, so two of the three voters have stopped, and the group needs a forced recovery.
+        await world.tabs.until(() => [a, c].every(({ group }) => group?.status().cause?.kind === 'stale-data'), 'both');
+        await world.tabs.until(() => b.group?.status().quorum.reached === false, 'the loss of the quorum');
+        await world.tabs.outcome(b.group?.recover({ acceptDataLoss: true }) ?? expect.fail());
+        for (const laptop of [a, b, c]) laptop.close();
+        for (const laptop of [b, a, c]) await laptop.open();
+      } else {
+        world.tabs.network.disconnect(a.links ?? expect.fail(), c.links ?? expect.fail());
+      }
+      await world.tabs.until(
+        () => a.lostCommands.length > 0 && [a, c].every(({ group }) => group?.state.length === 2),
+        'the one who remembers to follow',
+      );
+      expect(a.lostCommands).toEqual(['x', 'y', 'z']);
+      expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['old', 'after']));
+      expect((await a.openRetainedGroup()).state).toEqual(['old', 'x', 'y', 'z']);
+    },
+  );
 
   test('I4 I7 when a cloned voter enables two leaders, every acknowledged command survives or is reported as lost', async () => {
     const world = new Laptops();

@@ -28,6 +28,8 @@ export class Laptop {
   readonly #world: Laptops;
   readonly #owner: HostId;
   #host: Host | null = null;
+  /** The host id of the latest page's links. */
+  links: HostId | null = null;
   group: List | null = null;
   /**
    * The commands that `conflict` events on this laptop reported as lost. `retainedGroups` lists the groups that retain
@@ -47,6 +49,7 @@ export class Laptop {
   start(): Host {
     const browser = new TestBrowser(this.#world.tabs, this.#world.pages++);
     const database = new MemoryDatabase({ host: this.#owner, keys }, this.disk);
+    this.links = browser.linkId(0);
     this.#host = browser.openOn(database);
     return this.#host;
   }

@@ -136,7 +136,7 @@ describe('recover', () => {
     await tabs.databases[3]?.updateGroup(first.id, { generation: [{ id: first.id, index: 99, term: 99 }] });
     await tabs.opened(tabs.open(3).join(list, invite));
     expect(await tabs.outcome(first.propose('new'))).toBe(2);
-    tabs.clock.pass(1000);
+    await tabs.pass(1000);
     expect(groups.map((group) => group.status().phase)).toEqual(['running', 'running', 'running']);
   });
 
@@ -177,7 +177,7 @@ describe('recover', () => {
     hosts[0]?.close();
     const fifth = await tabs.opened(tabs.open(4).join(list, first.invite, fixed));
     await tabs.until(() => fifth.status().link.connected.length === 1, 'the link');
-    tabs.clock.pass(1000);
+    await tabs.pass(1000);
     expect(await codeOf(fifth)).toBe('NOT_RECOVERABLE');
     expect(await codeOf(fourth, {})).toBe('INVALID_ARGUMENT');
     expect(await codeOf(fourth)).toBeNull();

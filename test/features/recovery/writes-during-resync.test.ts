@@ -116,5 +116,5 @@ test('I4 a secondary tab that waits for the replacement takes over if the primar
   primary.close();
   tabs.delayMs = 1;
   await expectDeferred(secondary);
-  expect(voter.members.list.map(({ id }) => id)).toContain(secondary.memberId);
+  await tabs.until(() => voter.members.list.some(({ id }) => id === secondary.memberId), 'the new member to join');
 });

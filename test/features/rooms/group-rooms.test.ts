@@ -147,7 +147,7 @@ async function conflicting(tabs: Tabs) {
   const first = await tabs.outcome(enter(tabs.open(0)));
   await tabs.outcome(first.propose('milk'));
   first.close();
-  tabs.clock.pass(10);
+  await tabs.pass(10);
   const empty = await tabs.outcome(enter(tabs.open(1)));
   const host = tabs.open(0);
   const full = await tabs.outcome(enter(host));

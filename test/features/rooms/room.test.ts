@@ -8,10 +8,10 @@ import { type RoomRequest } from '../../../src/features/rooms/room.ts';
 import type { Waiting } from '../../../src/group/status.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { RoomKey } from '../../../src/identity/group-room.ts';
-import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
+import type { GroupId, NodeId } from '../../../src/ids.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import type { ExclusionReason } from '../../../src/transport/transport.ts';
-import { signalingUrl, list, listCalled, type List, Tabs } from '../../host/tabs.ts';
+import { signalingUrl, list, listCalled, type List, Tabs, hostId } from '../../host/tabs.ts';
 import { cases } from '../../cases.ts';
 
 const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };
@@ -28,18 +28,18 @@ function enter(host: Host, more: Partial<RoomRequest> = {}, of: RoomKey = key): 
 async function stranger(
   tabs: Tabs,
   {
-    letter = 'z',
+    number = 255,
     says = null,
     founding,
     tokenChanged = () => undefined,
   }: {
-    readonly letter?: string;
+    readonly number?: number;
     readonly says?: ExclusionReason | null;
     readonly founding: FoundingWish;
     readonly tokenChanged?: (isOurs: boolean) => void;
   },
 ): Promise<void> {
-  const host = letter.repeat(22) as HostId;
+  const host = hostId(number);
   const nothing = (): undefined => undefined;
   tabs.network
     .connector(host)(nothing)
@@ -142,16 +142,16 @@ describe('the first tab in a room', () => {
   });
 
   test.each([
-    ['smallest', 'A'],
-    ['largest', 'z'],
+    ['smallest', 0],
+    ['largest', 255],
   ])(
     'does not block other tabs if it holds the bootstrap token and never creates a group (%s id)',
-    async (_, letter) => {
+    async (_, number) => {
       const tabs = new Tabs();
       const tokens: boolean[] = [];
-      await stranger(tabs, { letter, founding: 'ask', tokenChanged: (isOurs) => tokens.push(isOurs) });
+      await stranger(tabs, { number, founding: 'ask', tokenChanged: (isOurs) => tokens.push(isOurs) });
       await tabs.until(() => tokens.length > 0, 'it to hold the token');
-      const groups = await tabs.outcome(Promise.all([0, 1, 2].map((number) => enter(tabs.open(number)))), 20);
+      const groups = await tabs.outcome(Promise.all([1, 2, 3].map((tab) => enter(tabs.open(tab)))), 20);
       expect(new Set(groups.map(({ id }) => id)).size).toBe(1);
     },
   );
@@ -162,7 +162,7 @@ describe('a non-member that claims that the group exists and all other hosts are
     const tabs = new Tabs();
     await stranger(tabs, { says: 'banned-key', founding: 'done' });
     const waiting = enter(tabs.open(1));
-    tabs.clock.pass(100);
+    await tabs.pass(100);
     const [group, joined] = await tabs.outcome(Promise.all([enter(tabs.open(0)), waiting]), 20);
     expect(joined.id).toBe(group.id);
   });
@@ -174,7 +174,7 @@ describe('a tab that has a member of the room’s group', () => {
     const { hosts, groups } = await gather(tabs, [0, 1, 2]);
     await tabs.outcome(groups[0]?.propose('x') ?? Promise.reject(new Error()));
     await tabs.until(() => groups.every(({ state }) => state.length === 1), 'all to agree');
-    tabs.clock.pass(2000);
+    await tabs.pass(2000);
     await new Promise(setImmediate);
     for (const host of hosts) host.close();
     const alone = await tabs.outcome(enter(tabs.open(1), { signaling: 'ws://nobody.example' }));
@@ -190,7 +190,7 @@ describe('a tab that has a member of the room’s group', () => {
     expect(joined.id).toBe(groups[0]?.id);
     expect(groups[0]?.members.list.map(({ id }) => id)).toContain(joined.memberId);
     for (const group of [...groups, joined]) group.close();
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     const others = await tabs.outcome(Promise.all([3, 4].map((tab) => enter(tabs.open(tab)))));
     expect(others[0]?.id).toBe(others[1]?.id);
     expect(others[0]?.id).not.toBe(joined.id);
@@ -201,10 +201,9 @@ describe('a tab that has a member of the room’s group', () => {
     const { hosts, groups } = await gather(tabs, [0]);
     const [[host], [group]] = [hosts, groups] as [[Host], [List]];
     host.pause();
-    const late = enter(tabs.open(1));
-    tabs.clock.pass(2000);
+    await tabs.pass(2000);
     host.resume();
-    expect((await tabs.outcome(late)).id).toBe(group.id);
+    expect((await tabs.outcome(enter(tabs.open(1)))).id).toBe(group.id);
   });
 
   test('lets its host become idle when the group closes, and can enter the room again', async () => {
@@ -214,7 +213,7 @@ describe('a tab that has a member of the room’s group', () => {
     const [group] = await tabs.outcome(Promise.all([enter(host), enter(tabs.open(1))]));
     expect(idle).toBe(0);
     group.close();
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     expect(idle).toBe(1);
     const again = await tabs.outcome(enter(host));
     expect(again.memberId).toBe(group.memberId);
@@ -226,7 +225,7 @@ describe('a tab that has a member of the room’s group', () => {
     const [group] = groups as [List];
     await tabs.databases[0]?.updateGroup(group.id, { room: 'XXXXXXXXXXXXXXXXXXXXXA' as GroupId });
     group.close();
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     const again = await tabs.outcome(enter(tabs.open(0)));
     expect(again.memberId).toBe(group.memberId);
     expect(await stored(tabs, 0)).toMatchObject([{ group: group.id, room: key.id }]);
@@ -292,7 +291,7 @@ describe('two groups with the same room name', () => {
     const { groups } = await gather(tabs, [0]);
     const host = tabs.open(0);
     groups[0]?.close();
-    tabs.clock.pass(10);
+    await tabs.pass(10);
     const other = await tabs.opened(host.create(list, signalingUrl));
     other.close();
     await tabs.databases[0]?.updateGroup(other.id, { room: key.id });
@@ -381,7 +380,7 @@ test('with tabs opening and closing in random order, a room gets one group, or e
         const host = hosts.get(tab);
         if (host === undefined) open(tab);
         else if (!entered.has(tab)) host.close();
-        tabs.clock.pass(pause);
+        await tabs.pass(pause);
         await new Promise(setImmediate);
       }
       const areIn = (): boolean => {

@@ -132,7 +132,7 @@ test('a takeover between the tabs of one browser does not change the configurati
   expect(await tabs.outcome(second.propose('x'))).toBe(1);
   expect(await tabs.outcome(elsewhere.propose('y'))).toBe(2);
   await tabs.until(() => second.state.length === 2, 'the tab to follow');
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   expect(elsewhere.members.version).toBe(version);
 });
 
@@ -259,7 +259,7 @@ test('stored groups are listed by name, and forgetUnused deletes only closed gro
   expect(await forgetUnused(host, later)).toEqual([]);
   const elsewhere = await tabs.outcome(tabs.open(5).join(list, decodeInvite(first.invite)));
   await tabs.until(() => running(elsewhere), 'another browser to have it');
-  tabs.clock.pass(61_000);
+  await tabs.pass(61_000);
   await tabs.until(async () => {
     const [stored] = await host.groups();
     return Object.values(stored?.seen ?? {}).some(({ isSameBrowser }) => !isSameBrowser);
@@ -292,7 +292,7 @@ test('a tab keeps its presence id when the primary tab closes', async () => {
   third.presence.on('leave', (one) => left.push(one));
   hosts[0]?.close();
   await tabs.outcome(third.propose('x'));
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   expect(third.presence.others).toEqual([before]);
   expect(left).toEqual([]);
 });
@@ -342,7 +342,7 @@ test('one reopened tab shows and delivers the outboxes of several closed tabs', 
   expect(place('two')).toBeLessThan(place('three'));
   await tabs.outcome(Promise.all(group.restored.map(({ settled }) => settled)));
   expect(group.pending).toEqual([]);
-  tabs.clock.pass(10_000);
+  await tabs.pass(10_000);
   expect(other.state).toHaveLength(4);
   await tabs.until(() => browser.locks.held === 2, 'the outbox of the closed tab to be free');
   expect(await browser.database.outboxes(group.id)).toEqual([]);
@@ -403,7 +403,7 @@ test('a tab that closes at any point during a takeover leaves no lock held and n
     const [record] = await next.groups();
     await tabs.outcome(next.open(list, record ?? expect.fail()));
     host.pause();
-    tabs.clock.pass(1);
+    await tabs.pass(1);
     for (let turn = 0; turn < moment; turn++) {
       await Promise.resolve();
       tabs.clock.pass(0);
@@ -443,7 +443,7 @@ test.each([
   for (let turn = 0; turn < 10; turn++) {
     await new Promise(setImmediate);
     expect(second.memberId).not.toBe(memberId);
-    tabs.clock.pass(1);
+    await tabs.pass(1);
   }
   frozen.resume();
   await tabs.outcome(second.propose('back'));
@@ -472,7 +472,7 @@ test('C7 a secondary tab whose machine code differs reports DIVERGED, and the ot
   const again = await tabs.outcome(browser.open(3).join(list, decodeInvite(first.invite)));
   await tabs.until(() => again.state.length === 2, 'the state');
   await tabs.outcome(again.propose('z'));
-  tabs.clock.pass(5000);
+  await tabs.pass(5000);
   expect(told).toEqual(['DIVERGED']);
   for (const group of [first, second, again]) expect(group.state).toEqual(['x', 'y', 'z']);
 });

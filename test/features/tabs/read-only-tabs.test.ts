@@ -35,10 +35,10 @@ async function open(
   const primary = await tabs.outcome(browser.open(0).join(machine, decodeInvite(writer[primaryInvite])));
   await tabs.until(() => primary.state.length === 1, 'the primary tab to catch up');
   // The primary tab's first comparison succeeds, so it halts at the later difference.
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   await tabs.outcome(writer.propose('y'));
   await tabs.until(() => primary.state.length === 2, 'the primary tab to follow');
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   const joining = browser.open(1).join(machine, decodeInvite(writer[invite]));
   let hasOpened = false;
   void joining.then(() => (hasOpened = true));
@@ -61,7 +61,7 @@ const problemOf = (group: List): string => group.status().member.outgrown?.messa
 
 test('F4 a secondary tab with full access writes without going through its read-only primary tab', async () => {
   const { tabs, writer, primary, secondary } = await open(list, 'invite');
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   expect(await tabs.outcome(secondary.propose('z'))).toBe(3);
   expect(isConnected(primary, writer)).toBe(true);
   await tabs.until(() => primary.state.length === 3, 'the primary tab to follow');
@@ -69,7 +69,7 @@ test('F4 a secondary tab with full access writes without going through its read-
 
 test('F4 a secondary tab with full access returns to its read-only primary tab if it has no other link', async () => {
   const { tabs, browser, writer, secondary } = await open(list, 'invite');
-  tabs.clock.pass(1000);
+  await tabs.pass(1000);
   tabs.network.disconnect(hostId(5), browser.linkId(1));
   await tabs.outcome(writer.propose('z'));
   await tabs.until(() => secondary.state.length === 3, 'the secondary tab to follow');
@@ -86,7 +86,7 @@ test('C7 diverged read-only tabs report the divergence and stay connected', asyn
   const { tabs, writer, primary, secondary } = await open(changed, 'readOnlyInvite');
   await tabs.until(() => problemOf(secondary).includes('has supplied'), 'the report');
   expect(primary.status().member.outgrown).toMatchObject({ code: 'DIVERGED' });
-  tabs.clock.pass(30_000);
+  await tabs.pass(30_000);
   expect([isConnected(primary, writer), isConnected(secondary, writer)]).toEqual([true, true]);
 });
 

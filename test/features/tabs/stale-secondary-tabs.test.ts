@@ -4,10 +4,10 @@ import { GroupReplica } from '../../../src/host/group-replica.ts';
 import type { HostDeps } from '../../../src/host/host.ts';
 import type { ReplicaSwitch } from '../../../src/host/replica-switch.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
-import { MemoryMesh } from '../../../toolkit/testing/links/memory-mesh.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { cloneDisk, Laptops } from '../recovery/copies.ts';
 import { hostId, keys, list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
+import { TestNetwork } from '../../host/network.ts';
 
 const groupState = ['old', 'a1', 'a2', 'a3'];
 const isCurrent = (group: List): boolean =>
@@ -49,7 +49,7 @@ test('I4 a secondary tab of a cloned browser resynchronizes while the primary st
 
 test('I3 a tab that missed the replacement of a cloned store does not pass its log to the new member', async () => {
   const { world, tabs, original, primary, open, stored } = await divergedClone();
-  const connector = new MemoryMesh((run) => tabs.clock.after(1, run)).connector(hostId(20));
+  const connector = new TestNetwork(tabs.clock, () => 1).connector(hostId(20));
   const isolated = await open(1, { connector });
   expect(isolated.state).toEqual(['old', 'b1']);
   await original.open();

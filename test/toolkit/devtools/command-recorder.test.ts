@@ -6,8 +6,10 @@ import { CommandRecorder } from '../../../toolkit/devtools/command-recorder.ts';
 import type { AnyGroup } from '../../../toolkit/devtools/earlier-commands.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { Browsers } from '../../features/access-control/people.ts';
-import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
+import { list, signalingUrl, Tabs, hostId } from '../../host/tabs.ts';
 import { guarded } from '../../server/backend/backend-machines.ts';
+
+const author = hostId(0).slice(0, 6);
 
 /** Returns a function that waits for `count` rows, and returns each as one line, oldest first. */
 function record(tabs: Tabs, group: object): (count: number) => Promise<string[]> {
@@ -40,7 +42,7 @@ test('each command of a batch has its own diff, in a secondary tab and after its
   await tabs.outcome(group.propose('c', { timeoutMs: Infinity }));
   await tabs.outcome(group.propose('d'));
   const expected = ['early', 'a', 'b', 'c', 'd'].map(
-    (item, i) => `AQEBAQ (you): "${item}" > ${i + 1}; state[${i}] = "${item}"`,
+    (item, i) => `${author} (you): "${item}" > ${i + 1}; state[${i}] = "${item}"`,
   );
   expect([await lines(5), await linesOfAnother(5)]).toEqual([expected, expected]);
 });
@@ -51,9 +53,9 @@ test('retains the newest 50 commands, and lists earlier ones without a diff if t
   const group = await tabs.opened(tabs.open(0).create(list, signalingUrl, { settings }));
   for (const item of ['a', 'b', 'c']) await tabs.outcome(group.propose(item));
   const lines = record(tabs, group);
-  expect(await lines(2)).toEqual(['AQEBAQ (you): "b" > 2; unknown', 'AQEBAQ (you): "c" > 3; unknown']);
+  expect(await lines(2)).toEqual([`${author} (you): "b" > 2; unknown`, `${author} (you): "c" > 3; unknown`]);
   await tabs.outcome(Promise.all(Array.from({ length: 70 }, (_, i) => group.propose(String(i)))));
-  expect((await lines(50))[0]).toBe('AQEBAQ (you): "20" > 24; state[23] = "20"');
+  expect((await lines(50))[0]).toBe(`${author} (you): "20" > 24; state[23] = "20"`);
 });
 
 test('does not show the replay of a nondeterministic reducer', async () => {
@@ -62,7 +64,7 @@ test('does not show the replay of a nondeterministic reducer', async () => {
   const machine = defineMachine({ name: 'impure', initial: 0, apply: () => ({ state: ++next, result: next }) });
   const group = await tabs.opened(tabs.open(0).create(machine, signalingUrl));
   await tabs.outcome(group.propose('a'));
-  expect(await record(tabs, group)(1)).toEqual(['AQEBAQ (you): "a" > 1; unknown']);
+  expect(await record(tabs, group)(1)).toEqual([`${author} (you): "a" > 1; unknown`]);
 });
 
 test('names the authenticated author', async () => {
@@ -89,7 +91,7 @@ test('shows the bytes, rejections and diffs of a byte machine', async () => {
   const lines = record(tabs, group);
   await tabs.outcome(Promise.allSettled([group.propose(Uint8Array.of(16)), group.propose(Uint8Array.of())]));
   expect(await lines(2)).toEqual([
-    'AQEBAQ (you): Bytes(1) <10> > Bytes(1) <10>; state.sum = 16',
-    'AQEBAQ (you): Bytes(0) <> > Error: No amount.; ',
+    `${author} (you): Bytes(1) <10> > Bytes(1) <10>; state.sum = 16`,
+    `${author} (you): Bytes(0) <> > Error: No amount.; `,
   ]);
 });

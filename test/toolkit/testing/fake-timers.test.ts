@@ -38,9 +38,9 @@ describe.each<[string, FakeTimers]>([
 
   test('the real timers are found if the fake ones were installed before the import', async () => {
     const fresh = `../../../toolkit/testing/real-timers.ts?${runner}`;
-    const { nextTurn, realNow, realPause } = (await import(/* @vite-ignore */ fresh)) as typeof RealTimers;
+    const { nextTask, realNow, realPause } = (await import(/* @vite-ignore */ fresh)) as typeof RealTimers;
     const before = realNow();
-    await Promise.all([nextTurn(), realPause(1)]);
+    await Promise.all([nextTask(), realPause(1)]);
     expect(realNow()).toBeGreaterThan(before);
   });
 

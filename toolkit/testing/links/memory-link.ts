@@ -1,5 +1,5 @@
 /**
- * A link between two hosts in one process, for `MemoryMesh` and tests. A frame arrives after the current event has been
+ * A link between two hosts in one process, for `MemoryNetwork` and tests. A frame arrives after the current event has been
  * handled.
  */
 import { LinkEndpoint } from '../../../src/transport/link-endpoint.ts';
@@ -20,7 +20,7 @@ import type { Throttle } from '../throttle.ts';
 export type Defer = (run: () => void) => void;
 
 export class MemoryLink extends LinkEndpoint {
-  override readonly binding: ChannelBinding = noBinding;
+  override binding: ChannelBinding = noBinding;
   readonly #defer: Defer;
   /** Schedules delivery of this end's frames to the other end. */
   readonly #carry: Defer;
@@ -99,7 +99,7 @@ export class MemoryLink extends LinkEndpoint {
   }
 
   /** Schedules `run` at the other end, after the frames already sent. */
-  follow(run: () => void): void {
+  #follow(run: () => void): void {
     if (this.throttle === undefined) this.#carry(run);
     else this.throttle.afterQueued(() => this.#carry(run));
   }
@@ -109,7 +109,7 @@ export class MemoryLink extends LinkEndpoint {
     super.close(end);
     if (!wasOpen) return;
     // Carried like a frame, so that frames already sent arrive before the end of the link.
-    this.follow(() => this.#far?.close({ reason: 'closed-by-peer', detail: 'the other end closed the link' }));
+    this.#follow(() => this.#far?.close({ reason: 'closed-by-peer', detail: 'the other end closed the link' }));
   }
 
   protected override release(): void {

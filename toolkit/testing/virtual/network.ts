@@ -9,14 +9,13 @@ import { inOrder, Network, type Path } from '../../world/network.ts';
 import type { VirtualClock } from '../../world/virtual-clock.ts';
 import { bandwidthOf, type PathFault } from '../cluster.ts';
 import { resendingMs } from '../faulty-link.ts';
-import { MemoryMesh } from '../links/memory-mesh.ts';
+import { MemoryNetwork } from '../links/memory-network.ts';
 import { Throttle } from '../throttle.ts';
+import type { MemoryHost } from '../links/memory-connector.ts';
 
 /** The latency of a frame on a healthy network, in milliseconds. */
 const frameMs = 2;
-/** The silence after which a link is closed, in milliseconds. Matches `transport/mesh/keep-alive.ts`. */
-const silentMs = 5_000;
-const reconcileEveryMs = 250;
+const retryEveryMs = 250;
 
 interface NetworkHost {
   readonly name: HostId;
@@ -40,12 +39,7 @@ export interface VirtualNetworkInit {
 
 export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
   readonly #init: VirtualNetworkInit;
-  readonly #mesh: MemoryMesh;
-  /**
-   * For each pair of hosts that have tried to connect: the time since which their path has been blocked in at least one
-   * direction; null while it works.
-   */
-  readonly #silentSince = new Map<HostPath, number | null>();
+  readonly #links: MemoryNetwork;
   /** Whether the signaling server is down. While it is, two hosts can connect only if each still has another link. */
   isSignalingDown = false;
 
@@ -53,18 +47,18 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
     const { clock } = init;
     super(clock.queue, () => ({ held: [] }));
     this.#init = init;
-    this.#mesh = new MemoryMesh((run) => clock.after(frameMs, run), {
+    this.#links = new MemoryNetwork(clock, {
       carry: (from, to, deliver) => this.send(from, to, deliver, 'bulk'),
-      canLink: (one, other) => this.#canLink(one < other ? this.path(one, other) : this.path(other, one)),
+      canLink: (one, other) => one !== other && this.#canLink(this.path(one, other)),
       createThrottle: (from, to) => new Throttle(clock, () => bandwidthOf(init.faultsBetween(from, to))),
     });
-    clock.every(reconcileEveryMs, () => this.#reconcileLinks());
+    clock.every(retryEveryMs, () => this.connect());
   }
 
-  connector(host: HostId): ConnectorFactory {
-    this.add({ name: host });
+  connector(host: MemoryHost): ConnectorFactory {
+    this.add({ name: host.identity.id });
     this.faultsChanged();
-    return this.#mesh.connector(host);
+    return this.#links.attach(host);
   }
 
   /** Re-reads `faultsBetween` for every path, and delivers the frames that are no longer blocked. */
@@ -80,8 +74,8 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
     for (const { held } of this.pathsFrom(from)) held.length = 0;
   }
 
-  protected override connect({ from, to }: HostPath): void {
-    this.#mesh.connect(from.name, to.name);
+  protected override connect(): void {
+    this.#links.retryUnreachable();
   }
 
   protected override transmit(path: HostPath, deliver: () => void): boolean {
@@ -103,19 +97,8 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
   }
 
   #canLink(path: HostPath): boolean {
-    if (!this.#silentSince.has(path)) this.#silentSince.set(path, null);
     if (this.#isSilent(path)) return false;
-    return !this.isSignalingDown || [path.from, path.to].every(({ name }) => this.#mesh.hasLinks(name));
-  }
-
-  #reconcileLinks(): void {
-    const now = this.#init.clock.now();
-    for (const [path, before] of this.#silentSince) {
-      const since = this.#isSilent(path) ? (before ?? now) : null;
-      this.#silentSince.set(path, since);
-      if (since === null) this.connect(path);
-      else if (now - since >= silentMs) this.#mesh.disconnect(path.from.name, path.to.name);
-    }
+    return !this.isSignalingDown || [path.from, path.to].every(({ name }) => this.#links.hasLinks(name));
   }
 }
 

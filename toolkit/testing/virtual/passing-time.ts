@@ -3,21 +3,23 @@
  * storage make progress.
  */
 import type { VirtualClock } from '../../world/virtual-clock.ts';
-import { nextTurn } from '../real-timers.ts';
+import { isCompressing } from '../../../src/encoding/gzip.ts';
+import { isCryptoPending, nextTurn, orderCrypto } from './cryptography.ts';
 
 const stepMs = 5;
 
+/** Returns whether work that takes real time is pending. Virtual time is paused meanwhile. */
+const isBusy = (): boolean => isCryptoPending() || isCompressing();
+
 export class PassingTime {
   readonly #clock: VirtualClock;
-  readonly #isBusy: () => boolean;
   #waits = 0;
   #openings = 0;
   #isPassing = false;
 
-  /** @param isBusy returns whether work that takes real time is pending; virtual time is paused while it does */
-  constructor(clock: VirtualClock, isBusy: () => boolean) {
+  constructor(clock: VirtualClock) {
     this.#clock = clock;
-    this.#isBusy = isBusy;
+    orderCrypto();
   }
 
   /** Advances virtual time until `promise` settles. */
@@ -59,9 +61,10 @@ export class PassingTime {
 
   async #pass(): Promise<void> {
     this.#isPassing = true;
+    orderCrypto();
     try {
       while (this.#waits > 0) {
-        this.#clock.pass(this.#openings > 0 || this.#isBusy() ? 0 : stepMs);
+        this.#clock.passUnless(isBusy, this.#openings > 0 ? 0 : stepMs);
         await nextTurn();
       }
     } finally {

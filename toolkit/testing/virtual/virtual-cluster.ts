@@ -6,22 +6,19 @@
 import { integerInRange, object, validateFunction } from '../../../src/arguments.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
-import { toBase64Url } from '../../../src/encoding/base64url.ts';
-import { isCompressing } from '../../../src/encoding/gzip.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { type OpeningOptions, openingOptionsExcept } from '../../../src/host/opening-options.ts';
-import { RaftError } from '../../../src/errors.ts';
-import { bufferSource, keyPairOf } from '../../../src/identity/crypto.ts';
-import { type HostIdentity, hostIdOf, makeIdentity } from '../../../src/identity/host-keys.ts';
+import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { validateMachine, type MachineDefinition } from '../../../src/machine/machine.ts';
 import { type AppliedState, Cluster, type Undo } from '../cluster.ts';
 import { VirtualNetwork } from './network.ts';
 import { PassingTime } from './passing-time.ts';
 import { VirtualClock } from '../../world/virtual-clock.ts';
-import { VirtualDatabase, VirtualStores } from './virtual-database.ts';
+import { VirtualStores } from './virtual-database.ts';
 import { VirtualLocks } from './virtual-locks.ts';
 import { VirtualMember } from './virtual-member.ts';
+import { SeededIdentities, type SeededIdentity } from './seeded-identities.ts';
 
 /** A cluster has no type for presence values, and waits for the voters that the default autopilot chooses. */
 const notForClusters = ['presence', 'autopilot'] as const;
@@ -53,15 +50,13 @@ export interface VirtualClusterOptions<State, Command, Result> extends Omit<
 
 /** What the tabs of one browser share. */
 interface VirtualBrowser {
-  readonly identity: HostIdentity;
+  readonly identity: SeededIdentity;
   readonly stores: VirtualStores;
   readonly locks: VirtualLocks;
 }
 
 /** The maximum number of members, because each is named by one letter. */
 const maxMembers = 26;
-/** The maximum number of browser identities. It exceeds `maxMembers` because `wipeStorage` creates a new identity. */
-const maxBrowsers = 2 * maxMembers;
 
 const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
   {
@@ -99,38 +94,9 @@ export async function openCluster<State, Command, Result>(
   options: VirtualClusterOptions<State, Command, Result>,
 ): Promise<VirtualCluster<State, Command, Result>> {
   const read = readOptions(options);
-  const cluster = new VirtualCluster(read, await browserKeys(read));
+  const cluster = new VirtualCluster(read, await SeededIdentities.open(read.seed ?? 1));
   await cluster.begin();
   return cluster;
-}
-
-interface Browsers {
-  readonly identities: readonly HostIdentity[];
-  /** Returns whether a Web Crypto call is pending. Such calls take real time, so virtual time is paused meanwhile. */
-  readonly isSigning: () => boolean;
-}
-
-/** Creates the browser identities. An access-controlled group needs one key pair per browser, derived from the seed. */
-async function browserKeys({
-  machine,
-  seed = 1,
-}: {
-  readonly machine: Pick<MachineDefinition<never, never, never>, 'hasPeople'>;
-  readonly seed?: number;
-}): Promise<Browsers> {
-  // Without access control, in-process hosts do not authenticate each other, so one key pair serves all.
-  if (machine.hasPeople === undefined) return { identities: [await makeIdentity()], isSigning: () => false };
-  const random = seededRandom(seed, 1, 0);
-  const seeds = Array.from({ length: maxBrowsers }, () => Uint8Array.from({ length: 32 }, () => random.below(256)));
-  const { isCryptographyPending } = await import('./cryptography.ts');
-  return { identities: await Promise.all(seeds.map(identityFrom)), isSigning: isCryptographyPending };
-}
-
-/** Derives a host identity deterministically from a 32-byte seed. */
-async function identityFrom(seed: Uint8Array): Promise<HostIdentity> {
-  const { privateKey, publicKey } = await keyPairOf(seed);
-  const key = await crypto.subtle.importKey('raw', bufferSource(publicKey), 'Ed25519', true, ['verify']);
-  return { host: await hostIdOf(bufferSource(publicKey)), keys: { privateKey, publicKey: key } };
 }
 
 /**
@@ -145,28 +111,26 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   /** The timeout of every wait, in virtual milliseconds. Default: 60,000. */
   override timeoutMs = 60_000;
   readonly #options: VirtualClusterOptions<State, Command, Result>;
-  readonly #identities: readonly HostIdentity[];
-  #browserCount = 0;
+  readonly #identities: SeededIdentities;
   readonly #random: Random;
   readonly #clock = new VirtualClock();
   readonly #time: PassingTime;
   readonly #network: VirtualNetwork;
   #invite: string | null = null;
-  #hosts = 0;
   readonly #browsers: VirtualBrowser[] = [];
 
-  constructor(options: VirtualClusterOptions<State, Command, Result>, { identities, isSigning }: Browsers) {
+  constructor(options: VirtualClusterOptions<State, Command, Result>, identities: SeededIdentities) {
     super();
     this.#options = options;
     this.#identities = identities;
-    this.#time = new PassingTime(this.#clock, () => isSigning() || isCompressing());
+    this.#time = new PassingTime(this.#clock);
     this.#random = seededRandom(options.seed ?? 1, 0, 0);
     const memberOf = (host: HostId): Member<State, Command, Result> | undefined =>
       this.members.find((member) => member.host === host);
     this.#network = new VirtualNetwork({
       clock: this.#clock,
       random: this.#random,
-      isAwake: (host) => memberOf(host)?.isAwake === true,
+      isAwake: (host) => memberOf(host)?.isAnswering === true,
       faultsBetween: (from, to) => {
         const [sender, receiver] = [memberOf(from), memberOf(to)];
         if (sender === undefined || receiver === undefined) return [];
@@ -184,6 +148,12 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     await this.untilFormed();
   }
 
+  /** Adds a member, and resolves when it has joined. */
+  override async join(): Promise<Member<State, Command, Result>> {
+    while (this.#identities.isLow) await this.#time.stopped(this.#identities.refill());
+    return super.join();
+  }
+
   get #tabs(): number {
     return this.#options.tabs ?? 1;
   }
@@ -193,32 +163,19 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return Math.floor(this.members.indexOf(member) / this.#tabs);
   }
 
-  #newIdentity(): HostIdentity {
-    const [first] = this.#identities;
-    if (this.#identities.length === 1 && first !== undefined) return { host: this.#newHost(), keys: first.keys };
-    const identity = this.#identities[this.#browserCount++];
-    if (identity === undefined)
-      throw new RaftError('NOT_SUPPORTED', `a cluster supports at most ${maxBrowsers} browsers`);
-    return identity;
-  }
-
-  #newHost(): HostId {
-    return toBase64Url(new Uint8Array(16).fill(++this.#hosts)) as HostId;
-  }
-
   /**
-   * Returns the next tab's link id and the resources shared within its browser; undefined if each member has its own
+   * Returns the next tab's link key and the resources shared within its browser; undefined if each member has its own
    * browser.
    */
-  #newTab(): (VirtualBrowser & { readonly links: HostId }) | undefined {
+  #newTab(): (VirtualBrowser & { readonly links: HostSigner }) | undefined {
     if (this.#tabs === 1) return undefined;
     const place = Math.floor(this.members.length / this.#tabs);
     const browser = (this.#browsers[place] ??= {
-      identity: this.#newIdentity(),
+      identity: this.#identities.take(),
       stores: new VirtualStores(),
       locks: new VirtualLocks(this.#clock),
     });
-    return { ...browser, links: this.#newHost() };
+    return { ...browser, links: this.#identities.take().signer };
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
@@ -233,7 +190,9 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
       fillRandom: (bytes) => {
         for (let i = 0; i < bytes.length; i++) bytes[i] = this.#random.below(256);
       },
-      newDatabase: () => new VirtualDatabase(tab?.identity ?? this.#newIdentity(), tab?.stores ?? new VirtualStores()),
+      identity: tab?.identity ?? this.#identities.take(),
+      stores: tab?.stores ?? new VirtualStores(),
+      newIdentity: () => this.#identities.derive(),
       ...(tab && { tab }),
       ...(trace && { trace }),
       crashed: (host) => {

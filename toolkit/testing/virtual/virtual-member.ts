@@ -8,13 +8,16 @@ import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { features } from '../../../src/features/index.ts';
-import type { Connector, ConnectorFactory, GroupListener } from '../../../src/transport/transport.ts';
+import type { Connector, ConnectorFactory } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
 import type { PassingTime } from './passing-time.ts';
 import { ProcessClock } from '../../world/process-clock.ts';
 import type { VirtualClock } from '../../world/virtual-clock.ts';
-import type { VirtualDatabase } from './virtual-database.ts';
+import { VirtualDatabase, VirtualStores } from './virtual-database.ts';
 import type { VirtualLocks } from './virtual-locks.ts';
+import type { MemoryHost } from '../links/memory-connector.ts';
+import type { HostSigner } from '../../../src/identity/host-keys.ts';
+import type { SeededIdentity } from './seeded-identities.ts';
 
 /** The minimum timer delay in a hidden tab, in milliseconds. It models the worker timers that Flotilla uses. */
 const hiddenPauseMs = 50;
@@ -23,14 +26,15 @@ export interface VirtualMemberInit<State, Command, Result> {
   readonly name: string;
   readonly clock: VirtualClock;
   readonly time: Pick<PassingTime, 'during' | 'stopped'>;
-  readonly connector: (host: HostId) => ConnectorFactory;
+  readonly connector: (host: MemoryHost) => ConnectorFactory;
   readonly fillRandom: (bytes: Uint8Array) => void;
-  /**
-   * Creates the member's database: empty and with a new identity, or the browser's shared one if tabs share a browser.
-   */
-  readonly newDatabase: () => VirtualDatabase;
-  /** Set if the tab shares a browser: the host id that it uses for links, and the browser's lock manager. */
-  readonly tab?: { readonly links: HostId; readonly locks: VirtualLocks };
+  /** The identity and the storage of the member's browser. */
+  readonly identity: SeededIdentity;
+  readonly stores: VirtualStores;
+  /** Creates the identity of a browser whose storage was wiped. */
+  readonly newIdentity: () => Promise<SeededIdentity>;
+  /** Set if the tab shares a browser: the key that it uses for links, and the browser's lock manager. */
+  readonly tab?: { readonly links: HostSigner; readonly locks: VirtualLocks };
   /** Receives each trace event, with the name of the member instance, for example `a2`. */
   readonly trace?: (event: TraceEvent, run: string) => void;
   /** Called when the host crashes, so that the network discards its undelivered frames. */
@@ -58,6 +62,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   readonly name: string;
   readonly #init: VirtualMemberInit<State, Command, Result>;
   #database: VirtualDatabase;
+  #owner: HostSigner;
   #run: Run<State, Command, Result> | null = null;
   /** The clock of the simulated page; null while the page is closed or crashed. */
   #clock: ProcessClock | null = null;
@@ -69,12 +74,13 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   constructor(init: VirtualMemberInit<State, Command, Result>) {
     this.name = init.name;
     this.#init = init;
-    this.#database = init.newDatabase();
+    this.#database = new VirtualDatabase(init.identity, init.stores);
+    this.#owner = init.identity.signer;
   }
 
   /** The host id under which this member connects to its peers. */
   get host(): HostId {
-    return this.#init.tab?.links ?? this.#database.host;
+    return this.#init.tab?.links.id ?? this.#database.host;
   }
 
   get isOpen(): boolean {
@@ -191,12 +197,13 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     const database = this.#database;
     this.#clock = clock;
     database.clock = clock;
+    const connect = connector({ identity: tab?.links ?? this.#owner, owner: this.#owner, clock });
     const host = new Host({
       database,
       ...(tab && { shared: { database, durability: 'strict', locks: tab.locks.of(clock) } }),
       clock,
       features,
-      connector: this.#handledBy(clock, connector(this.host)),
+      connector: (received) => (this.#remains = connect(received)),
       fillRandom,
       ...(trace && {
         observer: {
@@ -220,22 +227,6 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     // A secondary tab waits for the commit index from the primary tab, so virtual time must advance.
     const group = await (tab ? time.during(enter(host)) : time.stopped(enter(host)));
     this.#run = { clock, host, group, crashed, crash };
-  }
-
-  /**
-   * Wraps a connector factory so that network events are deferred while the member is frozen, and dropped after a
-   * crash.
-   */
-  #handledBy(clock: ProcessClock, connect: ConnectorFactory): ConnectorFactory {
-    return (received) => {
-      const connector = connect((link, frame, lane) => {
-        clock.run(() => {
-          received(link, frame, lane);
-        });
-      });
-      this.#remains = connector;
-      return { ...connector, join: (entry, listener) => connector.join(entry, deferredOn(clock, listener)) };
-    };
   }
 
   #inflict(what: string, begin: () => Promise<Undo> | Undo): Promise<Fault> {
@@ -282,7 +273,9 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   async wipeStorage(): Promise<void> {
     if (this.#init.tab) throw new RaftError('NOT_SUPPORTED', `${this.name} shares its storage with other tabs`);
     await this.close();
-    this.#database = this.#init.newDatabase();
+    const identity = await this.#init.time.stopped(this.#init.newIdentity());
+    this.#database = new VirtualDatabase(identity, new VirtualStores());
+    this.#owner = identity.signer;
     await this.reopen();
   }
 
@@ -309,19 +302,4 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       };
     });
   }
-}
-
-/** Wraps a listener so that its calls are deferred while the process is frozen, and dropped after it has ended. */
-function deferredOn(clock: ProcessClock, listener: GroupListener): GroupListener {
-  return new Proxy(listener, {
-    get(target, name: keyof GroupListener) {
-      const hear = target[name] as ((...news: unknown[]) => void) | undefined;
-      if (hear === undefined) return undefined;
-      return (...news: readonly unknown[]) => {
-        clock.run(() => {
-          hear.apply(target, [...news]);
-        });
-      };
-    },
-  });
 }
