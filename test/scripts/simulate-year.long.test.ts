@@ -25,9 +25,21 @@ test('a seed repeats exactly', async () => {
 });
 
 test('the simulation does not expect a user who is still waiting for admission to invite the next user', async () => {
-  const { violation, counts } = await play(46);
+  const { violation, counts } = await play(291);
   expect(violation).toBeNull();
   expect(counts['inviters not yet admitted']).toBeGreaterThan(0);
+});
+
+test('the simulation does not expect a user in an unavoidable duplicate group to invite others to the original', async () => {
+  const { violation, counts } = await play(244);
+  expect(violation).toBeNull();
+  expect(counts['duplicates joined']).toBeGreaterThan(0);
+});
+
+test('members whose history has diverged from that of the group tell their users, and rejoin', async () => {
+  const { violation, counts } = await play(128);
+  expect(violation).toBeNull();
+  expect(counts['told COPIED']).toBeGreaterThan(1);
 });
 
 const seeds = new PinnedSeeds(import.meta.url);

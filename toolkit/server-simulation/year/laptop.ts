@@ -75,6 +75,12 @@ export class Laptop {
     return this.group !== null && !this.isAsleep;
   }
 
+  /** Whether the page is here as a member. By invite, a page opens the group before it has reached any member. */
+  get isAdmitted(): boolean {
+    const status = this.isHere ? this.group?.status() : undefined;
+    return status !== undefined && (status.phase !== 'joining' || status.member.lastIndex > 0);
+  }
+
   get isAsleep(): boolean {
     return this.#tab?.process.isSuspended === true;
   }

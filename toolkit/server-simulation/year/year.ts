@@ -62,7 +62,7 @@ export class Year implements Surroundings {
   readonly #lostWithDisk = new Set<string>();
   /** The laptops whose page must be reloaded. */
   readonly #toReload = new Set<Laptop>();
-  /** This week's newcomers that still wait for a leader to admit them, and their copies. They cannot invite others. */
+  /** The newcomers that still wait for a leader to admit them, and their copies. They cannot invite others. */
   readonly #unadmitted: Set<Laptop> = new Set();
   readonly #duplicates = new DuplicateGroups();
 
@@ -105,6 +105,7 @@ export class Year implements Surroundings {
 
   #observeRoom(): void {
     if (this.group === null) return;
+    for (const laptop of this.#unadmitted) if (laptop.isAdmitted) this.#unadmitted.delete(laptop);
     this.#duplicates.observe({
       now: this.scheduler.now,
       original: this.group,
@@ -158,7 +159,6 @@ export class Year implements Surroundings {
   /** Simulates one week: a deployment, changes to laptops, and several meetings. */
   async #pass(week: number): Promise<void> {
     this.#deploy(week);
-    this.#unadmitted.clear();
     for (let changes = this.#dice.between(0, 3); changes > 0; changes--) await this.#change();
     for (let meetings = this.#dice.between(2, 4); meetings > 0; meetings--) {
       await this.#meet();
@@ -212,7 +212,7 @@ export class Year implements Surroundings {
       const advertised = this.#here.map(({ group }) => group?.id).filter((id) => this.#duplicates.isUnavoidable(id));
       this.#open(next);
       await this.scheduler.sleep(this.#dice.between(0, 20_000));
-      if (!next.isHere) this.#unadmitted.add(next);
+      if (!next.isAdmitted) this.#unadmitted.add(next);
       if (isEarly || !next.isHere || next.group?.id === this.group) return;
       if (!advertised.includes(next.group?.id)) this.#fail('one-name', `${next.name} found another group`);
       this.#happened('duplicates joined', next.name);
@@ -279,12 +279,14 @@ export class Year implements Surroundings {
   /** Follows the pages' advice: reloads them, and unlists the newer of two groups with the same room name. */
   async #reload(): Promise<void> {
     for (const laptop of this.#toReload) {
+      // The notice is still on the screen when the laptop wakes.
+      if (laptop.isAsleep) continue;
       const { stopped = null, member } = laptop.group?.status() ?? {};
       const isElsewhere = laptop.group?.id !== this.group;
       // No reload is needed if the page has recovered by itself.
       const isOver = stopped === null && member?.outgrown === null && !isElsewhere;
       this.#toReload.delete(laptop);
-      if (isOver || laptop.isAsleep) continue;
+      if (isOver) continue;
       if (isElsewhere && stopped === null && laptop.group !== null) {
         this.#happened('groups unlisted', laptop.name);
         for (const command of await commandsOn(laptop.disk, [laptop.group.id])) this.#reportedLost.add(command);
@@ -301,7 +303,7 @@ export class Year implements Surroundings {
   }
 
   get #isOriginalOnline(): boolean {
-    return this.#here.some(({ group }) => group?.id === this.group);
+    return this.#here.some((laptop) => laptop.group?.id === this.group && !this.#unadmitted.has(laptop));
   }
 
   /** Whether any open page has a quorum, and so can write. */
