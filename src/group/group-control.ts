@@ -74,7 +74,7 @@ export class GroupControl<State, Command, Result> {
       pending: new Observable(() => this.proposing.pending, clock),
       status: new Observable(() => this.status(), clock),
       conflict: new Observable(() => [...this.#conflicts.values()].at(-1) ?? null, clock),
-      outgrown: new Observable(() => this.#member.outgrown, clock),
+      outgrown: new Observable(() => this.#replica.resyncError ?? this.#member.outgrown, clock),
       stopped: new Observable(() => this.#member.stopped, clock),
     };
   }

@@ -51,6 +51,8 @@ export interface Replica<State, Command, Result> {
    * cloned or rolled back, or its member was removed.
    */
   readonly isCopy: boolean;
+  /** The `outgrown` error of the replica that is to replace this stale one, which the application cannot see yet. */
+  readonly resyncError?: RaftError | null;
   /** Whether this tab has read-only access, through its invite or its role. */
   readonly isReadOnly: boolean;
   readonly traffic: { read(): TrafficMetrics };

@@ -104,7 +104,8 @@ export function groupStatus(
   replica: CauseReplica & SomeReplica<'status'>,
   { storage, quorum, conflicts, server, now, beforeHibernation, ...connectivity }: StatusInputs,
 ): GroupStatus {
-  const member = replica.member.status();
+  const own = replica.member.status();
+  const member = replica.resyncError ? { ...own, outgrown: replica.resyncError } : own;
   const { stopped, durability, storageProblem, versionProblem } = member;
   const phase = stopped !== null ? 'stopped' : replica.hasJoined ? 'running' : 'joining';
   const seen = replica.reviewPeers(member);

@@ -52,6 +52,8 @@ export class ReplicaSwitch {
   readonly #resynced = new WeakSet<GroupReplica>();
   /** Ends the wait for the latest successor to start. */
   #endStartup: (() => void) | undefined;
+  /** A resynchronization that waits for its replica to resume, after that has halted or diverged. */
+  #haltedResync: { readonly replica: GroupReplica; readonly replacesStore: boolean } | null = null;
 
   /**
    * @param lock the group's store lock, or null if another tab holds it
@@ -111,6 +113,7 @@ export class ReplicaSwitch {
         if (replica === this.networked) for (const feature of features) feature.onMemberChanged?.();
         if (replica === this.visible) owner.group.control.changed();
         else this.#makeVisibleIfCaughtUp();
+        this.#reviewHaltedResync();
       },
       started: () => this.#transferLinks(replica),
       received: (message) => this.leaderContact.received(replica.member, message),
@@ -212,7 +215,29 @@ export class ReplicaSwitch {
   #replaceStaleWhenCurrent(replacesStore: boolean): void {
     const { networked } = this;
     networked.member.read(({ kind }) => {
-      if (kind === 'ready') this.transitions.run(() => this.#finishResync(networked, replacesStore));
+      if (kind === 'ready') {
+        this.transitions.run(() => this.#finishResync(networked, replacesStore));
+      } else if (networked === this.networked) {
+        this.#haltedResync = { replica: networked, replacesStore };
+        this.#reviewHaltedResync();
+      }
+    });
+  }
+
+  /** Reports why a resynchronization has halted, or continues it. Deferred, because the member is in mid-step. */
+  #reviewHaltedResync(): void {
+    const halted = this.#haltedResync;
+    if (halted === null) return;
+    this.#owner.platform.clock.defer(() => {
+      if (halted !== this.#haltedResync || this.isStopped()) return;
+      const { visible, networked } = this;
+      const isNeeded = halted.replica === networked && visible !== networked && networked.member.stopped === null;
+      const error = isNeeded ? networked.member.outgrown : null;
+      if (error === null) this.#haltedResync = null;
+      if (error === null && isNeeded) this.#replaceStaleWhenCurrent(halted.replacesStore);
+      if (visible.resyncError === error) return;
+      visible.resyncError = error;
+      this.#owner.group.control.changed();
     });
   }
 

@@ -1,6 +1,8 @@
 /** Cloned and rolled-back stores: the state that members show, and what happens to their acknowledged commands. */
 import { describe, expect, test } from 'vitest';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { list } from '../../host/tabs.ts';
 import { cloneDisk, Laptops } from './copies.ts';
 import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';
 
@@ -23,6 +25,39 @@ describe('a cloned or rolled-back store', () => {
     expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['x', 'y', 'z', 'zz']));
     expect(old.group?.memberId).not.toBe(c.group?.memberId);
     expect([...old.lostCommands, ...c.lostCommands]).toEqual([]);
+  });
+
+  test("I4 reports an error that interrupts the fetching of the group's state, and rejoins when it ends", async () => {
+    const world = new Laptops();
+    const [a, , c] = await world.gather(3);
+    if (!a || !c) return expect.fail();
+    const old = c.copy();
+    await world.propose(a, 'x');
+    await world.pass(1000);
+    const next = defineMachine<string[], string, number>({
+      name: list.name,
+      version: 2,
+      previous: list,
+      initial: [],
+      apply: (state, command) => ({ state: [...state, command], result: state.length + 1 }),
+      migrate: (before) => {
+        const state = before as string[];
+        if (state.at(-1) === 'x') throw new Error('unexpected state');
+        return state;
+      },
+    });
+    const host = old.start();
+    const [record = expect.fail()] = await host.groups();
+    const group = old.show(await world.tabs.opened(host.open(next, record)));
+    const codes: string[] = [];
+    group.on('outgrown', ({ code }) => codes.push(code));
+    await world.tabs.until(() => codes.length > 0, 'the error');
+    expect(codes).toEqual(['MIGRATION_FAILED']);
+    expect(group.status().member.outgrown?.code).toBe('MIGRATION_FAILED');
+    await world.propose(a, 'y');
+    await world.tabs.until(() => isRunning(old), 'the copy to rejoin');
+    expect(group.state).toEqual(['x', 'y']);
+    expect(group.status().member.outgrown).toBeNull();
   });
 
   test('I5 when two clones diverge, the one with fewer commands rejoins, and retains and reports its lost commands', async () => {
