@@ -58,6 +58,8 @@ describe('a cloned or rolled-back store', () => {
     await world.tabs.until(() => isRunning(old), 'the copy to rejoin');
     expect(group.state).toEqual(['x', 'y']);
     expect(group.status().member.outgrown).toBeNull();
+    // The original mistakes the copy for a newer tab, and offers it the store. It must not do so in a loop.
+    expect(c.disk.groups.get(group.id)?.openings?.length).toBeLessThanOrEqual(3);
   });
 
   test('I5 when two clones diverge, the one with fewer commands rejoins, and retains and reports its lost commands', async () => {
