@@ -62,7 +62,8 @@ class Comparison {
   }
 
   #compareObjects(before: object, after: object): void {
-    const [pagesBefore, pagesAfter] = [pagesOf(before), pagesOf(after)];
+    const pagesBefore = pagesOf(before);
+    const pagesAfter = pagesOf(after);
     if (pagesBefore !== null && pagesAfter !== null) this.#compareTables(pagesBefore, pagesAfter);
     else if (before instanceof Uint8Array && after instanceof Uint8Array) this.#compareBytes(before, after);
     else if (Object.getPrototypeOf(before) !== Object.getPrototypeOf(after)) this.#report(before, after);
@@ -77,7 +78,8 @@ class Comparison {
   #equalEnds(before: ArrayLike<unknown>, after: ArrayLike<unknown>): readonly [start: number, end: number] {
     const shorter = Math.min(before.length, after.length);
     const limit = Math.min(shorter, (maxSteps - this.#steps) * itemsInStep);
-    let [start, end] = [0, 0];
+    let start = 0;
+    let end = 0;
     while (start < limit && Object.is(before[start], after[start])) start++;
     while (start + end < limit && Object.is(before[before.length - 1 - end], after[after.length - 1 - end])) end++;
     this.#steps += (start + end) / itemsInStep;
@@ -131,9 +133,12 @@ class Comparison {
   /** Merges the sorted entries of the pages that the tables do not share. */
   #compareTables(before: Pages, after: Pages): void {
     const [start, end] = this.#equalEnds(before, after);
-    const [own, other] = [before.slice(start, before.length - end), after.slice(start, after.length - end)];
-    const [old, added] = [entriesOf(own, new Set(other)), entriesOf(other, new Set(own))];
-    let [left, right] = [old.next().value, added.next().value];
+    const own = before.slice(start, before.length - end);
+    const other = after.slice(start, after.length - end);
+    const old = entriesOf(own, new Set(other));
+    const added = entriesOf(other, new Set(own));
+    let left = old.next().value;
+    let right = added.next().value;
     while ((left !== undefined || right !== undefined) && !this.isCut) {
       if (++this.#steps > maxSteps) this.isCut = true;
       const isLeft = left !== undefined && (right === undefined || !((right.key as string) < (left.key as string)));

@@ -39,7 +39,8 @@ const removeWhileConnecting: Scenario = async (stage) => {
   for (const page of [...stage.pages]) stage.close(page, 'leaves');
   const open = openerOf(stage, 'a server');
   for (let delayMs = 0; delayMs <= 400; delayMs += 50) {
-    const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
+    const owners = await stage.newBrowser(true);
+    const editors = await stage.newBrowser(true);
     owners.computer.latencyMs = server.computer.latencyMs = 2;
     editors.computer.latencyMs = 50;
     const owner = await open(owners, null);
@@ -73,7 +74,8 @@ async function removeAbsentEditor(stage: Stage, route: Route, visitMs: number) {
   const { scheduler } = stage;
   for (const page of [...stage.pages]) stage.close(page, 'leaves');
   const open = openerOf(stage, route);
-  const [owners, editors] = [await stage.newBrowser(true), await stage.newBrowser(true)];
+  const owners = await stage.newBrowser(true);
+  const editors = await stage.newBrowser(true);
   const owner = await open(owners, null);
   await scheduler.sleep(5000);
   const { invite } = owner.group;
@@ -128,7 +130,8 @@ const meetUnknownMember =
   async (stage) => {
     const { scheduler } = stage;
     const { open, owner, reopenEditor } = await removeAbsentEditor(stage, 'WebRTC', 10_000);
-    const [newcomers, { invite }] = [await stage.newBrowser(true), owner.group];
+    const newcomers = await stage.newBrowser(true);
+    const { invite } = owner.group;
     const newcomer = await open(newcomers, invite);
     await scheduler.sleep(10_000);
     await inTab(owner.process, () => owner.group.members.transferLeadership(newcomer.group.memberId));
@@ -152,11 +155,9 @@ const distrustOnlyPeer =
     const { scheduler, report } = stage;
     for (const page of [...stage.pages]) stage.close(page, 'leaves');
     const open = openerOf(stage, 'WebRTC');
-    const [owners, stales, peers] = [
-      await stage.newBrowser(true),
-      await stage.newBrowser(true),
-      await stage.newBrowser(true),
-    ];
+    const owners = await stage.newBrowser(true);
+    const stales = await stage.newBrowser(true);
+    const peers = await stage.newBrowser(true);
     const inNewTab = (browser: Browser, action: (host: Host) => Promise<void>): Promise<void> => {
       const tab = browser.newTab();
       return inTab(tab, async () => action(await browser.openHost(tab)));

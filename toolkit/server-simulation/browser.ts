@@ -74,7 +74,8 @@ export class Browser {
   async openHost(tab: SimProcess): Promise<Host> {
     const database = new MemoryDatabase(this.identity, this.stores);
     database.durability = 'strict';
-    const [owner, identity] = [await hostSigner(database), await hostSigner(await makeIdentity())];
+    const owner = await hostSigner(database);
+    const identity = await hostSigner(await makeIdentity());
     const tabLocks = this.#locks.of(tab);
     const open = (url: string, protocols: readonly string[] = []): WebSocket => {
       this.dials++;

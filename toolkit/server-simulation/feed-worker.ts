@@ -49,7 +49,8 @@ export class FeedWorker {
   }
 
   async #follow(feeds: Pick<ChangeFeeds, 'changes'>, signal: AbortSignal): Promise<void> {
-    const [table, { id, plan, deployed }] = [this.#table, this.#site];
+    const table = this.#table;
+    const { id, plan, deployed } = this.#site;
     if (id === null) return;
     const changes = feeds.changes({
       ...{ name: plan.serverName, id, feed: 'sql', signal },

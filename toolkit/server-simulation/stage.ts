@@ -124,7 +124,8 @@ export class Stage implements PageContext {
   /** The documented procedure for a browser that a recovery has left out: `forgetGroup`, then an invite. */
   forgetAndRejoin(page: Page): void {
     const { site, browser } = page;
-    const [id, visitor] = [site.id, site.visitors.get(browser)];
+    const id = site.id;
+    const visitor = site.visitors.get(browser);
     if (!this.pages.has(page) || id === null || visitor === undefined) return;
     const tab = browser.newTab();
     const forget = async (): Promise<void> => {

@@ -34,7 +34,8 @@ export class Workload {
   async #takeRandom(count: number): Promise<void> {
     const { dice, sites } = this.#stage;
     for (let taken = 0, tries = 0; taken < count && tries < maxTries; tries++) {
-      const [step, site] = [dice.weighted(this.#kinds), dice.pick(sites)];
+      const step = dice.weighted(this.#kinds);
+      const site = dice.pick(sites);
       if (step !== undefined && site !== undefined && (await this.#take(step, site))) taken++;
     }
   }

@@ -87,7 +87,9 @@ function drawAction(random: Random, cluster: SimulatedCluster, number: number): 
   const kind = pick(random, isOfReads ? drawnForReads : drawn) ?? 'write';
   // Prefer the leader as the target, because most rules concern it.
   const some = (): NodeId | undefined => (random.below(3) === 0 ? cluster.leader : null) ?? pick(random, members);
-  const [member, from, to] = [some(), some(), some()];
+  const member = some();
+  const from = some();
+  const to = some();
   const flight = pick(random, flights);
   const needsFlight = kind === 'drop' || kind === 'repeat' || kind === 'delay';
   if (needsFlight && flight === undefined) return null;

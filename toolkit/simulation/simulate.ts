@@ -103,7 +103,9 @@ function applicationOf<State, Command, Result>({
 }: SimulateOptions<State, Command, Result>): Application<State, Numbered<Command>, Result> {
   const script: Script<State, Numbered<Command>, Result> = {
     next: (random, id) => {
-      const [done, seen, unknown] = [nothing, nothing, nothing];
+      const done = nothing;
+      const seen = nothing;
+      const unknown = nothing;
       if (random.below(3) === 0) return { kind: 'read', seen, unknown };
       return { kind: 'write', command: { id, command: clients.command(random) }, done, unknown };
     },

@@ -72,7 +72,8 @@ function showBytes(bytes: Uint8Array): string {
 export function equal(actual: unknown, expected: unknown, what: string): void {
   const show = (value: unknown): string =>
     JSON.stringify(value, (_, part: unknown) => (part instanceof Uint8Array ? showBytes(part) : part));
-  const [got, wanted] = [show(actual), show(expected)];
+  const got = show(actual);
+  const wanted = show(expected);
   if (got !== wanted) throw new Error(`${what}: got ${got.slice(0, 500)}, expected ${wanted.slice(0, 500)}`);
 }
 

@@ -35,7 +35,8 @@ export async function keyValueHarness(store: KeyValueStore): Promise<StorageHarn
       close: () => store.close?.(),
     },
   });
-  const [one, other] = [newGroupId(randomBytes), newGroupId(randomBytes)];
+  const one = newGroupId(randomBytes);
+  const other = newGroupId(randomBytes);
   return {
     open: () => Promise.resolve(database.storage(one)),
     openOther: () => Promise.resolve(database.storage(other)),
@@ -108,7 +109,8 @@ export function channelHarness(
   connect: (one: CustomTransport, other: CustomTransport) => unknown,
 ): Promise<LinkHarness> {
   validateFunction(connect, 'connect');
-  const [one, other] = [new End('one', 'other'), new End('other', 'one')];
+  const one = new End('one', 'other');
+  const other = new End('other', 'one');
   let cleanup: unknown;
   return Promise.resolve({
     open: async (...listeners) => {

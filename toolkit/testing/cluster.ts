@@ -269,7 +269,8 @@ export abstract class Cluster<
   partition(...sides: readonly (readonly (Member | ClusterServer)[])[]): Promise<Fault> {
     const sideOf = (member: Member | ClusterServer): number => sides.findIndex((side) => side.includes(member));
     const concerns = (from: Member | ClusterServer, to: Member | ClusterServer): boolean => {
-      const [one, other] = [sideOf(from), sideOf(to)];
+      const one = sideOf(from);
+      const other = sideOf(to);
       return one >= 0 && other >= 0 && one !== other;
     };
     return this.inflict(`partition ${sides.map(namesOf).join(' | ')}`, () => this.#disturb({ isCut: true, concerns }));

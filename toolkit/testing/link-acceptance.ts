@@ -223,7 +223,8 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   },
 
   'loses only the last frames when it closes in the middle of a stream': async ({ links, recorders }) => {
-    const [sender, receiver] = [links[0], recorders[1]];
+    const sender = links[0];
+    const receiver = recorders[1];
     let sent = 0;
     receiver.onFrame = () => {
       if (receiver.frames.bulk.length === 5) sender.close();
@@ -249,7 +250,8 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     for (let i = 0; i < 3; i++) links[0].send(numbered(i, 1000), 'control');
     links[0].send(new Uint8Array(maxFrameBytes + 1), 'control');
     await until(() => recorders[1].frames.control.length === 3, 'the frames');
-    const [sent, received] = [links[0].statistics(), links[1].statistics()];
+    const sent = links[0].statistics();
+    const received = links[1].statistics();
     check(sent.framesSent === 3 && sent.bytesSent === 3000 && sent.framesRefused === 1, JSON.stringify(sent));
     check(received.framesReceived === 3 && received.bytesReceived === 3000, JSON.stringify(received));
   },
@@ -258,7 +260,8 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     const [one, other] = links;
     check(one.binding.local === other.binding.remote, 'the binding of the first end is not what the second one sees');
     check(one.binding.remote === other.binding.local, 'the binding of the second end is not what the first one sees');
-    const [here, there] = [await one.path(), await other.path()];
+    const here = await one.path();
+    const there = await other.path();
     check(here.kind === there.kind, `one path is ${here.kind}, the other ${there.kind}`);
   },
 };

@@ -117,7 +117,8 @@ export function acceptLog(accept: Accept): void {
       const all = entriesOfAllSizes(counts.reduce((sum, count) => sum + count, 1));
       const store = await Store.open(harness.open);
       await store.write(founding);
-      let [begin, end] = [0, 0];
+      let begin = 0;
+      let end = 0;
       const move = async (): Promise<void> => {
         begin++;
         await store.write({ start: { ...start, index: begin, term: 1 } });
@@ -227,7 +228,8 @@ export function acceptLog(accept: Accept): void {
   });
 
   accept('isolates two stores in one database', async (harness) => {
-    const [one, other] = [await Store.open(harness.open), await Store.open(harness.openOther)];
+    const one = await Store.open(harness.open);
+    const other = await Store.open(harness.openOther);
     await one.write({ ...founding, entries: range(1, 5, 1) });
     await other.write({ ...founding, entries: range(1, 3, 9) });
     await other.write({ truncateFrom: 1, entries: range(1, 1, 10) });

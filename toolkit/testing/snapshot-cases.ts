@@ -107,7 +107,8 @@ export function acceptSnapshots(accept: Accept): void {
 
   accept('retains the two newest snapshots while later ones are staged, also after reopening', async (harness) => {
     const store = await founded(harness);
-    const [older, newer] = [sample(5, 40_000), sample(10, 40_000)];
+    const older = sample(5, 40_000);
+    const newer = sample(10, 40_000);
     for (const one of [older, newer]) {
       await stageAll(store, one, 30_000);
       await store.write({ snapshot: one.snapshot });
@@ -131,7 +132,8 @@ export function acceptSnapshots(accept: Accept): void {
 
   accept('stages several snapshots at once', async (harness) => {
     const store = await founded(harness);
-    const [taken, received] = [sample(10, 50_000, 'taken'), sample(20, 50_000, 'received')];
+    const taken = sample(10, 50_000, 'taken');
+    const received = sample(20, 50_000, 'received');
     for (let offset = 0; offset < 50_000; offset += 10_000) {
       for (const { snapshot, bytes } of [taken, received]) {
         await store.stage({ snapshot, offset, data: bytes.slice(offset, offset + 10_000) });
@@ -245,9 +247,11 @@ export function acceptSnapshots(accept: Accept): void {
   });
 
   accept('isolates the snapshots of two stores in one database', async (harness) => {
-    const [one, other] = [await founded(harness), await Store.open(harness.openOther)];
+    const one = await founded(harness);
+    const other = await Store.open(harness.openOther);
     await other.write(founding);
-    const [ours, theirs] = [sample(10, 30_000, 'same'), { ...sample(12, 30_000, 'same') }];
+    const ours = sample(10, 30_000, 'same');
+    const theirs = { ...sample(12, 30_000, 'same') };
     await stageAll(one, ours, 30_000);
     await stageAll(other, theirs, 30_000);
     await other.write({ snapshot: theirs.snapshot });

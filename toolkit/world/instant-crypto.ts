@@ -148,7 +148,8 @@ function decrypt({ iv, additionalData }: Parameters, { secret }: SimKey, sealed:
 /** Replaces the methods of `crypto.subtle`, which modules have already taken a reference to. */
 export function installCrypto(randomBytes: (length: number) => Uint8Array): void {
   const generateKey = (algorithm: string | Parameters, open: boolean): Record<keyof CryptoKeyPair, SimKey> => {
-    const [name, secret] = [nameOf(algorithm), view(randomBytes(32))];
+    const name = nameOf(algorithm);
+    const secret = view(randomBytes(32));
     // Only the server's own key, which is extractable, is ever checked against the curve.
     const agreed = (): Buffer => (open ? p256Point(secret) : Buffer.concat([Buffer.of(4), randomBytes(64)]));
     const point = name === 'ECDH' ? agreed() : ed25519Point(secret);

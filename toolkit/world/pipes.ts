@@ -24,7 +24,8 @@ export class Pipe {
   /** Runs `arrive` in the receiving process, after everything that was sent before. */
   send(arrive: () => void): void {
     const { scheduler, dice } = this.#network;
-    const [from, to] = [this.#from.computer, this.#to.computer];
+    const from = this.#from.computer;
+    const to = this.#to.computer;
     if (from !== to && from.network + to.network !== this.#networks) return;
     const latencyMs = from === to ? 0.2 : (from.latencyMs + to.latencyMs) * (1 + dice.fraction() / 2);
     const leavesAt = from === to ? scheduler.now : Math.max(scheduler.now, from.offlineUntil, to.offlineUntil);

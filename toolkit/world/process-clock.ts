@@ -21,7 +21,8 @@ export class ProcessClock extends EventLoop implements Clock {
   }
 
   now(): number {
-    const [exact, step] = [this.#exact(), this.#resolution];
+    const exact = this.#exact();
+    const step = this.#resolution;
     return step === 0 ? exact : Math.floor(exact / step) * step;
   }
 

@@ -3,7 +3,9 @@ import { EventEmitter } from 'node:events';
 import type { Network, Pipe } from './pipes.ts';
 import type { SimProcess } from './scheduler.ts';
 
-const [connecting, open, closed] = [0, 1, 3];
+const connecting = 0;
+const open = 1;
+const closed = 3;
 const abnormalClosure = 1006;
 
 type Listener = (event: { readonly data: unknown; readonly reason: string }) => void;
@@ -35,7 +37,8 @@ export class SimSocket extends EventEmitter {
    * @param accept runs there, and calls `upgrade` with what takes the other end; null refuses the connection
    */
   dial(network: Network, server: SimProcess, accept: (upgrade: (take: TakeSocket | null) => void) => void): void {
-    const [there, back] = [network.pipe(this.#process, server), network.pipe(server, this.#process)];
+    const there = network.pipe(this.#process, server);
+    const back = network.pipe(server, this.#process);
     const refuse = (): void => back.send(() => this.#closed(abnormalClosure, ''));
     if (!server.isAlive) {
       refuse();

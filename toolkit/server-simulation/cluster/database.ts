@@ -6,7 +6,8 @@ import { type Computer, SimProcess } from '../../world/scheduler.ts';
 import { MemoryTables } from './memory-tables.ts';
 
 /** The times after which `PostgresTables` gives up on a statement, and on a heartbeat. */
-const [statementMs, heartbeatMs] = [5000, leaseMs / 2];
+const statementMs = 5000;
+const heartbeatMs = leaseMs / 2;
 
 export class SimDatabase {
   readonly tables: MemoryTables;
@@ -33,7 +34,8 @@ export class SimDatabase {
 
   /** Runs a statement on a connection of its own, so it can overtake earlier ones. */
   #run<Result>(client: SimProcess, statement: () => Result, timeoutMs: number): Promise<Result> {
-    const [network, report] = [this.#network, this.#report];
+    const network = this.#network;
+    const report = this.#report;
     const { scheduler, dice } = network;
     return new Promise((resolve, reject) => {
       const fail = (): void => reject(new Unanswered('the connection to the database is broken'));

@@ -70,9 +70,11 @@ function recover({ server, scheduler, report }: Stage, site: Site): Promise<void
  */
 function expectRescue({ server, scheduler, report }: Stage, page: Page): void {
   const { site, group, browser } = page;
-  const [lostAt, { ledger }] = [scheduler.now, site];
+  const lostAt = scheduler.now;
+  const { ledger } = site;
   const ids = group === null ? [] : idsIn(group.state);
-  const [rollbacks, faults] = [ledger.rollbacks + 1, server.faults];
+  const rollbacks = ledger.rollbacks + 1;
+  const faults = server.faults;
   const isWriter = (): boolean => site.rights.ceiling(browser.name, lostAt) !== 'reader' && !site.mayRejectWriters;
   if (!page.isKept || group?.me?.role === 'reader' || !ledger.isCurrent(ids) || server.healthySince > lostAt) return;
   page.onRecovered = () => {

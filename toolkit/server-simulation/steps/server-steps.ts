@@ -39,7 +39,8 @@ function terminate(stage: Stage): boolean {
 
 function diskFault(what: string, apply: (disk: LevelDisk, site: Site) => void): Step['take'] {
   return ({ server, report, scheduler, dice }, site) => {
-    const [{ disk }, durationMs] = [server, dice.duration(300, 20_000)];
+    const { disk } = server;
+    const durationMs = dice.duration(300, 20_000);
     report.tell(`the server's disk ${what} for ${durationMs} ms`);
     apply(disk, site);
     server.trouble(durationMs);

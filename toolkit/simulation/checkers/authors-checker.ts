@@ -121,7 +121,8 @@ function signedIn({ raft }: MemberRun, index: Index): Pick<Deed, 'by' | 'signer'
   const entry = raft.entryAt(index);
   if (entry === undefined) throw new RangeError(`entry ${index} was applied, but is missing from the log`);
   const { session, sequence, payloadAt, isSigned } = decodeHeader(entry.data);
-  const [by, opened] = [deviceOf(session), openedAt(session)];
+  const by = deviceOf(session);
+  const opened = openedAt(session);
   if (!isSigned && by === '') return { by, signer: by, opened };
   const proof = entry.data.subarray(payloadAt - proofBytes, payloadAt);
   const statement = commandStatement(simGroup, '', { session, sequence }, entry.data.subarray(payloadAt));

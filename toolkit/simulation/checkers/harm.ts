@@ -52,7 +52,8 @@ export class HarmWatcher {
 
   #commits({ by, entry }: Committed): void {
     const first = (this.#committed[entry.index] ??= { by, entry });
-    const [before, now] = [this.#textOf(first.entry), this.#textOf(entry) ?? 'another entry'];
+    const before = this.#textOf(first.entry);
+    const now = this.#textOf(entry) ?? 'another entry';
     const isSame = first.entry.term === entry.term && before === now;
     const isOfClient = first.entry.kind === 'command' && first.entry.data.byteLength > 0;
     if (isSame || !isOfClient || before === undefined) return;

@@ -318,7 +318,8 @@ export class Invariants {
     if (disk.lastIndex < index) this.#fail('S8', `${id} acknowledges ${index}, and has ${disk.lastIndex} on disk`);
     const leader = this.#leading.get(term);
     if (leader?.leading?.term !== term) return;
-    const [own, asked] = [disk.termAt(index), leader.raft.entryAt(index)?.term];
+    const own = disk.termAt(index);
+    const asked = leader.raft.entryAt(index)?.term;
     if (own !== undefined && asked !== undefined && own !== asked) {
       this.#fail(
         'S8',

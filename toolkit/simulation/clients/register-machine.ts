@@ -58,7 +58,8 @@ function change(
 
 /** Mixes a number into the digest with two rounds of FNV-1a. */
 function mixed(digest: string, id: number): string {
-  let [a, b] = [0x811c9dc5 ^ id, 0x01000193 + id];
+  let a = 0x811c9dc5 ^ id;
+  let b = 0x01000193 + id;
   for (let i = 0; i < digest.length; i++) {
     a = Math.imul(a ^ digest.charCodeAt(i), 0x01000193);
     b = Math.imul(b + digest.charCodeAt(i), 0x85ebca6b) ^ (a >>> 13);

@@ -141,7 +141,8 @@ function partialPartition(context: FaultContext): 'group' | null {
   const isRing = context.choose(2) === 0;
   const count = order.length;
   cut(context, (from, to) => {
-    const [a, b] = [placeOf(from), placeOf(to)];
+    const a = placeOf(from);
+    const b = placeOf(to);
     if (isRing) return ![1, count - 1].includes(Math.abs(a - b));
     return a !== 0 && b !== 0 && a % 2 !== b % 2;
   });

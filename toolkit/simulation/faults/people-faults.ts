@@ -195,7 +195,8 @@ export class SimulatedPeople {
         context.choose(3) > 0 ? { kind: 'remove', person } : { kind: 'remove-device', device: hostOf(process.id) },
       ),
     forge: (context) => {
-      const [liar, victim] = [context.pick(), context.pick()];
+      const liar = context.pick();
+      const victim = context.pick();
       if (liar === null || victim === null) return null;
       const signer = pick(context, ['nobody', 'liar', 'liar', 'oddly'] as const) ?? 'nobody';
       if (signer !== 'oddly' && hostOf(liar.id) === hostOf(victim.id)) return null;
@@ -220,7 +221,8 @@ export class SimulatedPeople {
       const other = pick(context, this.#listed);
       if (by === undefined || other === undefined) return null;
       const { person, process, table } = by;
-      const [device, invite] = [hostOf(process.id), pick(context, table.invites)?.id];
+      const device = hostOf(process.id);
+      const invite = pick(context, table.invites)?.id;
       const wishes: readonly Operation[] = [
         { kind: 'role', person, role: 'owner' },
         { kind: 'remove', person: other.person },
@@ -307,7 +309,9 @@ export class SimulatedPeople {
         payloads = [Uint8Array.of(signedMarker, ...proof, ...payload)];
       });
     }
-    const [from, to, proposer]: readonly NodeId[] = [liar.id, leader.id, author.id];
+    const from = liar.id;
+    const to = leader.id;
+    const proposer = author.id;
     if (from === undefined || to === undefined || proposer === undefined) return false;
     leader.received({ kind: 'Propose', from, to, proposer, ...place, known: sequence - 1, payloads });
     return true;

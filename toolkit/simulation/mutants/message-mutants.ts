@@ -94,7 +94,9 @@ export const mutantsOfMessages: readonly Mutant[] = [
     receives: () => (message, raft) => {
       const progress = message.kind === 'HeartbeatResponse' ? raft?.progressOf(message.from) : null;
       if (raft === null || progress?.state !== 'replicate') return message;
-      const [from, to, term] = [message.to, message.from, raft.term];
+      const from = message.to;
+      const to = message.from;
+      const term = raft.term;
       const prevIndex = progress.match;
       raft.reportUnsent({ kind: 'AppendEntries', from, to, term, prevIndex, prevTerm: 0, entries: [], commit: 0 });
       return message;

@@ -132,7 +132,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
       random: this.#random,
       isAwake: (host) => memberOf(host)?.isAnswering === true,
       faultsBetween: (from, to) => {
-        const [sender, receiver] = [memberOf(from), memberOf(to)];
+        const sender = memberOf(from);
+        const receiver = memberOf(to);
         if (sender === undefined || receiver === undefined) return [];
         // Tabs of one browser do not use the network, so network faults do not affect them.
         return this.#browserOf(sender) === this.#browserOf(receiver) ? [] : this.faultsBetween(sender, receiver);

@@ -42,7 +42,9 @@ export class VirtualDatabase extends MemoryDatabase {
 
   override storage(store: GroupId): Storage {
     if (this.clock === null) throw new Error('the database was not opened');
-    const [clock, disk, faults] = [this.clock, this.#diskOf(store), this.#faults];
+    const clock = this.clock;
+    const disk = this.#diskOf(store);
+    const faults = this.#faults;
     const storage = new SimStorage({ clock, disk, faults, durability: 'strict' });
     this.#open.add(storage);
     return storage;

@@ -169,7 +169,8 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   }
 
   crash(): Promise<void> {
-    const [run, clock] = [this.#run, this.#clock];
+    const run = this.#run;
+    const clock = this.#clock;
     this.#run = null;
     this.#clock = null;
     this.#database.crash();

@@ -65,7 +65,8 @@ export function readEtcd(lines: readonly JsonLine[]): TracedEvent[] {
 
 /** Drops the term 0 events (`InitState` and configuration) that a restarting node emits before it loads its term. */
 function withoutBlankStarts(events: readonly Event[]): Event[] {
-  const [known, starting] = [new Set<string>(), new Set<string>()];
+  const known = new Set<string>();
+  const starting = new Set<string>();
   return events.filter((event) => {
     const { process, name, said } = event;
     if (name === 'InitState' && known.has(process)) starting.add(process);

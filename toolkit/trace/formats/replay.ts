@@ -92,7 +92,8 @@ function brokenRules(
   steps: readonly Step[],
   areLogsJudged: boolean,
 ): (BrokenRule & { readonly at: number; readonly id: NodeId })[] {
-  const [safety, logs] = [new SafetyJudge(), new LogJudge()];
+  const safety = new SafetyJudge();
+  const logs = new LogJudge();
   const states = new Map<NodeId, State>();
   const leaders = new Map<Term, NodeId>();
   const rules = new Map<string, BrokenRule & { readonly at: number; readonly id: NodeId }>();

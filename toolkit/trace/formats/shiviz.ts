@@ -34,7 +34,8 @@ function byExpression(file: TraceFile): StampedEvent[] {
   if (expression === null) return [];
   expression.lastIndex = head.length;
   const events: StampedEvent[] = [];
-  let [line, counted] = [1, 0];
+  let line = 1;
+  let counted = 0;
   for (const { groups: { host, clock, event, timestamp } = {}, index } of text.matchAll(expression)) {
     for (; counted < index; counted++) if (text[counted] === '\n') line++;
     if (host === undefined || host === '' || clock === undefined) continue;
@@ -76,7 +77,8 @@ function byLines(file: TraceFile): StampedEvent[] {
  */
 function stampIn(line: string): Parts | null {
   const start = line.search(/\s\{\s*"/);
-  const [before, clock] = [line.slice(0, start).trim(), line.slice(start).trim()];
+  const before = line.slice(0, start).trim();
+  const clock = line.slice(start).trim();
   if (start === -1 || !clock.endsWith('}')) return null;
   const [, timestamp, rest] = /^(\d[\d.:/T+Z -]*)\s+(.+)$/.exec(before) ?? [];
   const isCounted = (host: string): boolean => clock.includes(`"${host}"`);

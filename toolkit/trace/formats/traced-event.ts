@@ -126,7 +126,8 @@ export function roleOf(value: unknown): RoleName | undefined {
   return /no[nt]leader$/.test(letters) ? undefined : roles.find(([name]) => name.test(letters))?.[1];
 }
 
-const [microsecond, nanosecond] = [1e-3, 1e-6];
+const microsecond = 1e-3;
+const nanosecond = 1e-6;
 
 /**
  * Parses a timestamp into milliseconds. Accepts dates, times of day and numbers; Unix times in seconds, microseconds or

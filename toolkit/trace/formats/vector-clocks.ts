@@ -124,7 +124,8 @@ function inOwnOrder(events: readonly StampedEvent[]): readonly StampedEvent[] {
     const countAt = (place: number): number => events[place]?.clock.get(process) ?? 0;
     if (new Set(own.map(countAt)).size < own.length) continue;
     for (const [i, place] of own.toSorted((one, other) => countAt(one) - countAt(other)).entries()) {
-      const [to, event] = [own[i], events[place]];
+      const to = own[i];
+      const event = events[place];
       if (to !== undefined && event !== undefined) ordered[to] = event;
     }
   }
