@@ -157,7 +157,8 @@ test('the counter in the guide to persistent machines resumes from its file, and
   };
   const directory = `${folder}/counter`;
   mkdirSync(directory);
-  const [tabs, machine] = [new Tabs(), counterIn(directory)];
+  const tabs = new Tabs();
+  const machine = counterIn(directory);
   let host = tabs.open(0);
   let group = await tabs.opened(host.create(machine, null));
   const { invite } = group;

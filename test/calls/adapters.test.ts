@@ -48,7 +48,8 @@ const handWritten = (inner: Database): Database => ({
 });
 
 test('groups in a custom database can be listed, inspected, exported, imported, reopened and forgotten', async () => {
-  const [database, other] = [await open(), await open()];
+  const database = await open();
+  const other = await open();
   const group = await create({ database });
   expect(group.status().durability).toBe('strict');
   expect([await listed({ database }), await listed({ database: other })]).toEqual([[group.id], []]);
@@ -97,7 +98,8 @@ test('whatever a hand-written database throws becomes STORAGE_FAILED', async () 
 
 test('calls with different transports are different hosts, and join over them without WebRTC', async () => {
   vi.stubGlobal('RTCPeerConnection', undefined);
-  const [one, other] = [newTransport(), newTransport()];
+  const one = newTransport();
+  const other = newTransport();
   connect(one, other);
   const first = await create({ storage: 'memory', transport: one });
   const second = await flotilla.joinGroup({ ...common, storage: 'memory', transport: other, invite: first.invite });
@@ -108,7 +110,8 @@ test('calls with different transports are different hosts, and join over them wi
 
 test('beside a transport, the tabs of a browser still link directly and share a room', async () => {
   const room = { ...common, name: 'of tabs', storage: 'memory', tabLinks: true } as const;
-  const [near, far] = [newTransport(), newTransport()];
+  const near = newTransport();
+  const far = newTransport();
   connect(near, far);
   const first = await flotilla.openRoom({ ...room, transport: near });
   const tab = await flotilla.openRoom({ ...room, transport: newTransport() });
@@ -144,7 +147,9 @@ test('adapters from another copy of the library work, and their errors are insta
   expect(copy.RaftError).not.toBe(flotilla.RaftError);
   const machine = copy.defineMachine({ name: 'sum', initial: 0, apply: (n) => ({ state: n + 1, result: n + 1 }) });
   const store = createMemoryStore();
-  const [database, one, other] = [await open(store), newTransport(), newTransport()];
+  const database = await open(store);
+  const one = newTransport();
+  const other = newTransport();
   connect(one, other);
   const group = await copy.createGroup({ ...common, machine, database, transport: one });
   const guest = await copy.joinGroup({ ...common, machine, storage: 'memory', transport: other, invite: group.invite });

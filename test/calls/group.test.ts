@@ -24,7 +24,8 @@ async function open(name: string): Promise<World> {
   }
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(1);
-  const [[host], [group]] = [hosts, groups];
+  const [host] = hosts;
+  const [group] = groups;
   if (host === undefined || group === undefined) throw new Error('no group');
   return { tabs, host, group, subjects: [...ofGroup(group), ofHost(host, group)] };
 }

@@ -108,7 +108,8 @@ describe('an always-on member', () => {
 
   test('M22 rejoins a group that was force-recovered while it was offline, and keeps its other groups open', async () => {
     const tabs = new Tabs();
-    const [left, lost] = [tabs.open(0), tabs.open(1)];
+    const left = tabs.open(0);
+    const lost = tabs.open(1);
     const created = await tabs.opened(left.create(list, signalingUrl, { autopilot: false }));
     const other = await tabs.opened(left.create(list, signalingUrl));
     const gone = await tabs.opened(lost.join(list, created.invite, { autopilot: false }));

@@ -88,7 +88,9 @@ describe('--restore FILE', () => {
   test('P18 rolls commands back, and keeps removals, roles, revocations and later members', long, async () => {
     const deployment = new Deployment();
     const server = await deployment.start();
-    const [ann, eve, ben] = [await visitor(), await visitor(), await visitor()];
+    const ann = await visitor();
+    const eve = await visitor();
+    const ben = await visitor();
     const owner = await ann.create(sayings, server.signaling);
     await owner.propose('before', untilDone);
     const file = await deployment.firstBackup(owner);
@@ -147,7 +149,8 @@ describe('after a lost disk', () => {
     const deployment = new Deployment();
     const lost = await deployment.start('--keep-vote');
     const room = { machine: sayings, name: 'choir', server: lost.address };
-    const [ann, eve] = [await visitor(), await visitor()];
+    const ann = await visitor();
+    const eve = await visitor();
     const owner = await enterRoom(room, (action) => action(ann));
     await deployment.firstBackup(owner);
     const link = await owner.invites.create();
@@ -275,7 +278,8 @@ test.each([
 test('a group that --forget-after has deleted continues from the copy of a returning editor', long, async () => {
   const deployment = new Deployment();
   const server = await deployment.start('--close-after', '0.5', '--forget-after', String(1 / 86_400));
-  const [ann, ben] = [await visitor(), await visitor()];
+  const ann = await visitor();
+  const ben = await visitor();
   const owner = await ann.create(sayings, server.signaling);
   await untilHosted(owner);
   const { invite } = owner;

@@ -30,7 +30,8 @@ async function nextBackup(folder: string): Promise<string> {
 const secondsInHours = (seconds: number): string => String(seconds / 3600);
 
 test('--restore rolls a running group back to a backup, and browsers rejoin', async () => {
-  const [data, backups] = [freshDirectory(), freshDirectory()];
+  const data = freshDirectory();
+  const backups = freshDirectory();
   const options = ['--backup', backups, '--backup-every', secondsInHours(1)];
   const server = await ServerProcess.start(data, ...options);
   const { host, group } = await keptGroup(server);
@@ -49,7 +50,8 @@ test('--restore rolls a running group back to a backup, and browsers rejoin', as
 });
 
 test('after a lost disk, --restore and --recover make a group available again', async () => {
-  const [data, backups] = [freshDirectory(), freshDirectory()];
+  const data = freshDirectory();
+  const backups = freshDirectory();
   const options = ['--backup', backups, '--backup-every', secondsInHours(1)];
   const lost = await ServerProcess.start(data, ...options, '--backup-keep', '2');
   const { host, group } = await keptGroup(lost);

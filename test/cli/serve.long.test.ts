@@ -122,7 +122,8 @@ describe('a hosting request is refused with a code and a message', () => {
     const options = ['--token-file', tokens, '--allowed-origins', `${origin}/`, '--max-groups', '1'];
     const server = await ServerProcess.start(data, ...options);
     const host = await visitor();
-    const [first, second] = [await host.create(list, null), await host.create(list, null)];
+    const first = await host.create(list, null);
+    const second = await host.create(list, null);
     const one = { authorization: 'Bearer one' };
     expect(await refusal(await server.requestHosting(first.invite))).toEqual([401, told('token', /token/)]);
     const foreign = await server.requestHosting(first.invite, { ...one, origin: 'https://example.com' });
@@ -140,7 +141,8 @@ describe('a hosting request is refused with a code and a message', () => {
   test('if the invite is invalid, read-only, unencrypted or has the wrong secret', async () => {
     const server = await ServerProcess.start(freshDirectory());
     const host = await visitor();
-    const [group, other] = [await host.create(list, null), await host.create(list, null)];
+    const group = await host.create(list, null);
+    const other = await host.create(list, null);
     expect(await refusal(await server.requestHosting('hello'))).toEqual([400, told('invalid', /no invite/)]);
     expect(await refusal(await server.requestHosting(group.readOnlyInvite))).toEqual([
       400,

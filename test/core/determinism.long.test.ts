@@ -88,7 +88,8 @@ test.each(seeds)('C4 enabling tracing does not change the output (seed %i)', (se
 test.each(seeds)(
   'C4 `hasReady` is true exactly when `ready` returns output, and has no side effects (seed %i)',
   (seed) => {
-    let [outputs, silences] = [0, 0];
+    let outputs = 0;
+    let silences = 0;
     const asked = transcript(seed, {
       take: (raft) => {
         const before = JSON.stringify(raft.status(), inBytes);

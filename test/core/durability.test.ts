@@ -42,7 +42,8 @@ describe('a vote', () => {
 
   test('D2 requested with log entries that a crash then lost does not elect the restarted candidate', () => {
     const cluster = ledBy('a', { options: { preVote: false } });
-    const [b, c] = [cluster.member('b'), cluster.member('c')];
+    const b = cluster.member('b');
+    const c = cluster.member('c');
     c.slowDisk = true;
     cluster.replicate('a', 'committed');
     expect(b.commands).toEqual(['committed']);

@@ -640,7 +640,8 @@ describe('a leader that is removed', () => {
 
   test('M11 E16 and crashes before announcing the commit of its removal does not block the next election', () => {
     const cluster = led({ members: ['a', 'b'] });
-    const [a, b] = [cluster.member('a'), cluster.member('b')];
+    const a = cluster.member('a');
+    const b = cluster.member('b');
     a.slowMachine = true;
     cluster.change('a', 'remove a');
     cluster.work('a');

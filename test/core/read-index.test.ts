@@ -213,7 +213,8 @@ describe('a leader', () => {
   test('D13 confirms a read only after the responding follower has verified that it still owns its store', () => {
     const cluster = led({ members: ['a', 'b', 'c'] });
     cluster.isolate('c');
-    const [a, b] = [cluster.member('a'), cluster.member('b')];
+    const a = cluster.member('a');
+    const b = cluster.member('b');
     b.slowDisk = true;
     cluster.read('a');
     cluster.settle();
@@ -447,7 +448,8 @@ function readAtRandom(seed: number, rules: Rules = standardRules): number {
     if (chance(3)) cluster.isolate(cluster.leader ?? name);
     if (chance(10)) cluster.heal();
     // One or several members receive a message with a later term, and may campaign because of it.
-    const [from, term] = [node(anybody()), Math.max(...names.map((other) => cluster.member(other).raft.term)) + 1];
+    const from = node(anybody());
+    const term = Math.max(...names.map((other) => cluster.member(other).raft.term)) + 1;
     const hearing = chance(3) ? [name] : chance(3) ? names.filter((other) => other !== cluster.leader) : [];
     for (const other of hearing.filter((id) => id !== from)) {
       const { raft: hears } = cluster.member(other);

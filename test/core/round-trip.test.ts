@@ -59,7 +59,8 @@ test('E21 a follower with a long round trip lengthens its election timeout', () 
 
 test('E21 the time that a member was offline does not lengthen its election timeout', () => {
   const cluster = new Cluster({ options: { heartbeatTicks: 1, electionTicks: 10 } });
-  const [leader, returning] = [cluster.member('a').raft, cluster.member('c').raft];
+  const leader = cluster.member('a').raft;
+  const returning = cluster.member('c').raft;
   const exchange = (isConnected: boolean): void => {
     for (let messages = cluster.take(); messages.length > 0; messages = cluster.take())
       cluster.deliver(...messages.filter(({ from, to }) => isConnected || (from !== 'c' && to !== 'c')));

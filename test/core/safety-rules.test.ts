@@ -233,7 +233,8 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       cluster.isolate('a');
       cluster.tick(30, 'a');
       cluster.tick(60, 'b', 'c');
-      const [a, b] = [cluster.member('a'), cluster.member('b')];
+      const a = cluster.member('a');
+      const b = cluster.member('b');
       const areCommitted = a.status.commit >= 3 && b.status.commit >= 3;
       return areCommitted && a.entries[2]?.term !== b.entries[2]?.term ? 'two entries are committed at 3' : null;
     },

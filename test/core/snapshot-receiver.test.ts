@@ -819,7 +819,8 @@ describe('on random schedules', () => {
       });
       const committed: Entry[] = [];
       const leaders: Map<number, string> = new Map();
-      let [seen, proposed] = [0, 0];
+      let seen = 0;
+      let proposed = 0;
       const check = (): void => {
         for (const event of cluster.trace.slice(seen)) {
           if (event.name === 'BecomeLeader') {

@@ -57,7 +57,8 @@ describe('the board', () => {
       }),
     });
     const groups = await loadedAgain(first, board, { op: 'add', id: 'one', title: 'Buy paint' });
-    const [ann, ben] = [groups.group('A.1'), groups.group('B.1')];
+    const ann = groups.group('A.1');
+    const ben = groups.group('B.1');
     await groups.value(ben.propose(two));
     expect(cardsOf(ben.state)).toEqual(['Buy paint: To do', 'Repair the net: To do']);
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
@@ -118,7 +119,9 @@ describe('the booking sheet', () => {
       }),
     });
     const groups = await loadedAgain(first, hall, book('A1', 'Ann'));
-    const [ann, ben, cleo] = [groups.group('A.1'), groups.group('B.1'), groups.group('C.1')];
+    const ann = groups.group('A.1');
+    const ben = groups.group('B.1');
+    const cleo = groups.group('C.1');
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
     await groups.until(() => [ann, ben, cleo].every(({ me }) => me !== null), 'people');
     for (const { me } of [ben, cleo]) if (me !== null) await groups.value(ann.people.setRole(me.id, 'editor'));

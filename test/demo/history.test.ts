@@ -14,7 +14,9 @@ const named = (history: Parameters<typeof branchesOf>[0], now: Played): readonly
   branchesOf(history, now).map(({ at, text }) => `${at} ${text}`);
 
 it('actions can be undone and redone', () => {
-  const [begin, one, two] = [after(), after('n1'), after('n1', 'n2')];
+  const begin = after();
+  const one = after('n1');
+  const two = after('n1', 'n2');
   const history = acted(acted(nothingDone, begin), one);
   const [shown, back] = takenBack(history, two) ?? [];
   expect(shown).toBe(one);

@@ -346,7 +346,11 @@ export const ways: Readonly<Record<string, Ways>> = {
   'build-figure-8': {
     right: {
       'the steps of the paper are followed': (student) => {
-        const [s1, s2, s3, s4, s5] = [id('S1'), id('S2'), id('S3'), id('S4'), id('S5')];
+        const s1 = id('S1');
+        const s2 = id('S2');
+        const s3 = id('S3');
+        const s4 = id('S4');
+        const s5 = id('S5');
         expect(student.leader).toBe(s1);
         student.cutOff(s1, s2);
         student.write(s1);
@@ -366,7 +370,9 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.wait(1000);
       },
       'a follower with the entry becomes leader and replicates it to a majority': (student) => {
-        const [s1, s2, s4] = [id('S1'), id('S2'), id('S4')];
+        const s1 = id('S1');
+        const s2 = id('S2');
+        const s4 = id('S4');
         student.cutOff(s1, s2);
         student.write(s1);
         student.wait(1000);
@@ -384,7 +390,8 @@ export const ways: Readonly<Record<string, Ways>> = {
     },
     wrong: {
       'a majority has the old entry and no member has a conflicting one': (student) => {
-        const [s1, s2] = [id('S1'), id('S2')];
+        const s1 = id('S1');
+        const s2 = id('S2');
         student.cutOff(s1, s2);
         student.write(s1);
         student.wait(1000);

@@ -21,7 +21,8 @@ test('CRC-32C matches a bitwise reference, in one pass or incrementally, at any 
   };
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 70 }), fc.nat(70), fc.nat(70), (bytes, one, other) => {
-      const [from, to] = [Math.min(one, other), Math.max(one, other)];
+      const from = Math.min(one, other);
+      const to = Math.max(one, other);
       const middle = bytes.subarray(from, to);
       expect(crc32c(middle)).toBe(bitByBit(middle));
       expect(crc32c(bytes.subarray(from), crc32c(bytes.subarray(0, from)))).toBe(bitByBit(bytes));

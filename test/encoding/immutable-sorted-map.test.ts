@@ -18,7 +18,8 @@ test('a Table is immutable and sorted by key, and its page layout does not depen
       let table = new Table<string, number>();
       const model = new Map<string, number>();
       for (const { key, value } of steps) {
-        const [before, old] = [[...table], table];
+        const before = [...table];
+        const old = table;
         table = value === undefined ? table.delete(key) : table.set(key, value);
         if (value === undefined) model.delete(key);
         else model.set(key, value);

@@ -14,7 +14,8 @@ test.each([0, 100])(
   'a listener added %i ms after the group stopped is called once, unless removed',
   async (delayMs) => {
     const { tabs, group } = await start();
-    const [kept, removed] = [vi.fn<() => void>(), vi.fn<() => void>()];
+    const kept = vi.fn<() => void>();
+    const removed = vi.fn<() => void>();
     group.close();
     if (delayMs > 0) tabs.clock.pass(delayMs);
     group.on('stopped', kept);

@@ -20,7 +20,8 @@ const seats = defineMachine({
   },
 });
 
-const [B, C] = ['B' as PersonId, 'C' as PersonId];
+const B = 'B' as PersonId;
+const C = 'C' as PersonId;
 
 /** Checks that a call fails with `NOT_ALLOWED`, and that its message matches `reason`. */
 async function refused(groups: Groups<Seats, Command, string>, call: Promise<unknown>, reason: RegExp): Promise<void> {
@@ -51,7 +52,8 @@ describe('people', () => {
 
   test('what `may` does not allow is refused, and changes nothing', async () => {
     const groups = await seated();
-    const [ada, ben] = [groups.group('A.1'), groups.group('B.1')];
+    const ada = groups.group('A.1');
+    const ben = groups.group('B.1');
     await groups.value(ada.people.setRole(B, 'editor'));
     expect(await groups.value(ada.propose({ take: 'window' }))).toBe('owner');
     await refused(groups, ben.propose({ free: 'window' }), /does not allow/);
@@ -105,7 +107,8 @@ describe('people', () => {
 
   test('P7 takeOver() is refused while an owner is active, and the last owner cannot be removed', async () => {
     const groups = await seated();
-    const [ada, ben] = [groups.group('A.1'), groups.group('B.1')];
+    const ada = groups.group('A.1');
+    const ben = groups.group('B.1');
     for (const person of [B, C]) await groups.value(ada.people.setRole(person, 'editor'));
     await refused(groups, ben.people.takeOver(), /30 days/);
     await refused(groups, ada.people.removeDevice('A' as HostId), /last owner/);

@@ -198,7 +198,8 @@ describe('the list of pending commands', () => {
     expect(group.pending).toBe(group.pending);
     for (const name of followers) world.isolate(name);
 
-    const [one, two] = [group.propose('one'), group.propose('two')];
+    const one = group.propose('one');
+    const two = group.propose('two');
     const waiting = group.pending;
     expect(waiting).toMatchObject([
       { command: 'one', phase: 'waiting' },

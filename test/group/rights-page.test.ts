@@ -40,7 +40,8 @@ async function group(): Promise<Groups<Seats, Command, PersonId>> {
 
 test('in the machine of the guide, only the holder of a seat or an owner can free it', async () => {
   const groups = await group();
-  const [ann, ben] = [groups.group('A.1'), groups.group('B.1')];
+  const ann = groups.group('A.1');
+  const ben = groups.group('B.1');
   await groups.value(ann.people.setRole('B', 'editor'));
   for (const [who, seat] of [
     [ann, 'A1'],

@@ -128,7 +128,8 @@ test('no-quorum names the missing voter in the primary and in a secondary tab, a
 
 test('a missing server is not blamed on a browser while signaling works, also after a reload', async () => {
   const tabs = new Tabs();
-  const [page, serverHost] = [tabs.open(0), tabs.open(1)];
+  const page = tabs.open(0);
+  const serverHost = tabs.open(1);
   const group = await tabs.opened(page.create(list, signalingUrl));
   const server = await tabs.opened(serverHost.join(statelessMachine, group.invite));
   await tabs.until(() => server.status().phase === 'running', 'the server to join');

@@ -56,7 +56,8 @@ describe('a group or host', () => {
   test('is closed by Symbol.asyncDispose', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
-    const [[host], [group]] = [hosts, groups];
+    const [host] = hosts;
+    const [group] = groups;
     if (host === undefined || group === undefined) throw new Error('no group');
     await group[Symbol.asyncDispose]();
     expect(group.status().stopped).toMatchObject({ code: 'CLOSED' });

@@ -127,7 +127,8 @@ describe('sinceLeaderContact', () => {
   test('counts a sleep that stops the monotonic clock, and ignores a wall clock that is set back', async () => {
     const tabs = new Tabs();
     const [, follower] = (await tabs.gather(3)).groups as [List, List];
-    const [before, wallTime] = [age(follower), tabs.clock.wallTime()];
+    const before = age(follower);
+    const wallTime = tabs.clock.wallTime();
     const wall = vi.spyOn(tabs.clock, 'wallTime').mockReturnValue(wallTime + 3_600_000);
     expect(age(follower)).toBe(before + 3_600_000);
     wall.mockReturnValue(wallTime - 3_600_000);

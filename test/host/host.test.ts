@@ -175,7 +175,8 @@ describe('a group', () => {
   test('stores a new signaling URL when reopened with it, and puts that URL in its invite', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
-    const [[group], [host]] = [groups as [List], hosts as [Host]];
+    const [group] = groups as [List];
+    const [host] = hosts as [Host];
     group.close();
     const moved = { ...decodeInvite(group.invite), signaling: 'ws://elsewhere.example' };
     const again = await tabs.outcome(host.join(list, moved));
@@ -269,7 +270,8 @@ describe('a group', () => {
   test('is shared by all callers in a tab, and closes when the last caller closes it', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
-    const [[group], [host]] = [groups as [List], hosts as [Host]];
+    const [group] = groups as [List];
+    const [host] = hosts as [Host];
     const invite = decodeInvite(group.invite);
     expect(await tabs.outcome(Promise.all([host.join(list, invite), host.join(list, invite)]))).toEqual([group, group]);
     group.close();
@@ -283,7 +285,8 @@ describe('a group', () => {
   test('fails to open with WRONG_MACHINE if the machine name differs', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
-    const [[group], [host]] = [groups as [List], hosts as [Host]];
+    const [group] = groups as [List];
+    const [host] = hosts as [Host];
     const other = listCalled('other');
     await expect(host.join(other, decodeInvite(group.invite))).rejects.toMatchObject({ code: 'WRONG_MACHINE' });
     group.close();
@@ -294,12 +297,14 @@ describe('a group', () => {
 
   test('is independent of another group of the same hosts', async () => {
     const tabs = new Tabs();
-    const [a, b] = [tabs.open(0), tabs.open(1)];
+    const a = tabs.open(0);
+    const b = tabs.open(1);
     const make = async (): Promise<[List, List]> => {
       const first = await tabs.opened(a.create(list, signalingUrl));
       return [first, await tabs.opened(b.join(list, decodeInvite(first.invite)))];
     };
-    const [one, other] = [await make(), await make()];
+    const one = await make();
+    const other = await make();
     await tabs.until(() => [...one, ...other].every(running), 'all to be in');
     await tabs.outcome(Promise.all([one[0].propose('one'), other[1].propose('other')]));
     await tabs.until(() => one[1].state.length === 1 && other[0].state.length === 1, 'all to follow');

@@ -15,7 +15,8 @@ const adding = (step: number) =>
   defineMachine({ name: 'count', initial: 0, apply: (count: number) => ({ state: count + step, result: null }) });
 
 test('a machine with the same source text and another closure shares the group, with one warning', async () => {
-  const [warnings, tabs] = [collectWarnings(), new Tabs()];
+  const warnings = collectWarnings();
+  const tabs = new Tabs();
   const host = tabs.open(0);
   const group = await tabs.opened(host.create(adding(1), signalingUrl));
   for (const step of [10, 100]) expect(await host.join(adding(step), group.invite)).toBe(group);
@@ -23,7 +24,8 @@ test('a machine with the same source text and another closure shares the group, 
 });
 
 test('equal options, and options that the group adopts, cause no warning; any other option does', async () => {
-  const [warnings, tabs] = [collectWarnings(), new Tabs()];
+  const warnings = collectWarnings();
+  const tabs = new Tabs();
   const host = new TestBrowser(tabs, 1).open(0);
   const group = await tabs.outcome(host.create(list, signalingUrl, { settings: { raft: { electionTicks: 30 } } }));
   const again = (options: object) => tabs.outcome(host.join(list, group.invite, options));
@@ -61,7 +63,8 @@ test('instances of a class are compared by identity, and cyclic options end the 
 });
 
 test('a host that is shared by two closures with the same source text warns', async () => {
-  const [warnings, tabs] = [collectWarnings(), new Tabs()];
+  const warnings = collectWarnings();
+  const tabs = new Tabs();
   const servers = (url: string) => ({ iceServers: () => url });
   const hosts = new SharedHosts({
     open: () => Promise.resolve(tabs.open(0)),

@@ -36,7 +36,8 @@ test.each([{ maxCommands: 1 }, { maxBytes: 100 }])(
     const host = new TestBrowser(tabs, 1).open(0);
     const group = await tabs.outcome(host.create(list, signalingUrl));
     await tabs.outcome(host.join(list, group.invite, { outbox }));
-    const [first, second] = [group.propose('x'.repeat(60)), group.propose('y'.repeat(60))];
+    const first = group.propose('x'.repeat(60));
+    const second = group.propose('y'.repeat(60));
     await expect(tabs.outcome(second)).rejects.toMatchObject({ code: 'BUSY' });
     expect(await tabs.outcome(first)).toBe(1);
   },

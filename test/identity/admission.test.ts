@@ -9,7 +9,8 @@ const group = 'G'.repeat(22) as GroupId;
 const context = { session: new Uint8Array(32), host: 'H'.repeat(22) as HostId };
 const browser = await hostSigner(await makeIdentity());
 const ids = { member: memberId(browser.id, 'M'.repeat(11)), tab: memberId(browser.id, 'T'.repeat(11)) };
-const [ours, other] = [await deriveCredentials(group, fullAccess()), await deriveCredentials(group, fullAccess())];
+const ours = await deriveCredentials(group, fullAccess());
+const other = await deriveCredentials(group, fullAccess());
 
 test('a read-only claim needs the secret of the group', async () => {
   const claim = await claimAdmission(await deriveCredentials(group, other.readOnlyAccess), context, browser, ids);

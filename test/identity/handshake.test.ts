@@ -24,15 +24,19 @@ const answer = (of: HostSigner | undefined, init: Partial<HandshakeInit> = {}): 
   begin(of, { role: 'answerer', binding: mirrored, ...init });
 
 async function meet(one: Handshake, other: Handshake) {
-  const [helloOne, helloOther] = [one.hello(), other.hello()];
-  const [proofOne, proofOther] = [await one.receiveHello(helloOther), await other.receiveHello(helloOne)];
+  const helloOne = one.hello();
+  const helloOther = other.hello();
+  const proofOne = await one.receiveHello(helloOther);
+  const proofOther = await other.receiveHello(helloOne);
   return { helloOne, helloOther, proofOne, proofOther };
 }
 
 test("both ends learn the other's id, and agree on the session", async () => {
-  const [one, other] = [begin(alice), answer(bob)];
+  const one = begin(alice);
+  const other = answer(bob);
   const { proofOne, proofOther } = await meet(one, other);
-  const [there, here] = [await one.receiveProof(proofOther), await other.receiveProof(proofOne)];
+  const there = await one.receiveProof(proofOther);
+  const here = await other.receiveProof(proofOne);
   expect(there.host).toBe(bob?.id);
   expect(here.host).toBe(alice?.id);
   expect(there.session).toEqual(here.session);
@@ -41,7 +45,8 @@ test("both ends learn the other's id, and agree on the session", async () => {
 });
 
 test("an attacker with another host's public key cannot sign", async () => {
-  const [one, victim] = [begin(alice), signer(bob)];
+  const one = begin(alice);
+  const victim = signer(bob);
   const thief: HostSigner = { ...victim, sign: (message) => signer(mallory).sign(message) };
   const { proofOther } = await meet(one, answer(thief));
   await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
@@ -90,13 +95,15 @@ test('an interceptor that changes the proofs breaks their signatures', async () 
 });
 
 test('the proof of one role is invalid for the other', async () => {
-  const [one, other] = [begin(alice), begin(bob, { binding: mirrored })];
+  const one = begin(alice);
+  const other = begin(bob, { binding: mirrored });
   const { proofOther } = await meet(one, other);
   await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('a minor version that was changed in transit breaks the signature', async () => {
-  const [one, other] = [begin(alice), answer(bob, { minor: 5 })];
+  const one = begin(alice);
+  const other = answer(bob, { minor: 5 });
   const downgraded: Hello = { ...other.hello(), minor: 0 };
   await one.receiveHello(downgraded);
   const proof = await other.receiveHello(one.hello());
@@ -104,7 +111,8 @@ test('a minor version that was changed in transit breaks the signature', async (
 });
 
 test('steps out of order are refused', async () => {
-  const [one, other] = [begin(alice), answer(bob)];
+  const one = begin(alice);
+  const other = answer(bob);
   const { proofOther, helloOther } = await meet(one, other);
   await expect(one.receiveHello(helloOther)).rejects.toMatchObject({ reason: 'malformed' });
   await expect(begin(alice).receiveProof(proofOther)).rejects.toMatchObject({ reason: 'malformed' });

@@ -128,7 +128,9 @@ test('a wrong, missing or doubled character never makes an invite decode to a di
   for (const one of kinds) {
     const full = encodeInvite(one);
     for (let at = '#flotilla=2.'.length; at < full.length; at++) {
-      const [before, character, after] = [full.slice(0, at), full.charAt(at), full.slice(at + 1)];
+      const before = full.slice(0, at);
+      const character = full.charAt(at);
+      const after = full.slice(at + 1);
       const other = character === 'x' ? 'y' : 'x';
       for (const changed of [
         `${before}${other}${after}`,

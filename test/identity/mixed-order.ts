@@ -56,7 +56,8 @@ export interface SignatureCase {
 export function signatureCases(message: Uint8Array): Promise<SignatureCase[]> {
   return Promise.all(
     Array.from({ length: 64 }, async (_, i) => {
-      const [key, signature] = [keyWith(i % 8), signWith(i % 8, message, i + 1, Math.floor(i / 8))];
+      const key = keyWith(i % 8);
+      const signature = signWith(i % 8, message, i + 1, Math.floor(i / 8));
       return { key, signature, isValid: await isValidInNode(key, signature, message) };
     }),
   );

@@ -8,7 +8,8 @@ import type { GroupId } from '../../src/ids.ts';
 const id = (letter: string): GroupId => letter.repeat(22) as GroupId;
 const group = id('G');
 const recovery = { id: id('R'), index: 5, term: 1 };
-const [owner, other] = [await hostSigner(await makeIdentity()), await hostSigner(await makeIdentity())];
+const owner = await hostSigner(await makeIdentity());
+const other = await hostSigner(await makeIdentity());
 
 test('a proof names its signer only for its own group and history', async () => {
   const generation = await signGeneration(owner, group, [], recovery);

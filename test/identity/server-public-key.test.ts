@@ -6,7 +6,8 @@ const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = new TextEncoder().encode('#flotilla=2.an.invite');
 
 test('only the server with the matching key can decrypt a sealed message, and tampering is detected', async () => {
-  const [server, other] = [await makeServerKey(), await makeServerKey()];
+  const server = await makeServerKey();
+  const other = await makeServerKey();
   const sealed = await sealForServer(server.publicKey, bytes);
   expect(text(sealed)).not.toContain('flotilla');
   expect(text(await openFromPage(server, sealed))).toBe('#flotilla=2.an.invite');

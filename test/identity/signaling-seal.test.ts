@@ -17,7 +17,8 @@ const sealOf = (run: string, by: HostSigner = ourSigner): SignalingSeal =>
 const text = 'offer, with an address in it';
 
 test('a holder of the secret decrypts a sealed message and gets its sender and receiver', async () => {
-  const [alice, bob] = [sealOf('alice'), sealOf('bob')];
+  const alice = sealOf('alice');
+  const bob = sealOf('bob');
   expect(await bob.unseal(await alice.seal(null, text))).toEqual({ from: { host, run: 'alice' }, to: null, text });
   expect(await bob.unseal(await alice.seal('bob', text))).toEqual({ from: { host, run: 'alice' }, to: 'bob', text });
   const long = 'x'.repeat(60_000);
@@ -30,7 +31,8 @@ test('a holder of the secret decrypts a sealed message and gets its sender and r
 
 test('a sealed message hides its text and sender, and sealing the same text twice gives different bytes', async () => {
   const alice = sealOf('alice');
-  const [one, other] = [await alice.seal(null, text), await alice.seal(null, text)];
+  const one = await alice.seal(null, text);
+  const other = await alice.seal(null, text);
   expect(one).not.toBe(other);
   const bytes = Buffer.from(one, 'base64url').toString('latin1');
   expect(bytes).not.toContain('offer');
@@ -38,7 +40,8 @@ test('a sealed message hides its text and sender, and sealing the same text twic
 });
 
 test('messages that were sealed with another secret, changed, or not sealed are dropped', async () => {
-  const [alice, bob] = [sealOf('alice'), sealOf('bob')];
+  const alice = sealOf('alice');
+  const bob = sealOf('bob');
   expect(await bob.unseal(await new SignalingSeal(theirs, ourSigner, 'alice', messageCounter()).seal(null, text))).toBe(
     'not-sealed',
   );
@@ -67,7 +70,8 @@ test('a host cannot impersonate another host, although all share the sealing key
 
 describe('a recorded message', () => {
   test('is not accepted twice', async () => {
-    const [alice, bob] = [sealOf('alice'), sealOf('bob')];
+    const alice = sealOf('alice');
+    const bob = sealOf('bob');
     for (const to of ['bob', null]) {
       const sealed = await alice.seal(to, text);
       expect(await bob.unseal(sealed)).toMatchObject({ text });

@@ -72,7 +72,8 @@ describe('a machine', () => {
 
   test('C6 advances `time` even for entries that have no effect', () => {
     const machine = new ReplicatedMachine(counter);
-    const [session, proposer] = ['two' as SessionId, alice];
+    const session = 'two' as SessionId;
+    const proposer = alice;
     machine.apply(entry(1, 1, { add: 1 }));
     machine.apply(entry(2, 1, { add: 1 }));
     machine.apply(entry(3, 9, { add: 1 }));
@@ -102,7 +103,8 @@ describe('a machine', () => {
   });
 
   test('draws the same random numbers on every member, and different numbers for each log entry', () => {
-    const [one, other] = [new ReplicatedMachine(counter), new ReplicatedMachine(counter)];
+    const one = new ReplicatedMachine(counter);
+    const other = new ReplicatedMachine(counter);
     const drawn = one.apply(entry(1, 1, { draw: true }));
     expect(other.apply(entry(1, 1, { draw: true }))).toEqual(drawn);
     const { verdict } = drawn as { verdict: unknown };
@@ -162,7 +164,8 @@ describe('a snapshot', () => {
   };
 
   test.each([1, 3, 7, 64, 100_000])('S5 C3 in chunks of %i bytes restores state, sessions and time', (partBytes) => {
-    const [machine, other] = [new ReplicatedMachine(counter), new ReplicatedMachine(counter)];
+    const machine = new ReplicatedMachine(counter);
+    const other = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }, { wallTime: 5000 }));
     machine.apply(entry(2, 2, { fail: 'no' }));
     other.restore(put(cut(machine, partBytes)));
@@ -189,7 +192,8 @@ describe('a snapshot', () => {
   });
 
   test('that is damaged is refused, and changes nothing', () => {
-    const [machine, other] = [new ReplicatedMachine(counter), new ReplicatedMachine(counter)];
+    const machine = new ReplicatedMachine(counter);
+    const other = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }));
     other.apply(entry(1, 1, { add: 7 }));
     const sections = [...machine.snapshot()];

@@ -66,7 +66,8 @@ describe.each(schemas)('a command schema written with %s', (_, schema) => {
   });
 
   test('validates commands again before they are applied, and rejects invalid ones identically on every member', () => {
-    const [one, other] = [new ReplicatedMachine(machine), new ReplicatedMachine(machine)];
+    const one = new ReplicatedMachine(machine);
+    const other = new ReplicatedMachine(machine);
     for (const wrong of [{ item: '' }, { item: 'nut' }, { item: 'nut', count: '2' }, [1]]) {
       const call = encodePayload({ kind: 'command', version: 1, body: encode(wrong) });
       const index = one.state.length + 1;

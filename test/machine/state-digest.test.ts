@@ -50,7 +50,8 @@ test('C7 a state restored from a snapshot has the same digest', () => {
 test('C7 two states have the same digest exactly when they are equal', () => {
   fc.assert(
     fc.property(plain, plain, (one, other) => {
-      const [a, b] = [canonical(one), canonical(other)];
+      const a = canonical(one);
+      const b = canonical(other);
       expect(digestOf(a) === digestOf(b)).toBe(differenceOf(a, b) === null);
     }),
     { numRuns: 2000 },

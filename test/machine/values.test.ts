@@ -130,7 +130,8 @@ describe('canonical', () => {
   });
 
   test('either refuses a machine output or returns a value that survives a snapshot unchanged', () => {
-    let [accepted, refused] = [0, 0];
+    let accepted = 0;
+    let refused = 0;
     fc.assert(
       fc.property(anything, (made) => {
         const machine = defineMachine<unknown, number, unknown>({
@@ -138,7 +139,8 @@ describe('canonical', () => {
           initial: null,
           apply: () => ({ state: [made], result: made }),
         });
-        const [live, other] = [new ReplicatedMachine(machine), new ReplicatedMachine(machine)];
+        const live = new ReplicatedMachine(machine);
+        const other = new ReplicatedMachine(machine);
         const effect = live.apply(commandEntry(machine, 1, { index: 1 })) as EntryEffect<unknown>;
         expect((other.apply(commandEntry(machine, 1, { index: 1 })) as EntryEffect<unknown>).verdict.kind).toBe(
           effect.verdict.kind,

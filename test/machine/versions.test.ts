@@ -79,7 +79,8 @@ describe('a group', () => {
   });
 
   test('rejects an upgrade on every member if a majority of its voters lacks that version', () => {
-    const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
+    const old = new ReplicatedMachine(first);
+    const newer = new ReplicatedMachine(second);
     const tooEarly = {
       kind: 'rejected',
       reason: expect.stringMatching(/version 2 until a majority of the voters/) as string,
@@ -98,7 +99,8 @@ describe('a group', () => {
   });
 
   test('runs the version of the first command if a majority has it', () => {
-    const [one, two] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
+    const one = new ReplicatedMachine(first);
+    const two = new ReplicatedMachine(second);
     expect([one.version, two.version]).toEqual([null, null]);
     for (const machine of [one, two]) machine.apply(add(1));
     expect([one.version, two.version]).toEqual([1, 1]);
@@ -111,7 +113,8 @@ describe('a group', () => {
   });
 
   test('applies commands with its active machine version, even on members with newer code', () => {
-    const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
+    const old = new ReplicatedMachine(first);
+    const newer = new ReplicatedMachine(second);
     for (const index of [1, 2, 3]) expect(newer.apply(add(index))).toEqual(old.apply(add(index)));
     expect(bytes(newer)).toEqual(bytes(old));
     // Each application sees the state in the shape of its own code version.
@@ -121,7 +124,8 @@ describe('a group', () => {
   });
 
   test('upgrades at the upgrade entry: newer code continues, and older code halts exactly there', () => {
-    const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
+    const old = new ReplicatedMachine(first);
+    const newer = new ReplicatedMachine(second);
     for (const machine of [old, newer]) machine.apply(add(1));
     expect(newer.apply(move(2, second))).toMatchObject({ verdict: { kind: 'applied' } });
     expect(newer.apply(add(3, second))).toMatchObject({ verdict: { kind: 'applied', result: 3 } });
@@ -151,7 +155,8 @@ describe('a group', () => {
   });
 
   test('rejects a command of a newer version than it runs, identically on every member', () => {
-    const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
+    const old = new ReplicatedMachine(first);
+    const newer = new ReplicatedMachine(second);
     for (const machine of [old, newer]) {
       machine.apply(add(1));
       const effect = machine.apply(add(2, second));

@@ -137,7 +137,8 @@ describe('checkMachine', () => {
         defineByteMachine({
           name: 'sum',
           create: () => {
-            let [sum, calls] = [0, 0];
+            let sum = 0;
+            let calls = 0;
             return {
               get state() {
                 return sum;

@@ -327,7 +327,8 @@ describe('the queue', () => {
         }
       },
       check(state) {
-        const [waiting, taken] = [[...state.waiting], [...state.taken]];
+        const waiting = [...state.waiting];
+        const taken = [...state.taken];
         expect(waiting.map(([id, { body, attempts }]) => [id, body, attempts])).toEqual(
           items.filter(({ lease }) => lease === null).map(({ id, body, attempts }) => [id, body, attempts]),
         );

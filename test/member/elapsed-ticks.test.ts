@@ -25,7 +25,8 @@ test('a clock that stalls or moves backward produces no ticks', () => {
 });
 
 test('tickers that start at different times agree on tick numbers, also after a pause', () => {
-  const [one, other] = [new Ticker(50, 10, 0), new Ticker(50, 10, 1037)];
+  const one = new Ticker(50, 10, 0);
+  const other = new Ticker(50, 10, 1037);
   const times = [1050, 1101, 1149, 1150, 9000, 9050];
   const counted = [one, other].map((ticker) => times.map((time) => [ticker.advance(time) > 0, ticker.number]));
   expect(counted[1]?.slice(1)).toEqual(counted[0]?.slice(1));

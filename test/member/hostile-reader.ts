@@ -70,7 +70,9 @@ type Saying = (known: Knowledge, random: Random) => MemberMessage;
 
 function drawSaying(random: Random): Saying {
   const bend = (): Bend => bends[random.below(bends.length)] ?? bends[0];
-  const [first, second, third] = [bend(), bend(), bend()];
+  const first = bend();
+  const second = bend();
+  const third = bend();
   const envelope = ({ leader: to, term }: Knowledge) => ({ from: reader, to, term });
   const sayings: readonly [Saying, ...Saying[]] = [
     (known, chance) => {

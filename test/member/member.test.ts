@@ -61,7 +61,8 @@ describe('a proposal', () => {
   test('that the machine rejects changes nothing and says why', () => {
     const group = world();
     group.elect();
-    const [bad, good] = [group.propose('a', { fail: true }), group.propose('a', { add: 'x' })];
+    const bad = group.propose('a', { fail: true });
+    const good = group.propose('a', { add: 'x' });
     group.clock.until(ended([bad, good]), 'outcomes');
     expect(bad.outcome).toMatchObject({ kind: 'failed', error: { code: 'REJECTED', outcome: 'not-done' } });
     expect(String(bad.outcome?.kind === 'failed' && bad.outcome.error)).toContain('as asked');

@@ -143,7 +143,8 @@ describe('consecutive acknowledgements', () => {
 test('after the transport refuses an append, later appends are skipped for that member only', () => {
   const desk = new Desk();
   desk.full.add(b);
-  const [first, second] = [append(b, 1, 1, { entries: entries(2) }), append(b, 2, 1, { entries: entries(3) })];
+  const first = append(b, 1, 1, { entries: entries(2) });
+  const second = append(b, 2, 1, { entries: entries(3) });
   desk.outgoing.send([first, second, append(c, 1, 1)]);
   expect(desk.unsent).toEqual([first]);
   expect(desk.taken()).toEqual([append(c, 1, 1)]);

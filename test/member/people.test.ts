@@ -119,7 +119,8 @@ describe('access control', () => {
     simKeys(hostOf(forger as NodeId)).sign(commandStatement('group', '', place, payload), (proof) => {
       signed.set([signedMarker, ...proof, ...payload]);
     });
-    const [from, to] = [forger as NodeId, leader as NodeId];
+    const from = forger as NodeId;
+    const to = leader as NodeId;
     for (const forged of [signed, payload]) {
       group
         .member(leader)

@@ -132,7 +132,8 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
   }
 
   protected override connect({ from, to }: Path): void {
-    const [one, other] = [this.process(from.name), this.process(to.name)];
+    const one = this.process(from.name);
+    const other = this.process(to.name);
     if (other.member.stopped !== null) return;
     one.member.peerConnected(other.id, this.codeOf(to.name).version);
     other.member.peerConnected(one.id, this.codeOf(from.name).version);

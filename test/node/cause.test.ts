@@ -32,7 +32,8 @@ test('a join and a room report a signaling server that is down, and continue whe
   const { url } = server;
   const first = await create(url);
   await server.close();
-  const [join, room] = [recording(), recording()];
+  const join = recording();
+  const room = recording();
   const opening = [
     joinGroup({ ...join.options, invite: first.invite }),
     openRoom({ ...room.options, name: 'kitchen', signaling: url }),

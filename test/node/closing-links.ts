@@ -9,7 +9,8 @@ import { networkPair } from '../../toolkit/testing/link-pairs.ts';
 
 const open = networkPair(nodeConnection(webrtc));
 const links = Number(process.argv[2]);
-const [small, large] = [new Uint8Array(200), new Uint8Array(60_000)];
+const small = new Uint8Array(200);
+const large = new Uint8Array(60_000);
 
 async function closeWhileSending(number: number): Promise<void> {
   const ends: string[] = [];

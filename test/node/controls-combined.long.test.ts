@@ -37,7 +37,8 @@ test('persistent machines with a minimum durability survive a restart of their s
   const { invite } = backend;
   await expect(backend.propose(bytes('alone'), { timeoutMs: 300 })).rejects.toMatchObject({ outcome: 'not-done' });
 
-  const [file, directory] = [new LedgerFile(), temporaryFolder()];
+  const file = new LedgerFile();
+  const directory = temporaryFolder();
   const options = { ...controls, logger, invite, directory, machine: ledgerOn(file) };
   const member = await joinGroup(options);
   const items = numbered(30).map((item) => `secret ${item}`);

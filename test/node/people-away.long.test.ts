@@ -56,7 +56,8 @@ async function personOf(group: Page): Promise<PersonId> {
 test('a removed owner cannot take over the group by recovering from a stale store, and sees a conflict', async () => {
   const ann: Page = await (await laptop('ann')).create(page, signaling.url);
   const { invite } = ann;
-  const [ben, cleo] = [await enter('ben', invite), await enter('cleo', invite)];
+  const ben = await enter('ben', invite);
+  const cleo = await enter('cleo', invite);
   const person = await personOf(ben);
   await personOf(cleo);
   await ann.people.setRole(person, 'owner');

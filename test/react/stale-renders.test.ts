@@ -65,7 +65,8 @@ describe.each([
   });
 
   test('useOpenGroup warns about a machine or an option that changes under the same key', async () => {
-    const [warnings, group] = [collectWarnings(), await newGroup()];
+    const warnings = collectWarnings();
+    const group = await newGroup();
     function App({ machine = list, name = 'kitchen' }): ReactNode {
       const options = { machine, name, iceServers: () => [], outbox: { maxCommands: 1 } };
       useOpenGroup(() => Promise.resolve(group), options);
@@ -82,7 +83,9 @@ describe.each([
   });
 
   test('useOpenGroup logs one group, from mount to unmount, to the `logger` option', async () => {
-    const [warnings, tabs, logger] = [collectWarnings(), new Tabs(), new RecordingLogger()];
+    const warnings = collectWarnings();
+    const tabs = new Tabs();
+    const logger = new RecordingLogger();
     const host = tabs.open(0);
     const openings: Promise<List>[] = [];
     function App(): ReactNode {

@@ -97,7 +97,8 @@ test('D16 the minimum is refused by a released leader, and halts a released mach
   const { ReplicatedMachine: Released } = (await importReleased('machine/replicated-machine.js')) as {
     readonly ReplicatedMachine: typeof ReplicatedMachine;
   };
-  const [current, old] = [new ReplicatedMachine(notesBy(defineMachine)), new Released(notesBy(released.defineMachine))];
+  const current = new ReplicatedMachine(notesBy(defineMachine));
+  const old = new Released(notesBy(released.defineMachine));
   const entry = (sequence: number, versionLimit: number): Entry => {
     const header = { elapsedMs: 0, wallTime: 0, proposer: 'a' as NodeId, session: sessionId('a', 0), known: 0 };
     const data = encodeLogCommand({ ...header, sequence, versionLimit, payload: encodeMinimum(2) });

@@ -146,7 +146,8 @@ describe.each(['9e36701'] as const)('data from release %s', (release) => {
 
     test('two members resume from their stores, and deliver the outbox commands exactly once', async () => {
       const tabs = new Tabs();
-      const [first, second] = [hostOn(tabs, 'first'), hostOn(tabs, 'second')];
+      const first = hostOn(tabs, 'first');
+      const second = hostOn(tabs, 'second');
       const alone = await first.open(made().groups.notes);
       expect(alone.state).toEqual(committed);
       expect(alone.restored.map(({ command }) => command)).toEqual(waiting);

@@ -213,7 +213,8 @@ test('no reducer gets a command of another version while a page of 3c4d2b2 write
     migrateCommand: (add) => ({ add }),
     revertCommand: (command) => (command as { add: number }).add,
   });
-  const [oldHost, first] = [await deployment.browser('old', released), released.defineMachine(version(1))];
+  const oldHost = await deployment.browser('old', released);
+  const first = released.defineMachine(version(1));
   const creator = await oldHost.create(first, signaling);
   await creator.propose(0);
   await expect.poll(() => creator.status().member.role, patiently).toBe('follower');

@@ -101,7 +101,8 @@ test('over WebRTC, snapshots are compressed between current pages, and plain to 
 }, 120_000);
 
 test('`flotilla inspect` writes, inspects and imports a compressed file', async () => {
-  const [data, files] = [freshDirectory(), freshDirectory()];
+  const data = freshDirectory();
+  const files = freshDirectory();
   const database = await node.LevelDatabase.open(data);
   const host = await node.openNodeHost({ database });
   await (await host.create(notes, null)).propose(text);

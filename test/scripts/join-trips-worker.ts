@@ -149,7 +149,8 @@ async function play(scheduler: Scheduler, visit: Visit): Promise<VisitResult> {
     tab.run((host) => joinByInvite({ ...options, invite }, (action) => action(host)));
   const tripsSince = (start: number): number => (scheduler.now - start) / roundTripMs;
   server.sockets = 0;
-  const [tab, openedAt] = [new Tab(visitor), scheduler.now];
+  const tab = new Tab(visitor);
+  const openedAt = scheduler.now;
   const { state } = await open(tab);
   const join = tripsSince(openedAt);
   await scheduler.sleep(10_000);
@@ -157,7 +158,8 @@ async function play(scheduler: Scheduler, visit: Visit): Promise<VisitResult> {
   await tab.close();
   await scheduler.sleep(1);
 
-  const [reloaded, reloadedAt] = [new Tab(visitor), scheduler.now];
+  const reloaded = new Tab(visitor);
+  const reloadedAt = scheduler.now;
   const group = await open(reloaded);
   await reloaded.run(() => group.propose(null, { timeoutMs: 60_000 }));
   return { join, state, committed, reload: tripsSince(reloadedAt), sockets };

@@ -4,7 +4,8 @@ import { Internet, type SiteName } from '../../scripts/shared/wan/internet.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
-const [tcp, udp] = [6, 17];
+const tcp = 6;
+const udp = 17;
 const hostNumbers = { server: 1, guest: 2, turn: 3 };
 
 /** Returns an IPv4 packet. As TCP, one of 40 bytes is a bare acknowledgement. */

@@ -51,7 +51,8 @@ test('the greetings behind refused joins do not close the connection', async () 
 test('each copy of a greeting counts toward the rate limit, and a long greeting is refused', async () => {
   const server = await startServer({ maxMessagesPerSecond: 1 });
   for (const client of await openClients(server, 12)) await client.join(topic);
-  const [long, fast] = [await Client.open(server.url), await Client.open(server.url)];
+  const long = await Client.open(server.url);
+  const fast = await Client.open(server.url);
   joinAndGreet(long, 'x'.repeat(8193));
   expect((await long.until('error')).code).toBe('too-large');
   joinAndGreet(fast);

@@ -45,7 +45,8 @@ async function peersOf(member: Client): Promise<readonly string[]> {
 }
 
 describe('eviction of idle clients', () => {
-  const [limited, pingMs] = [{ maxPeersPerTopic: 8 }, 86_400_000];
+  const limited = { maxPeersPerTopic: 8 };
+  const pingMs = 86_400_000;
 
   test('each new peer of a full topic replaces an idle client, and active members are never evicted', async () => {
     const clock = new VirtualClock();

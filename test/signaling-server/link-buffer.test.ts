@@ -18,7 +18,8 @@ class TopicsWithMember extends LocalTopics {
 test('a client that does not read its link is disconnected, but not within the send windows', async () => {
   const topics = new TopicsWithMember();
   const server = await startServer({ topics });
-  const [slow, other] = [await Client.open(server.url), await Client.open(server.url)];
+  const slow = await Client.open(server.url);
+  const other = await Client.open(server.url);
   for (const client of [slow, other]) await client.join('t');
   // The test client parses only JSON.
   slow.socket.removeAllListeners('message').pause();

@@ -184,7 +184,8 @@ describe.skipIf(!hasRedis)('servers that share topics through Redis', { timeout:
   test('relay between local peers during a Redis outage, refuse other requests, and resynchronize afterwards', async () => {
     const own = await RedisServer.start();
     const start = async () => startServer({ topics: await openRedisTopics({ url: own.url, prefix }) });
-    const [one, other] = [await start(), await start()];
+    const one = await start();
+    const other = await start();
     const [a, b, c] = [...(await openClients(one, 3))] as [Client, Client, Client];
     const [far, leaves] = (await openClients(other, 2)) as [Client, Client];
     expect(await a.joinWith('t', 'ask')).toEqual({ state: 'held', by: a.name });

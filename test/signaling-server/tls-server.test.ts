@@ -12,7 +12,8 @@ import { Command } from './command.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-tls-'));
 afterAll(() => rmSync(directory, { recursive: true }));
-const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+const certFile = join(directory, 'cert.pem');
+const keyFile = join(directory, 'key.pem');
 
 /** The contents of the certificate file and the key file. Null means that the file is missing. */
 type Pair = Readonly<Record<'cert' | 'key', string | Buffer | null>>;

@@ -36,10 +36,8 @@ async function openUnsyncable(durability: 'strict' | 'relaxed'): Promise<Place> 
   const directory = join(root, String(++directories));
   const database = await LevelDatabase.open(directory, { durability });
   await database.addGroup(record(group));
-  const [store, filler] = [
-    await Store.open(() => Promise.resolve(database.storage(group))),
-    await Store.open(() => Promise.resolve(database.storage(otherGroup))),
-  ];
+  const store = await Store.open(() => Promise.resolve(database.storage(group)));
+  const filler = await Store.open(() => Promise.resolve(database.storage(otherGroup)));
   await store.write({ ...founding, entries: range(1, 3, 1) });
   await store.stage({ snapshot, offset: 0, data });
   await filler.write({ ...founding, entries: [{ ...entry(1, 1), data: new Uint8Array(logBytes) }] });

@@ -126,7 +126,8 @@ test('a new browser is admitted with an invite, and afterwards by its device key
 });
 
 test('a member that is behind its leader catches up before it refuses an admitted browser', async () => {
-  const [leader, behind] = [withOwner(), withOwner()];
+  const leader = withOwner();
+  const behind = withOwner();
   expect(await requestAdmission(withInvite(guest), leader.inside)).toBeNull();
   let { people } = behind;
   const follower: Asked = {
@@ -197,7 +198,8 @@ test('a member without a quorum does not permanently deny an unknown browser, be
 });
 
 test('P13 a returning member admits a browser that joined meanwhile if it proves the member’s latest secret', async () => {
-  const [first, second] = [newGroupSecret(randomBytes), newGroupSecret(randomBytes)];
+  const first = newGroupSecret(randomBytes);
+  const second = newGroupSecret(randomBytes);
   const [before, now] = await Promise.all([nameOf(group, first), nameOf(group, second)]);
   const knowing = (last: SecretName, ...known: readonly [SecretName, GroupSecret][]) => ({
     last,
@@ -405,7 +407,8 @@ test('P14 only a denial by a writer of a later generation shows that this browse
   const { member, inside } = withOwner();
   const isLeftOut = async ({ door }: Side, by: Side, mayWrite: boolean): Promise<boolean> =>
     door.isLeftOutBy({ reason: 'invite-ended', detail: '', pass: await by.door.createToken() }, () => mayWrite);
-  const [same, later] = [side(guest, nobody), side(guest, nobody, recovered)];
+  const same = side(guest, nobody);
+  const later = side(guest, nobody, recovered);
   expect(await isLeftOut(inside, same, true)).toBe(false);
   expect(await isLeftOut(inside, later, false)).toBe(false);
   expect(await requestAdmission(same, inside)).toMatchObject({ reason: 'invite-ended' });
@@ -416,7 +419,8 @@ test('P14 only a denial by a writer of a later generation shows that this browse
 
 /** A guest that was admitted only in the first generation, and a host of the second with the denial that it sends. */
 async function admittedBeforeRecovery() {
-  const [earlier, later] = [withOwner(), withOwner()];
+  const earlier = withOwner();
+  const later = withOwner();
   expect(await requestAdmission(withInvite(guest), earlier.inside)).toBeNull();
   const outside = side(guest, earlier.member, { hasPeople: true, invite: () => inviteKeys(group, key) });
   const inside = side(owner, later.member, recovered);

@@ -7,7 +7,8 @@ import type { Admission, RefusalNotice } from '../../../src/transport/transport.
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const idOf = (letter: string): NodeId => `${letter.repeat(22)}.IIIIIIIIIII` as NodeId;
-const [ours, theirs] = [idOf('A'), idOf('B')];
+const ours = idOf('A');
+const theirs = idOf('B');
 const peer = hostOf(theirs);
 const admission: Admission = { member: theirs, tab: theirs, kind: 'full', machineVersion: 1, point: null };
 const refusal: RefusalNotice = { peer, by: 'them', reason: 'no-secret', detail: '', admission };

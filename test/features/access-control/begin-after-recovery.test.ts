@@ -28,7 +28,8 @@ const full = { ...fixed, settings: { maxLearners: 0 } };
 /** Lets browser 2 enable access control in a group that the server, browser 1, has recovered and leads. */
 async function enableAfterRecovery(server: Partial<HostDeps> = {}) {
   const browsers = new Browsers();
-  const [first, serverHost] = [await browsers.browser(0), await browsers.browser(1)];
+  const first = await browsers.browser(0);
+  const serverHost = await browsers.browser(1);
   const created = await browsers.opened(first.create(open, signalingUrl, fixed));
   const { id, invite } = created;
   await browsers.outcome(created.propose(1));
@@ -68,7 +69,9 @@ test('the leader refuses a `begin` operation that omits a voter or a connected s
   const browsers = new Browsers();
   const newMember = async (number: number): Promise<NodeId> =>
     newMemberId((await browsers.browser(number)).id, randomBytes);
-  const [proposer, voter, server] = [await newMember(0), await newMember(1), await newMember(2)];
+  const proposer = await newMember(0);
+  const voter = await newMember(1);
+  const server = await newMember(2);
   const configuration = { ...bootstrapConfiguration([voter]), learners: [server] };
   const leader = {
     raft: { configuration, entryAt: () => undefined, appliedIndex: 0, lastIndex: 0 },

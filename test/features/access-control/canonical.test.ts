@@ -16,7 +16,8 @@ const numberOf = (bytes: Uint8Array): bigint => bytes.reduceRight((sum, byte) =>
 const signer = await hostSigner(await makeIdentity());
 const key = signer.publicKey;
 const signature = await signer.sign(new Uint8Array(3));
-const [point, scalar] = [signature.slice(0, 32), signature.slice(32)];
+const point = signature.slice(0, 32);
+const scalar = signature.slice(32);
 const sign = 1n << 255n;
 
 test('P3 a canonical key and signature are accepted', () => {

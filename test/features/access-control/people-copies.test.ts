@@ -17,7 +17,8 @@ test.each([
   const host = await browsers.browser(0);
   const owner = await browsers.opened(host.create(sayings, signalingUrl, fixed));
   const { invite } = owner;
-  const [laptop, database] = [new TestBrowser(browsers, 1), new MemoryDatabase(await makeIdentity())];
+  const laptop = new TestBrowser(browsers, 1);
+  const database = new MemoryDatabase(await makeIdentity());
   const openTab = (tab: number): Promise<Sayings> =>
     browsers.outcome(laptop.openOn(database, tab).join(sayings, invite, fixed));
   const editor = await openTab(0);

@@ -75,11 +75,9 @@ describe('P14 a former owner with a stale store', () => {
     async (_, end) => {
       const browsers = new Browsers();
       const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
-      const [former, away, there] = [
-        await inGroup(browsers, 1, owner),
-        await inGroup(browsers, 2, owner),
-        await inGroup(browsers, 3, owner),
-      ];
+      const former = await inGroup(browsers, 1, owner);
+      const away = await inGroup(browsers, 2, owner);
+      const there = await inGroup(browsers, 3, owner);
       await browsers.until(
         () => [former, away, there].every(isRunning) && browsers.sharePrivateTopic(0, 1, 2, 3),
         'all to be in',
@@ -110,7 +108,8 @@ describe('P14 a former owner with a stale store', () => {
       // Voters subscribe to the public topic, where the two generations discover each other.
       await browsers.outcome(taken.members.promote(follower.memberId));
 
-      const [knows, first] = [await inGroup(browsers, 3, owner), await inGroup(browsers, 0, owner)];
+      const knows = await inGroup(browsers, 3, owner);
+      const first = await inGroup(browsers, 0, owner);
       for (const group of [knows, first, follower, taken]) await browsers.until(isTold(group), 'the report');
       expect(await browsers.outcome(knows.propose('and on'))).toBe(2);
       expect([first, knows].map(({ state }) => state.map(({ text }) => text))).toEqual([
@@ -149,7 +148,8 @@ test('P14 the RECOVERED error of a returning member first names the removals tha
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
   const open = async (number: number): Promise<Sayings> =>
     browsers.outcome((await browsers.browser(number)).join(sayings, owner.invite, fixed));
-  const [second, guest] = [await open(1), await open(2)];
+  const second = await open(1);
+  const guest = await open(2);
   guest.presence.set({ name: 'Gil' });
   const isNamed = ({ people }: Sayings): boolean => people.list.some(({ name }) => name === 'Gil');
   await browsers.until(() => isNamed(second) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
@@ -181,7 +181,8 @@ test('P19 a returning owner repeats the removal, demotion and revocation that a 
     browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
   const [second, ...others] = [await open(1), await open(2), await open(3)];
   await browsers.until(() => [second, ...others].every(isRunning), 'all to be in');
-  const [removed, demoted] = [browsers.person(2), browsers.person(3)];
+  const removed = browsers.person(2);
+  const demoted = browsers.person(3);
   await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
   await browsers.until(() => second.me?.role === 'owner', 'the second owner');
   for (const group of [second, ...others]) group.close();

@@ -16,12 +16,15 @@ const rules = {
 const before = defineMachine(rules);
 const after = defineMachine({ ...rules, version: 2, may: 'editor', previous: before });
 const fixed = { autopilot: false };
-const [oldVoter, recoverer, guest] = [0, 1, 2];
+const oldVoter = 0;
+const recoverer = 1;
+const guest = 2;
 
 /** Returns a group with two generations, each with its own access control. All tabs are closed. */
 async function split() {
   const browsers = new Browsers();
-  const [first, second] = [await browsers.browser(oldVoter), await browsers.browser(recoverer)];
+  const first = await browsers.browser(oldVoter);
+  const second = await browsers.browser(recoverer);
   const created = await browsers.opened(first.create(before, signalingUrl, fixed));
   const { id, invite } = created;
   const joined = await browsers.opened(second.join(before, invite, fixed));

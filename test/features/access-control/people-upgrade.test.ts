@@ -48,7 +48,8 @@ test('P15 enabling access control makes all members owners, and old invites work
 
   const join = async (number: number, link: string): Promise<Sayings> =>
     browsers.opened((await browsers.browser(number)).join(after, decodeInvite(link)));
-  const [first, second] = [await join(0, invite), await join(1, invite)];
+  const first = await join(0, invite);
+  const second = await join(1, invite);
   await browsers.until(() => first.status().quorum.reached && second.status().quorum.reached, 'a leader');
   expect(await browsers.outcome(second.propose('as before'))).toBe(2);
   await expect(browsers.outcome(first.invites.create())).rejects.toMatchObject({ code: 'VERSION_NOT_IN_FORCE' });
@@ -60,7 +61,8 @@ test('P15 enabling access control makes all members owners, and old invites work
   await browsers.until(() => old.status().member.outgrown !== null, 'the old code to know');
   expect(old.status().member.outgrown).toMatchObject({ code: 'UPGRADE_REQUIRED' });
 
-  const [late, reader] = [await join(2, invite), await join(3, readOnlyInvite)];
+  const late = await join(2, invite);
+  const reader = await join(3, readOnlyInvite);
   await browsers.until(() => isRunning(late) && isRunning(reader), 'the newcomers to be in');
   expect([late.me?.role, reader.me?.role]).toEqual(['owner', 'reader']);
   for (const { id } of first.invites.list) await browsers.outcome(first.invites.revoke(id));
@@ -71,7 +73,8 @@ test('P15 enabling access control makes all members owners, and old invites work
 
 test('P15 a member that a recovery has left out before the upgrade returns by its old link', async () => {
   const browsers = new Browsers();
-  const [first, second] = [await browsers.browser(0), await browsers.browser(1)];
+  const first = await browsers.browser(0);
+  const second = await browsers.browser(1);
   const created = await browsers.opened(first.create(before, signalingUrl));
   const { id, invite } = created;
   const joined = await browsers.opened(second.join(before, invite));

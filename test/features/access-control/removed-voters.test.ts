@@ -95,7 +95,8 @@ describe('P17 a sole voter without write access transfers its vote to the owner'
     expect(other.members.list.find(({ kind }) => kind === 'voter')?.id).toBe(other.memberId);
     other.close();
 
-    const [again, back] = [await browsers.join(1, invite), await browsers.join(0, invite)];
+    const again = await browsers.join(1, invite);
+    const back = await browsers.join(0, invite);
     expect(await browsers.outcome(back.propose('hello', { timeoutMs: 30_000 }))).toBe(1);
     const isOwnerAlone = (): boolean =>
       back.members.list.every(({ kind, id }) => (kind === 'voter') === (id === back.memberId));

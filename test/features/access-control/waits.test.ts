@@ -62,7 +62,8 @@ function track(promise: Promise<unknown>): () => boolean {
 test("an editor's wait for a room invite ends when the owner's invite is applied", async () => {
   const browsers = new Browsers();
   const [owner = expect.fail()] = await browsers.people(2);
-  const [atOwner, atEditor] = [await observe(browsers, 0), await observe(browsers, 1)];
+  const atOwner = await observe(browsers, 0);
+  const atEditor = await observe(browsers, 1);
   const waiting = atEditor.access.roomInvites.keyOf(room);
   const isDone = track(waiting);
   await browsers.outcome(owner.propose('no invite yet'));

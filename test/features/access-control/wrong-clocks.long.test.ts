@@ -93,7 +93,8 @@ describe('P9 invite expiry', () => {
 
   test('keeps the given `until` unchanged when the clocks agree', async () => {
     const browsers = new SkewedBrowsers();
-    const [owner, until] = [await browsers.create(), browsers.dateAt(0) + day];
+    const owner = await browsers.create();
+    const until = browsers.dateAt(0) + day;
     await browsers.outcome(owner.invites.create({ until }));
     expect(owner.invites.list.at(-1)?.until).toBe(until);
   });
@@ -104,7 +105,8 @@ describe('P9 invite expiry', () => {
     const { owner, editor, server, link } = await served(browsers);
     browsers.offsets[0] = 0;
     const create = (days: number) => browsers.outcome(owner.invites.create({ until: browsers.dateAt(0) + days * day }));
-    const [short, long] = [await create(3), await create(5)];
+    const short = await create(3);
+    const long = await create(5);
     await browsers.closeFor(4 * day, owner, editor, server);
     await browsers.serve(2, link);
     expect([await browsers.tryLink(short), await browsers.tryLink(long)]).toEqual(['INVITE_ENDED', 'admitted']);
@@ -180,7 +182,8 @@ describe('P7 takeOver', () => {
     const { owner, editor, server, link, invite } = await served(browsers);
     await browsers.closeFor(90 * day, owner, editor, server);
     await browsers.serve(2, link);
-    const [ownerBack, editorBack] = [await browsers.enter(0, invite), await browsers.enter(1, invite)];
+    const ownerBack = await browsers.enter(0, invite);
+    const editorBack = await browsers.enter(1, invite);
     const written = ownerBack.propose('still here');
     const isAppended = (): boolean =>
       browsers

@@ -20,7 +20,8 @@ function logged(tabs: Tabs, logger: RecordingLogger, name: string): Promise<void
 }
 
 test('logs a new group from its first election to its end', async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const group = await tabs.opened(tabs.open(0).create(list, signalingUrl, { logger }));
   await logged(tabs, logger, 'signaling.connected');
   group.close();
@@ -40,12 +41,14 @@ test('logs a new group from its first election to its end', async () => {
 });
 
 test('logs links, membership and a failover, but nothing for commands and heartbeats', async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const { groups } = await tabs.gather(3, { logger, autopilot: false });
   const [first, second, third] = groups as [List, List, List];
   const has = (fields: object): void => expect(logger.events).toContainEqual(expect.objectContaining(fields));
   await tabs.outcome(Promise.all(groups.map((group) => group.barrier())));
-  const [member, peer] = [first.memberId, second.memberId];
+  const member = first.memberId;
+  const peer = second.memberId;
   has({ event: 'link.opened', member, peer, access: 'full' });
   has({ event: 'membership.added', member, peer, kind: 'learner' });
   has({ event: 'membership.changed', member, peer, kind: 'voter', was: 'learner' });
@@ -71,7 +74,8 @@ test('logs links, membership and a failover, but nothing for commands and heartb
 });
 
 test('logs snapshots, and a failed store without the message of its error', async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const group = await tabs.opened(tabs.open(0).create(list, signalingUrl, { logger, settings: shortLog }));
   for (let i = 0; i < 5; i++) await tabs.outcome(group.propose('x'));
   await logged(tabs, logger, 'storage.snapshot-taken');
@@ -92,7 +96,8 @@ test('logs snapshots, and a failed store without the message of its error', asyn
 });
 
 test('logs a store that cannot persist data', async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const browser = new TestBrowser(tabs, 0);
   browser.database.problem = 'MARKER';
   await tabs.opened(browser.open(0).create(list, null, { logger }));
@@ -101,7 +106,8 @@ test('logs a store that cannot persist data', async () => {
 });
 
 test('logs a failed snapshot without what the machine has thrown', async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const fail = (): never => {
     throw new Error('MARKER');
   };
@@ -114,7 +120,8 @@ test('logs a failed snapshot without what the machine has thrown', async () => {
 });
 
 test('continues in a secondary tab that takes over', async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const browser = new TestBrowser(tabs, 0);
   const primary = await tabs.opened(browser.open(0).create(list, signalingUrl));
   await tabs.outcome(browser.open(1).join(list, primary.invite, { logger }));
@@ -126,7 +133,9 @@ test('continues in a secondary tab that takes over', async () => {
 });
 
 test('a further call adds or replaces the logger, and one without a logger keeps it', async () => {
-  const [tabs, first, second] = [new Tabs(), new RecordingLogger(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const first = new RecordingLogger();
+  const second = new RecordingLogger();
   const host = tabs.open(0);
   const { invite } = await tabs.opened(host.create(list, signalingUrl));
   for (const logger of [first, first, second, undefined]) await tabs.outcome(host.join(list, invite, { logger }));
@@ -152,7 +161,8 @@ test.each([throwing, rejecting])('a failing logger does not affect the group (%#
 });
 
 test('the group opens if the logging code fails to load, and the logger is notified', async () => {
-  const [tabs, recording] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const recording = new RecordingLogger();
   const features = featuresWith({ ...optionalCode, logging: () => Promise.reject(new Error('offline')) });
   const host = new TestBrowser(tabs, 0).open(0, { features });
   for (const logger of [recording, throwing, rejecting]) await tabs.opened(host.create(list, null, { logger }));
@@ -167,7 +177,8 @@ test('rejects a logger that lacks a level', async () => {
 });
 
 test("drops the text of a peer's refusal, and rate-limits refusals", async () => {
-  const [tabs, logger] = [new Tabs(), new RecordingLogger()];
+  const tabs = new Tabs();
+  const logger = new RecordingLogger();
   const host = tabs.open(0);
   const group = await tabs.opened(host.create(list, signalingUrl, { logger }));
   (await intruder(tabs, group.invite)).state.link?.refuse(group.id, 'malformed', '%s\nMARKER');

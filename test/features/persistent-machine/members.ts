@@ -61,7 +61,8 @@ export class LedgerHost {
 
   /** Stops the host. Neither its store nor its database receives any of the writes of a clean shutdown. */
   crash(): void {
-    const [disk, { contents }] = [cloneDisk(this.disk), this.file];
+    const disk = cloneDisk(this.disk);
+    const { contents } = this.file;
     this.#host?.close();
     this.#host = null;
     this.disk = disk;

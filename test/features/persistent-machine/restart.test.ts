@@ -124,7 +124,8 @@ test('compacts the log of a member that restarts more often than snapshots are d
 test('older code halts at the checkpoint of a newer version, and leaves it intact', async () => {
   const tabs = new Tabs();
   const host = new LedgerHost(tabs);
-  const [old, current] = [host.machine, ledgerOn(host.file, { version: 2 })];
+  const old = host.machine;
+  const current = ledgerOn(host.file, { version: 2 });
   await host.add(await host.create(), 'a');
   host.machine = current;
   await tabs.outcome((await host.reopen()).upgrade());
@@ -137,7 +138,8 @@ test('older code halts at the checkpoint of a newer version, and leaves it intac
 
 test("starts from the initial state of the group's version, if the code is newer", async () => {
   const tabs = new Tabs();
-  const [older, newer] = [new LedgerHost(tabs, 0), new LedgerHost(tabs, 1)];
+  const older = new LedgerHost(tabs, 0);
+  const newer = new LedgerHost(tabs, 1);
   const create = (version: number): Ledger => new Ledger(undefined, [`version ${version}`]);
   older.machine = ledgerOn(older.file, { create });
   newer.machine = ledgerOn(newer.file, { create, version: 2 });
@@ -194,7 +196,8 @@ test('refuses a database that is ahead of a rolled-back store, and leaves it int
 
 test("refuses another group's or host's database, one with foreign data, and a damaged checkpoint", async () => {
   const tabs = new Tabs();
-  const [host, other] = [new LedgerHost(tabs, 0), new LedgerHost(tabs, 1)];
+  const host = new LedgerHost(tabs, 0);
+  const other = new LedgerHost(tabs, 1);
   const group = await host.create();
   await host.add(group, 'a');
   const { contents } = host.file;

@@ -96,7 +96,8 @@ test('stops when another process has written to the database', async () => {
 
 test('a new member receives a snapshot section by section, with its index, and restores again after a failure', async () => {
   const tabs = new Tabs();
-  const [first, second] = [new LedgerHost(tabs, 0, shortLog), new LedgerHost(tabs, 1, shortLog)];
+  const first = new LedgerHost(tabs, 0, shortLog);
+  const second = new LedgerHost(tabs, 1, shortLog);
   const group = await first.create();
   await first.add(group, ...large(12));
   const taken = first.file.calls.findLast((call) => call.startsWith('snapshot'));

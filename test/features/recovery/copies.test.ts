@@ -94,7 +94,8 @@ describe('a cloned or rolled-back store', () => {
       if (!a || !b || !c) return expect.fail();
       await world.propose(a, 'old');
       await world.pass(1000);
-      const [backup, asleep] = [cloneDisk(c.disk), cloneDisk(b.disk)];
+      const backup = cloneDisk(c.disk);
+      const asleep = cloneDisk(b.disk);
       b.close();
       for (const command of ['x', 'y', 'z']) expect(await world.propose(a, command)).toBe(true);
       for (const laptop of [a, c]) laptop.close();

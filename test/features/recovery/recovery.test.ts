@@ -76,7 +76,8 @@ describe('recover', () => {
   test('M22 also works from a member that joined after an earlier recovery, and older members rejoin', async () => {
     const { tabs, survivor, restarted, open } = await recovered();
     const hosts = [tabs.open(3), tabs.open(4)] as const;
-    const [newcomer, other] = [await open(hosts[0]), await open(hosts[1])];
+    const newcomer = await open(hosts[0]);
+    const other = await open(hosts[1]);
     for (const group of [newcomer, other]) {
       await tabs.until(() => group.status().phase === 'running', 'the newcomer to be let in');
       await tabs.outcome(restarted.members.promote(group.memberId));

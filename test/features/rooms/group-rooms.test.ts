@@ -31,7 +31,8 @@ const toVote = (tabs: Tabs, group: List, count: number): Promise<void> => {
 
 /** Creates a room's group in one tab, joins a second tab by invite, and waits until that tab has learned the room. */
 async function invited(tabs: Tabs) {
-  const [host, friend] = [tabs.open(0), tabs.open(1)];
+  const host = tabs.open(0);
+  const friend = tabs.open(1);
   const first = await tabs.outcome(enter(host));
   await tabs.outcome(first.propose('milk'));
   const joined = await tabs.outcome(friend.join(list, first.invite));
@@ -102,7 +103,8 @@ describe('N5 after all members who joined by room name have left, a visitor find
 
 test('a member stores a room although its first attempts to write it have failed', async () => {
   const tabs = new Tabs();
-  const [host, friend] = [tabs.open(0), tabs.open(1)];
+  const host = tabs.open(0);
+  const friend = tabs.open(1);
   const database = tabs.databases[1] ?? expect.unreachable('the second tab has no database');
   const update = database.updateGroup.bind(database);
   let attempts = 0;

@@ -136,7 +136,8 @@ test.each(['peers-connecting', 'permission-prompt'] as const)(
 
 test('an offer is sent to connected and later peers, and releases the bootstrap token', async () => {
   const { listener, entry, founded, visit } = await enter();
-  const [early, late] = [new Link(), new Link()];
+  const early = new Link();
+  const late = new Link();
   listener.peerConnected(early);
   expect(entry.founding?.()).toBe('ask');
   expect(founded).toEqual([]);

@@ -7,7 +7,8 @@ import { Browsers, sayings } from '../access-control/people.ts';
 import { list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
 
 const [key, otherKey] = ['K', 'L'].map((letter) => letter.repeat(43));
-const [old, moved] = [`ws://old.example#${key}`, `ws://new.example#${key}`];
+const old = `ws://old.example#${key}`;
+const moved = `ws://new.example#${key}`;
 const addressOf = ({ readOnlyInvite }: List): string | null => decodeInvite(readOnlyInvite).signaling;
 
 /** Returns a reader's invite at `signaling`. A reader never registers the group, so it sends no HTTP request. */
@@ -40,7 +41,8 @@ test.each([
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     const tabs = new Tabs();
-    const [host, invite] = [tabs.open(0), await inviteAt(tabs, from)];
+    const host = tabs.open(0);
+    const invite = await inviteAt(tabs, from);
     for (const options of [{ server }, {}]) {
       const group = await tabs.outcome(host.join(list, invite, options));
       expect(addressOf(group)).toBe(isUsed ? signalingOf(server) : from);

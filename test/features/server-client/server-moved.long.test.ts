@@ -55,7 +55,8 @@ const room = (host: Host, server: string, used = machine) =>
   enterRoom({ machine: used, name: 'choir', server }, (action) => action(host));
 
 async function hosted(used = machine) {
-  const [server, ann] = [await serve(), await visitor()];
+  const server = await serve();
+  const ann = await visitor();
   const group = await room(ann, server.address, used);
   await expect.poll(() => group.status().server?.isKept, slow).toBe(true);
   await group.propose('first', untilDone);
@@ -82,7 +83,8 @@ test.each([
 
 test('an open group, a stored group and a room follow the server', slow, async () => {
   const { server, ann, group, invite } = await hosted();
-  const [ben, cy] = [await visitor(), await visitor()];
+  const ben = await visitor();
+  const cy = await visitor();
   for (const host of [ben, cy]) (await join(host, invite)).close();
   const { address } = await server.move();
   expect(await join(ann, invite, address)).toBe(group);
@@ -113,7 +115,8 @@ test('a server with another key gets no group, and a warning says so', slow, asy
   const { server, ann, group, invite } = await hosted();
   const { readOnlyInvite } = group;
   group.close();
-  const [other, warned] = [await serve(), warnings()];
+  const other = await serve();
+  const warned = warnings();
   const forged = encodeInvite({ ...decodeInvite(readOnlyInvite), signaling: signalingOf(other.address) });
   const calls = [
     async () => join(await visitor(), invite, other.address),

@@ -426,7 +426,8 @@ test.each([
   await tabs.outcome(tabs.open(5).join(list, decodeInvite(first.invite)));
   await tabs.until(() => first.members.list.filter(({ kind }) => kind === 'voter').length === 2, 'two voters');
   const read = database.group.bind(database);
-  let [reads, thaw] = [0, (): void => undefined];
+  let reads = 0;
+  let thaw = (): void => undefined;
   host.close();
   database.group = async (id) => {
     const record = await read(id);

@@ -150,7 +150,8 @@ test('a tab that takes over during a partition retains all state that it has sho
 
 test('a page restored from the back-forward cache reports the members that left meanwhile', async () => {
   const cluster = await openCluster({ machine: list, members: 3 });
-  const [gone, page] = [cluster.members[1] ?? expect.fail(), cluster.members[2] ?? expect.fail()];
+  const gone = cluster.members[1] ?? expect.fail();
+  const page = cluster.members[2] ?? expect.fail();
   const { memberId } = gone.group;
   const absence = await page.leaveForAWhile();
   await gone.close();
@@ -162,10 +163,8 @@ test('a page restored from the back-forward cache reports the members that left 
 test('commands proposed offline are applied exactly once, with a reload before and after', async () => {
   const cluster = await openCluster({ machine: list, members: 3, outbox: true });
   const page = cluster.members[2] ?? expect.fail();
-  const [before, offline] = [
-    ['a', 'b', 'c'],
-    ['d', 'e'],
-  ];
+  const before = ['a', 'b', 'c'];
+  const offline = ['d', 'e'];
   for (const command of before) await page.propose(command);
   // The outbox is emptied, and retains its last sequence number.
   await cluster.advance(3000);

@@ -189,7 +189,8 @@ describe('group.snapshot', () => {
 
     stage.mockImplementation(() => undefined);
     const controller = new AbortController();
-    const [aborted, closed] = [error(group.snapshot({ signal: controller.signal })), group.snapshot()];
+    const aborted = error(group.snapshot({ signal: controller.signal }));
+    const closed = group.snapshot();
     closed.catch(() => undefined);
     expect(await error(group.snapshot({ timeoutMs: 100 }))).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
     controller.abort();

@@ -389,7 +389,8 @@ describe('the version of a new group', () => {
     const [forger = ''] = group.followers();
     const call = encodePayload({ kind: 'command', version: 65_535, body: Uint8Array.of(0xa1, 0x78) });
     const session = sessionId('forged', 1);
-    const [from, to] = [forger as NodeId, leader as NodeId];
+    const from = forger as NodeId;
+    const to = leader as NodeId;
     group
       .member(leader)
       .receive({ kind: 'Propose', from, to, proposer: from, session, sequence: 1, known: 0, payloads: [call] });

@@ -217,7 +217,8 @@ describe('a membership change', () => {
     const { group } = Group.led();
     const [follower = ''] = group.followers();
     group.refuses = ({ kind }) => kind === 'ChangeRequest';
-    const [one, other] = [group.change(follower, ban('x')), group.change(follower, ban('y'))];
+    const one = group.change(follower, ban('x'));
+    const other = group.change(follower, ban('y'));
     group.clock.pass(5000);
     one.cancel('TIMEOUT', 'no answer');
     expect(one.outcome).toMatchObject({ error: { code: 'TIMEOUT', outcome: 'not-done' } });

@@ -132,7 +132,8 @@ describe('a member', () => {
     proposeAll(group, leader, 60);
     group.clock.until(() => startOf(group, leader) > 40, 'a log that begins later');
     const { storage, member } = group.process(behind);
-    const [stage, write] = [storage.stage.bind(storage), storage.write.bind(storage)];
+    const stage = storage.stage.bind(storage);
+    const write = storage.write.bind(storage);
     const own: number[] = [];
     const received: number[] = [];
     storage.stage = (part, done) => {

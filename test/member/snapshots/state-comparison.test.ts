@@ -17,7 +17,8 @@ const counting = (by: number): Code =>
     initial: 0,
     apply: (sum, add: number) => ({ state: sum + by * add, result: sum + by * add }),
   });
-const [right, divergent] = [counting(1), counting(2)];
+const right = counting(1);
+const divergent = counting(2);
 
 const founded = (names = ['a', 'b', 'c'], options: Partial<MemberOptions> = {}): Group =>
   new World<number, number, number>(right, names, options);

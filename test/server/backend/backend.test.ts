@@ -39,7 +39,8 @@ test('handles share a replica, and closing one ends only its own calls and liste
     flotilla.open({ ...board, machine: listCalled('list') }),
   ]);
   expect(other.memberId).toBe(one.memberId);
-  const [onState, onStopped] = [vi.fn(), vi.fn()];
+  const onState = vi.fn();
+  const onStopped = vi.fn();
   one.on('state', onState);
   one.on('stopped', onStopped);
   const next = one.commands().next();

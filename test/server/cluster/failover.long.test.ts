@@ -50,7 +50,8 @@ describe.skipIf(!hasPostgres)('failover', () => {
     const deployment = await Deployment.open(database());
     const [owner, other] = await Promise.all([deployment.spawn(), deployment.start()]);
     await owner.read('/create');
-    const [backend, table] = [await openBackend(other), new Table()];
+    const backend = await openBackend(other);
+    const table = new Table();
     const stopFeed = table.follow(other, { name, machine: counter });
     const page = await openPage(backend);
     const stop = keepWriting(page, backend);
@@ -99,7 +100,8 @@ describe.skipIf(!hasPostgres)('failover', () => {
     await Promise.all([once(direct, 'message'), once(forwarded, 'message')]);
     direct.send(JSON.stringify({ type: 'join', topic: 'a'.repeat(22) }));
     await once(direct, 'message');
-    const [isCut, isDirectCut] = [once(forwarded, 'close'), once(direct, 'close')];
+    const isCut = once(forwarded, 'close');
+    const isDirectCut = once(direct, 'close');
     owner.signal('SIGSTOP');
     await isCut;
     await untilMore(page);

@@ -63,7 +63,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
       addressOf: ({ headers }) => String(headers['x-address']),
       limits: { maxConnectionsPerAddress: process === 'owner' ? 1 : 9 },
     });
-    const [owner, other] = [await deployment.start(options('owner')), await deployment.start(options('other'))];
+    const owner = await deployment.start(options('owner'));
+    const other = await deployment.start(options('other'));
     expect(await greeting(other, '/g/board', { refuse: '1' })).toBe('unauthorized');
     expect(await greeting(other, '/g/board/link/ticket')).toContain('404');
     expect(owns(other)).toBe(false);
@@ -78,7 +79,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
   test('H3 forwarded requests are encrypted, and cannot be replayed, redirected or forged', async () => {
     const deployment = await Deployment.open(database());
     const wire = await Relay.open();
-    const [owner, other] = [await deployment.start({}, `http://127.0.0.1:${wire.port}`), await deployment.start()];
+    const owner = await deployment.start({}, `http://127.0.0.1:${wire.port}`);
+    const other = await deployment.start();
     wire.target = owner.port;
     (await owner.flotilla.open(ofCounter)).close();
     await using group = await other.flotilla.open(ofCounter);
@@ -169,7 +171,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
   test('H4 a call that is not idempotent is not repeated after its response was lost', async () => {
     const deployment = await Deployment.open(database());
     const wire = await Relay.open();
-    const [owner, other] = [await deployment.start({}, `http://127.0.0.1:${wire.port}`), await deployment.start()];
+    const owner = await deployment.start({}, `http://127.0.0.1:${wire.port}`);
+    const other = await deployment.start();
     wire.target = owner.port;
     (await owner.flotilla.open(ofCounter)).close();
     const { index } = internals(owner).names.find(name)?.core.deps ?? expect.fail();
@@ -199,7 +202,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
   test('H7 a process whose HTTP server has stopped listening leaves its names to the others', async () => {
     const deployment = await Deployment.open(database());
     const http = createHttpServer();
-    const [draining, other] = [await deployment.start({}, undefined, http), await deployment.start()];
+    const draining = await deployment.start({}, undefined, http);
+    const other = await deployment.start();
     await using group = await draining.flotilla.open(ofCounter);
     http.close();
     expect(await greeting(other, '/g/board')).toBe('welcome');
@@ -216,7 +220,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
     const other = await deployment.start();
     const page = new NodeSocket(owner.at('/sync/g/board'));
     await once(page, 'message');
-    const [received, isClosed] = [[] as string[], once(page, 'close')];
+    const received = [] as string[];
+    const isClosed = once(page, 'close');
     page.on('message', (data: Buffer) => received.push(data.toString()));
     const { files } = internals(owner).names.find(name)?.core.deps ?? expect.fail();
     link.setCut(true);

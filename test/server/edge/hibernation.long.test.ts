@@ -30,7 +30,8 @@ async function hibernated(...pages: readonly CountingPage[]): Promise<void> {
 
 async function twoPages() {
   const workerd = await Workerd.start({ entry: 'test/server/edge/hibernating-worker.ts' });
-  const [ann, ben] = [await page(), await page()];
+  const ann = await page();
+  const ben = await page();
   const ofAnn: List = await ann.host.create(list, signalingOf(await workerd.address('/g/board')));
   await until(ofAnn, ({ server }) => server?.isKept === true);
   const ofBen: List = await ben.host.join(list, ofAnn.invite);
@@ -89,7 +90,8 @@ test('Z4 Z5 every kind of use wakes the object, and the other pages follow', asy
       const removals = [ofAnn, ofBen].map((group) => group.runInOneTab(() => void (hasRun = true)));
       await expect.poll(() => hasRun, patiently).toBe(true);
       // A job runs only while there is a leader.
-      const [asked, consents] = [count(ann.received, fromServer.idle), count(ann.sent, fromPage.canWake)];
+      const asked = count(ann.received, fromServer.idle);
+      const consents = count(ann.sent, fromPage.canWake);
       await expect.poll(() => count(ann.received, fromServer.idle), patiently).toBeGreaterThan(asked + 4);
       expect(count(ann.sent, fromPage.canWake)).toBe(consents);
       for (const remove of removals) remove();

@@ -32,7 +32,8 @@ async function faultyDatabase() {
     const real = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' });
     await real.open();
     const level: Level = real;
-    const [batch, get] = [level.batch.bind(level), level.get.bind(level)];
+    const batch = level.batch.bind(level);
+    const get = level.get.bind(level);
     level.batch = (...given) =>
       faults.isFull ? Promise.reject(new Error('IO error: No space left on device')) : batch(...given);
     level.get = (key) =>
@@ -46,7 +47,8 @@ async function faultyDatabase() {
 
 test('reports a full disk while no group is loaded', async () => {
   const { database, faults } = await faultyDatabase();
-  const [clock, logProblem] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
+  const clock = new ManualClock();
+  const logProblem = vi.fn<(subject: string, advice: string | null) => void>();
   const core = await openCore(database, { logProblem }, clock);
   const statusAfterTick = (): string => {
     clock.tick(1000);
@@ -137,7 +139,8 @@ test('indexes a new room when its index entry is readable again', async () => {
   const { database, faults } = await faultyDatabase();
   const group = await addGroup(database);
   const index = await openIndex(database);
-  const [clock, logProblem] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
+  const clock = new ManualClock();
+  const logProblem = vi.fn<(subject: string, advice: string | null) => void>();
   await openCore(database, { logProblem }, clock);
   const room = { id: groupId('Q'), access: fullAccess(), changes: 0 };
   const topic = await deriveTopic(room.id, room.access);

@@ -16,7 +16,8 @@ test('completes a deletion that was interrupted after its tombstone', async () =
 test('neither a registration nor a load that was under way stores a deleted group again', async () => {
   const database = await openDatabase();
   const group = await addGroup(database);
-  const [invite, core] = [await inviteOf(database, group), await openCore(database)];
+  const invite = await inviteOf(database, group);
+  const core = await openCore(database);
   await core.delete(group);
   expect(await core.keep(invite, null)).toMatchObject({ code: 'deleted' });
   expect(await core.deps.groups.load(group, invite)).toBeNull();
@@ -25,7 +26,8 @@ test('neither a registration nor a load that was under way stores a deleted grou
 });
 
 test('deletes a group although the backup folder fails, and reports that', async () => {
-  const [database, directory] = [await openDatabase(), join(temporaryFolder(), 'file')];
+  const database = await openDatabase();
+  const directory = join(temporaryFolder(), 'file');
   writeFileSync(directory, '');
   const group = await addGroup(database);
   const core = await openCore(database, { backups: { directory, everyMs: hourMs, kept: 2 } });

@@ -32,7 +32,9 @@ const expired = startDate - forgetAfterMs;
  * been deleted.
  */
 async function start(database: LevelDatabase, group: GroupId, entry: EntryChange, more: Partial<ServerSettings> = {}) {
-  const [index, clock, last] = [await openIndex(database), new ManualClock(), groupId('z')];
+  const index = await openIndex(database);
+  const clock = new ManualClock();
+  const last = groupId('z');
   await index.update(group, entry);
   await index.add(await addEmptyGroup(database, last), { usedAt: 0 });
   const core = await openCore(database, { forgetAfterMs, ...more }, clock);
@@ -78,7 +80,8 @@ test('retains a group that is marked as loaded', async () => {
 });
 
 test('marks the backup of a deleted group, so that a restore skips it', async () => {
-  const [database, directory] = [await openDatabase(), temporaryFolder()];
+  const database = await openDatabase();
+  const directory = temporaryFolder();
   const group = await addGroup(database);
   const backups = { directory, everyMs: hourMs, kept: 2 };
   const subjects: string[] = [];

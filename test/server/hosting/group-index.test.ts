@@ -4,7 +4,8 @@ import { deriveTopic, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
 import { addEmptyGroup, groupId, openDatabase, openIndex, startDate } from './fixture.ts';
 
-const [one, two] = [groupId('A'), groupId('B')];
+const one = groupId('A');
+const two = groupId('B');
 const access = fullAccess();
 const room = { ...(await deriveRoomKey('kitchen')), changes: 0 };
 const roomTopic = await deriveTopic(room.id, room.access);

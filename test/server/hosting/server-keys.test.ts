@@ -8,8 +8,10 @@ import { diskFiles } from '../../../src/server/node/disk-files.ts';
 import { adoptHostKey, backedUpServerKey, backUpKeys } from '../../../src/server/hosting/server-keys.ts';
 import { addEmptyGroup, groupId, openCore, openDatabase, temporaryFolder } from './fixture.ts';
 
-const [serverKey, otherServerKey] = [await makeServerKey(), await makeServerKey()];
-const [hostKey, otherHostKey] = [await makeKeyBytes(), await makeKeyBytes()];
+const serverKey = await makeServerKey();
+const otherServerKey = await makeServerKey();
+const hostKey = await makeKeyBytes();
+const otherHostKey = await makeKeyBytes();
 
 const contentOf = (folder: string): Record<string, string> =>
   Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'utf8')]));
@@ -52,7 +54,8 @@ for (const name of ['server-key.json', 'host-key.json']) {
   });
 
   test(`a new server does not start with a damaged ${name}, and takes the key once it is repaired`, async () => {
-    const [directory, database] = [await folderWithKeys(), await openDatabase()];
+    const directory = await folderWithKeys();
+    const database = await openDatabase();
     const backups = { directory, everyMs: 1000, kept: 1 };
     const intact = readFileSync(join(directory, name));
     writeFileSync(join(directory, name), '');

@@ -9,7 +9,8 @@ import { mount } from '../mounted.ts';
 test('P21 an account is one user on several browsers, and a reload appends nothing', async () => {
   const server = await mount(withAccounts);
   const backend = await server.flotilla.open(board);
-  const [database, user] = [await newBrowser(), 'auth0|zoë@example.org'];
+  const database = await newBrowser();
+  const user = 'auth0|zoë@example.org';
   const [laptop, phone] = await Promise.all([
     signIn(server, `editor:${user}`, { database }),
     signIn(server, `editor:${user}`),

@@ -8,7 +8,8 @@ import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import { mount } from '../mounted.ts';
 
 function accessWith(authorize: (request: Request) => unknown) {
-  const [clock, log] = [new VirtualClock(), [] as string[]];
+  const clock = new VirtualClock();
+  const log = [] as string[];
   const warn = (_: string, problem: string): void => void log.push(problem);
   const access = new PageAccess({ clock, authorize: authorize as Authorize, allowedOrigins: null, warn });
   const identify = (token = 'secret', cookie = '') =>
@@ -18,7 +19,9 @@ function accessWith(authorize: (request: Request) => unknown) {
 
 test('an account has one quota for all its tokens, which no anonymous token shares', async () => {
   const { identify } = accessWith(({ url }) => url.endsWith('=ann') || { user: 'ann', role: 'editor', email: 'a@b' });
-  const [one, two, anonymous] = [await identify('one'), await identify('two'), await identify('ann')];
+  const one = await identify('one');
+  const two = await identify('two');
+  const anonymous = await identify('ann');
   expect(one?.account).toEqual({ user: 'ann', role: 'editor' });
   expect(one?.owner).toBe(two?.owner);
   expect(anonymous).toEqual({ owner: expect.not.stringContaining(one?.owner ?? '') as unknown });

@@ -36,7 +36,8 @@ async function createAndLeave({ flotilla }: Mounted, name: string): Promise<List
 }
 
 test('a deleted group frees its quota, survives no folder restore, and returns from its file', async () => {
-  const [directory, older] = [temporaryFolder(), temporaryFolder()];
+  const directory = temporaryFolder();
+  const older = temporaryFolder();
   const options = { ...quick, maxGroups: 1, backup: { directory } };
   let server = await mount(options);
   const group = await createInPage(server.flotilla.address('a'));

@@ -85,7 +85,8 @@ test("an invite does not let its holder use up the application's groups", async 
 
 test('a server that only an invite names never gets the token', async () => {
   silenceWarnings();
-  const [own, strangers] = [await recording(() => true), await recording(() => true)];
+  const own = await recording(() => true);
+  const strangers = await recording(() => true);
   await using bait = await createGroup({ ...common, server: strangers.address });
   const options = { ...common, invite: bait.invite, token: vi.fn(() => 'sesame') };
   await expect(joinGroup(options)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -100,7 +101,8 @@ test('a token that is passed instead of a function is not shown in the error', a
 });
 
 test('groups of one host use their own servers and tokens', async () => {
-  const [one, two] = [await recording((token) => token !== 'old'), await recording(() => true)];
+  const one = await recording((token) => token !== 'old');
+  const two = await recording(() => true);
   const host = await visitor();
   const create = (address: string, text: string) => host.create(list, signalingOf(address), { token: () => text });
   const outdated = await create(one.address, 'old');

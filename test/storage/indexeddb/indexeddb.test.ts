@@ -75,10 +75,8 @@ describe('the IndexedDB store with damaged records', () => {
       // A write that includes `start` goes directly to the tables, not to the journal.
       await store.write({ start, entries: range(4, 5, 1) });
       const raw = await openDB(name);
-      const [first, last] = [
-        [group, 1],
-        [group, 4],
-      ];
+      const first = [group, 1];
+      const last = [group, 4];
       const before = (await raw.get('entries', last)) as Uint8Array;
       await store.write({ start, truncateFrom: 4, entries: spoil === 'resurrect' ? [] : range(4, 5, 2) });
       if (spoil === 'remove') await raw.delete('entries', last);
@@ -269,7 +267,8 @@ describe('the IndexedDB store with damaged records', () => {
     for (let number = 1; number <= maxFencingRecords + 100; number++)
       void all.store.put(encodeFencingRecord(), [group, number]);
     await all.done;
-    const [asleep, store] = [await open(), await open()];
+    const asleep = await open();
+    const store = await open();
     for (let round = 0; round < 3; round++) {
       await store.write({ start });
       const keys = (await raw.getAllKeys('hardStates')) as [string, number][];

@@ -80,7 +80,8 @@ async function fill(store: KeyValueStore): Promise<readonly string[]> {
 }
 
 test('the encrypted store reveals no command, state, outbox entry, group secret or host key', async () => {
-  const [plain, raw] = [createMemoryStore(), createMemoryStore()];
+  const plain = createMemoryStore();
+  const raw = createMemoryStore();
   for (const secret of await fill(plain)) expect((await dump(plain)).includes(secret), secret).toBe(true);
   for (const secret of await fill(encryptedStore(raw, 'right'))) {
     expect((await dump(raw)).includes(secret), secret).toBe(false);

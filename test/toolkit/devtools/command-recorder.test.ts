@@ -35,7 +35,8 @@ test('each command of a batch has its own diff, in a secondary tab and after its
   await tabs.outcome(primary.propose('early'));
   const group = await tabs.outcome(browser.open(1).join(list, primary.invite));
   await tabs.outcome(group.barrier());
-  const [lines, linesOfAnother] = [record(tabs, group), record(tabs, group)];
+  const lines = record(tabs, group);
+  const linesOfAnother = record(tabs, group);
   await tabs.outcome(Promise.all([primary.propose('a'), primary.propose('b')]));
   await lines(3);
   first.close();

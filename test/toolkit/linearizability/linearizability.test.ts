@@ -511,7 +511,8 @@ test('textModel gives the same verdict, failing operation and states with and wi
           ? { ...common, output: null, returned: null }
           : { ...common, output, returned: place + after + place / 100 };
       });
-      const [verdict, plain] = [checkLinearizable(textModel, history), checkLinearizable(plainText, history)];
+      const verdict = checkLinearizable(textModel, history);
+      const plain = checkLinearizable(plainText, history);
       seen[verdict.verdict]++;
       expect(verdict.verdict).toBe(plain.verdict);
       if (verdict.verdict !== 'violated' || plain.verdict !== 'violated') return;

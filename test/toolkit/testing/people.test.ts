@@ -37,7 +37,8 @@ async function ended<Value>(group: Lists, call: Promise<Value>): Promise<Value> 
 
 test('the first member is the owner, later members are editors, and a member demoted to reader cannot write', async () => {
   const { group, member } = await open(3);
-  const [a, b] = [member('a'), member('b')];
+  const a = member('a');
+  const b = member('b');
   await a.propose('milk');
   await b.propose('bread');
   await ended(group, a.group.people.setRole(personOf(b), 'reader'));
@@ -48,7 +49,9 @@ test('the first member is the owner, later members are editors, and a member dem
 
 test('a member that was offline while a user was removed learns of the removal when it reopens', async () => {
   const { group, member } = await open(5);
-  const [owner, removed, away] = [member('a'), member('b'), member('e')];
+  const owner = member('a');
+  const removed = member('b');
+  const away = member('e');
   const person = personOf(removed);
   await removed.propose('before');
   await away.close();
@@ -66,7 +69,9 @@ test('a member that was offline while a user was removed learns of the removal w
 
 test('P4 an editor cannot remove or demote members, even as the leader, but an owner can remove them', async () => {
   const { group, member } = await open(3);
-  const [owner, editor, other] = [member('a'), member('b'), member('c')];
+  const owner = member('a');
+  const editor = member('b');
+  const other = member('c');
   for (const leader of [owner, editor]) {
     await owner.transferLeadership(leader);
     await group.until('it leads', (status) => status.member.role === 'leader', [leader]);

@@ -20,7 +20,8 @@ const line =
     first: 1,
     ...rest,
   });
-const [leads, follows] = [line('leader'), line('follower')];
+const leads = line('leader');
+const follows = line('follower');
 
 test.each([
   [

@@ -61,7 +61,8 @@ const isWrong = /^rejects moving the log start|^rejects promoting a snapshot|bef
 
 describe('the simulated disk', () => {
   const fresh = (): Promise<StorageHarness> => {
-    const [place, other] = [new Place(), new Place()];
+    const place = new Place();
+    const other = new Place();
     return Promise.resolve({
       open: () => Promise.resolve(place.open()),
       openOther: () => Promise.resolve(other.open()),

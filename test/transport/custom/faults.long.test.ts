@@ -41,7 +41,8 @@ test.each(['broadcasts', 'runs a transport'])(
     };
     const [socket] = [dial(0), dial(1), dial(2)];
     const first = await create(transports[0]);
-    const [second, third] = [await join(transports[1], first), await join(transports[2], first)];
+    const second = await join(transports[1], first);
+    const third = await join(transports[2], first);
     await until(() => areAllVoters([first, second, third]));
     socket.terminate();
     await until(() => first.status().cause?.kind === 'transport-unavailable');
@@ -52,7 +53,9 @@ test.each(['broadcasts', 'runs a transport'])(
 );
 
 test('a ring of channels survives the loss of one', async () => {
-  const [a, b, c] = [newTransport(), newTransport(), newTransport()];
+  const a = newTransport();
+  const b = newTransport();
+  const c = newTransport();
   const [cut] = [connect(a, b), connect(b, c), connect(c, a)];
   const first = await create(a);
   const second = await join(b, first);
@@ -64,7 +67,9 @@ test('a ring of channels survives the loss of one', async () => {
 });
 
 test.each(['throws', 'rejects'])('a channel that %s is reported and retried', async (kind) => {
-  const [bus, one, other] = [new Bus(), newTransport(), newTransport()];
+  const bus = new Bus();
+  const one = newTransport();
+  const other = newTransport();
   let isBroken = false;
   const send = (message: Uint8Array): void => {
     if (isBroken) throw new Error('the cable is cut');
@@ -82,8 +87,11 @@ test.each(['throws', 'rejects'])('a channel that %s is reported and retried', as
 });
 
 test('lost hellos are repeated, and lost or duplicated data restarts the link without losing a command', async () => {
-  const [bus, one, other] = [new Bus(), newTransport(), newTransport()];
-  let [signals, data] = [0, 0];
+  const bus = new Bus();
+  const one = newTransport();
+  const other = newTransport();
+  let signals = 0;
+  let data = 0;
   bus.alter = (message) => {
     const text = Buffer.from(message).toString('latin1', 0, 80);
     if (text.includes('signal')) return ++signals <= 2 ? [] : [message];
@@ -113,7 +121,9 @@ test('access control applies over a custom transport', async () => {
     may: () => true,
     apply: (count: number, add: number) => ({ state: count + add, result: count + add }),
   });
-  const [one, other, third] = [newTransport(), newTransport(), newTransport()];
+  const one = newTransport();
+  const other = newTransport();
+  const third = newTransport();
   connect(one, other);
   connect(one, third);
   const options = { machine, storage: 'memory', waiting: () => undefined } as const;
@@ -129,7 +139,8 @@ test('access control applies over a custom transport', async () => {
 test('beside a signaling server, the transport is preferred, and WebRTC takes over when it closes', async () => {
   const server = await createSignalingServer({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => server.close());
-  const [one, other] = [newTransport(), newTransport()];
+  const one = newTransport();
+  const other = newTransport();
   const cut = connect(one, other);
   const first = closing(await createGroup({ machine: list, storage: 'memory', transport: one, signaling: server.url }));
   const second = await join(other, first);

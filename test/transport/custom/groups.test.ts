@@ -5,7 +5,9 @@ import { list } from '../../host/tabs.ts';
 import { Bus, connect, create, join, linkKinds, newTransport, until } from './wires.ts';
 
 test('three members on a chain of MessagePorts are all linked, through the one in the middle', async () => {
-  const [left, middle, right] = [newTransport(), newTransport(), newTransport()];
+  const left = newTransport();
+  const middle = newTransport();
+  const right = newTransport();
   connect(left, middle);
   connect(middle, right);
   const first = await create(left);
@@ -18,7 +20,9 @@ test('three members on a chain of MessagePorts are all linked, through the one i
 });
 
 test('a channel sees no command or secret, and no message above its limit', async () => {
-  const [bus, one, other] = [new Bus(), newTransport(), newTransport()];
+  const bus = new Bus();
+  const one = newTransport();
+  const other = newTransport();
   const seen: Uint8Array[] = [];
   bus.alter = (message) => (seen.push(message), [message]);
   for (const transport of [one, other]) bus.add(transport, { maxMessageBytes: 200 });
@@ -32,7 +36,8 @@ test('a channel sees no command or secret, and no message above its limit', asyn
 });
 
 test('the status names a closed channel as the cause, and the group resumes on a new one', async () => {
-  const [one, other] = [newTransport(), newTransport()];
+  const one = newTransport();
+  const other = newTransport();
   const first = await create(one);
   const second = await join(other, first, true);
   await until(() => second.status().cause?.kind === 'transport-unavailable');
@@ -48,7 +53,8 @@ test('the status names a closed channel as the cause, and the group resumes on a
 });
 
 test('the status distinguishes a channel with nobody on it from one that delivers only garbage', async () => {
-  const [bus, transport] = [new Bus(), newTransport()];
+  const bus = new Bus();
+  const transport = newTransport();
   const channel = bus.add(transport);
   const group = await join(transport, await create(newTransport()), true);
   channel.receive('{"a message":"of the application"}');
@@ -60,7 +66,9 @@ test('the status distinguishes a channel with nobody on it from one that deliver
 });
 
 test('garbage between the messages does not disturb a link', async () => {
-  const [bus, one, other] = [new Bus(), newTransport(), newTransport()];
+  const bus = new Bus();
+  const one = newTransport();
+  const other = newTransport();
   bus.alter = (message) => {
     const flipped = message.map((byte, i) => (i === message.length - 5 ? byte ^ 1 : byte));
     return [null, 'text', {}, new ArrayBuffer(0), message.subarray(0, -1), flipped, new Blob([message.slice()])];
@@ -72,7 +80,9 @@ test('garbage between the messages does not disturb a link', async () => {
 });
 
 test('messages wait for the promise of `send`', async () => {
-  const [bus, one, other] = [new Bus(), newTransport(), newTransport()];
+  const bus = new Bus();
+  const one = newTransport();
+  const other = newTransport();
   let overlaps = 0;
   for (const transport of [one, other]) {
     let isSending = false;
@@ -100,7 +110,8 @@ test('`send` may be a method', async () => {
       return this.#messages.length;
     }
   }
-  const [transport, sink] = [newTransport(), new Sink()];
+  const transport = newTransport();
+  const sink = new Sink();
   transport.addChannel(sink);
   await until(() => sink.count > 0 || transport.status().problem);
   expect(transport.status().problem).toBeNull();

@@ -26,7 +26,8 @@ test('a group at its limit of 512 peers does not block the peers of another grou
     connect,
     configuration: { iceServers: [] },
   });
-  const [crowded, quiet] = [await credentialsOf(1), await credentialsOf(2, 'HHHHHHHHHHHHHHHHHHHHHH' as GroupId)];
+  const crowded = await credentialsOf(1);
+  const quiet = await credentialsOf(2, 'HHHHHHHHHHHHHHHHHHHHHH' as GroupId);
   for (const credentials of [crowded, quiet]) {
     const listener = { peerConnected: vi.fn(), peerDisconnected: vi.fn(), refused: vi.fn(), signalingChanged: vi.fn() };
     mesh.join(entryOf(credentials, identity), listener);

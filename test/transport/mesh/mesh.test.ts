@@ -118,7 +118,8 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     };
     const parts = { openWebSocket: openSlowSocket, timeouts: { signaling: 400, ice: 400, channels: 8000 } };
     const credentials = await credentialsOf(7);
-    const [a, b] = [await join(server.url, credentials, { parts }), await join(server.url, credentials, { parts })];
+    const a = await join(server.url, credentials, { parts });
+    const b = await join(server.url, credentials, { parts });
     await until(() => areLinked(a, b), 'the link');
     expect(a.links.size).toBe(1);
   });
@@ -176,7 +177,8 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     const proxy = await startSilentProxy(Number(new URL(server.url).port));
     const credentials = await credentialsOf(7);
     const hour = 3_600_000;
-    let [sockets, sleptMs] = [0, 0];
+    let sockets = 0;
+    let sleptMs = 0;
     const parts: Partial<MeshDeps> = {
       openWebSocket: (url) => {
         sockets++;
@@ -235,7 +237,8 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
   test('N4 replace their link to a restarted host once the new instance has authenticated', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
-    const [a, b] = [await join(signaling.url, credentials), await join(signaling.url, credentials)];
+    const a = await join(signaling.url, credentials);
+    const b = await join(signaling.url, credentials);
     await until(() => areLinked(a, b), 'the link');
     const old = a.links.get(b.signer.id);
     const again = await join(signaling.url, credentials, { signer: b.signer });
@@ -326,7 +329,8 @@ describe('fake host identities', { timeout: 60_000 }, () => {
   test('are limited to 16 per relaying peer, and do not block real hosts', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
-    const [a, impostor] = [await join(signaling.url, credentials), await join(signaling.url, credentials)];
+    const a = await join(signaling.url, credentials);
+    const impostor = await join(signaling.url, credentials);
     await until(() => areLinked(a, impostor), 'the link');
     const signers = await Promise.all(Array.from({ length: 60 }, newSigner));
     for (const signer of signers) {
@@ -406,10 +410,8 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
     const { locks, resume } = pausedLocks();
     const parts = { tabLocks: locks };
     const credentials = await credentialsOf(7);
-    const [a, b] = [
-      await join(signaling.url, credentials, { parts }),
-      await join(signaling.url, credentials, { parts }),
-    ];
+    const a = await join(signaling.url, credentials, { parts });
+    const b = await join(signaling.url, credentials, { parts });
     await until(() => areLinked(a, b), 'the link');
     expect([...(await kinds(a)), ...(await kinds(b))]).toEqual(['webrtc', 'webrtc']);
     const [before] = a.links.values();
@@ -473,7 +475,8 @@ describe('a host without full access', { timeout: 60_000 }, () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     const reader = await deriveCredentials(group, credentials.readOnlyAccess);
-    const [a, b] = [await join(signaling.url, credentials), await join(signaling.url, reader)];
+    const a = await join(signaling.url, credentials);
+    const b = await join(signaling.url, reader);
     await until(() => areLinked(a, b), 'the link');
     expect(a.links.get(b.signer.id)?.admissionTo(group)?.kind).toBe('read-only');
     expect(b.links.get(a.signer.id)?.admissionTo(group)?.kind).toBe('full');
@@ -489,10 +492,8 @@ describe('the diagnosis of hosts that cannot connect', { timeout: 60_000 }, () =
     const credentials = await credentialsOf(7);
     // Only relays are allowed, and no TURN server is configured.
     const parts = { configuration: { iceTransportPolicy: 'relay' as const }, timeouts: { ...soon, signaling: 5000 } };
-    const [a, b] = [
-      await join(signaling.url, credentials, { parts }),
-      await join(signaling.url, credentials, { parts }),
-    ];
+    const a = await join(signaling.url, credentials, { parts });
+    const b = await join(signaling.url, credentials, { parts });
     await until(async () => [...(await state(a)), ...(await state(b))].includes('no-candidates'), 'the reason');
     const peers = [...(await a.mesh.diagnose(group)).peers, ...(await b.mesh.diagnose(group)).peers];
     expect(peers.some(({ detail }) => detail.includes('no TURN server'))).toBe(true);

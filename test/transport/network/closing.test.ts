@@ -31,7 +31,9 @@ class Line implements Connection {
 
 describe('closing a WebRTC link', () => {
   function openLink() {
-    const [line, clock, ends] = [new Line(), new VirtualClock(), [] as LinkEnd[]];
+    const line = new Line();
+    const clock = new VirtualClock();
+    const ends = [] as LinkEnd[];
     const listener = { received: () => undefined, closed: (end: LinkEnd) => ends.push(end) };
     const channels = { control: line.control, bulk: { send: () => undefined } };
     const link = new NetworkLink({ connection: line, channels, clock }, listener);

@@ -99,7 +99,8 @@ function flood({ bytesPerMs, roundTripMs }: { readonly bytesPerMs: number; reado
   const window = new SendWindow(() => now, minWindowBytes);
   const arriving: number[] = [];
   let freeAt = 0;
-  let [confirmed, delayMs] = [0, 0];
+  let confirmed = 0;
+  let delayMs = 0;
   for (; now < 10_000; now++) {
     while (arriving[0] !== undefined && arriving[0] <= now) {
       arriving.shift();

@@ -28,7 +28,9 @@ const pass = (network: SlowNetwork, ms: number): Promise<void> => {
  */
 async function transfer(network: SlowNetwork, from: Side, to: Side, bytes: number) {
   const { clock } = network;
-  const [start, before, frame] = [clock.now(), to.received.length, frameOf(bytes)];
+  const start = clock.now();
+  const before = to.received.length;
+  const frame = frameOf(bytes);
   const sentAt: number[] = [];
   const stop = clock.every(1000, () => from.link.send(shortFrame, 'control') && sentAt.push(clock.now()));
   const arrived = (on: string) => to.received.slice(before).filter(({ lane }) => lane === on);
@@ -158,7 +160,8 @@ test('progress shows a frame as pending until it has arrived, and the receiver s
   network.set(slow);
   client.link.send(frameOf(100_000), 'bulk');
   await pass(network, 3000);
-  const [sending, receiving] = [client.link.progress(), server.link.progress()];
+  const sending = client.link.progress();
+  const receiving = server.link.progress();
   expect(sending?.sentBytes).toBe(100_000);
   expect(sending?.pendingBytes).toBeGreaterThan(50_000);
   expect(sending?.pendingBytes).toBeLessThan(60_000);

@@ -92,7 +92,8 @@ const release = Object.assign({}, ...(await Promise.all(releasedModules))) as ty
 
 export async function slowNetwork({ isServerLink = true, released }: SlowNetworkOptions = {}): Promise<SlowNetwork> {
   const clock = new VirtualClock();
-  const [up, down] = [new Stream(clock), new Stream(clock)];
+  const up = new Stream(clock);
+  const down = new Stream(clock);
   const credentials = await credentialsOf(7);
   const signers = { client: await newSigner(), server: await newSigner() };
   const open = (name: 'client' | 'server', out: Stream, into: Stream): Side => {
@@ -128,7 +129,8 @@ export async function slowNetwork({ isServerLink = true, released }: SlowNetwork
     });
     return { link, out, received, stalls, end: () => end };
   };
-  const [client, server] = [open('client', up, down), open('server', down, up)];
+  const client = open('client', up, down);
+  const server = open('server', down, up);
   await until(() => client.link.shares(group) && server.link.shares(group), 'the handshake');
   return {
     clock,

@@ -80,8 +80,10 @@ afterEach(async () => {
 
 test('peers of a topic see each other join and leave, and can relay messages', async () => {
   const { url } = await start();
-  const [one, other] = [connect(url), connect(url)];
-  const [here, there] = [new Recorder(), new Recorder()];
+  const one = connect(url);
+  const other = connect(url);
+  const here = new Recorder();
+  const there = new Recorder();
   one.join('t', here);
   await here.until('joined 0');
   other.join('t', there);
@@ -116,7 +118,8 @@ test('a silently dropped connection is detected by both ends, and the client rec
     },
   });
   const proxy = await startSilentProxy(Number(new URL(server.url).port));
-  const [here, there] = [new Recorder(), new Recorder()];
+  const here = new Recorder();
+  const there = new Recorder();
   connect(server.url).join('t', here);
   await here.until('joined 0');
   connect(`ws://127.0.0.1:${proxy.port}`, { silentMs: 100 }).join('t', there);
@@ -137,8 +140,10 @@ test('`doubt` sends a single probe, and the client reconnects if the probe gets 
   const server = await start();
   const proxy = await startSilentProxy(Number(new URL(server.url).port));
   const url = `ws://127.0.0.1:${proxy.port}`;
-  const [calm, hasty] = [connect(url), connect(url, { earlyProbeMs: 50 })];
-  const [here, there] = [new Recorder(), new Recorder()];
+  const calm = connect(url);
+  const hasty = connect(url, { earlyProbeMs: 50 });
+  const here = new Recorder();
+  const there = new Recorder();
   calm.join('one', here);
   await here.until('joined 0');
   hasty.join('other', there);
@@ -200,8 +205,12 @@ test('a message that was buffered before the connection died does not count as t
 
 test('the bootstrap token goes to the first requester, to the next when the holder leaves, and to none after bootstrap', async () => {
   const { url } = await start();
-  const [one, other, third] = [connect(url), connect(url), connect(url)];
-  const [here, there, late] = [new Recorder(() => 'ask'), new Recorder(() => 'ask'), new Recorder(() => 'ask')];
+  const one = connect(url);
+  const other = connect(url);
+  const third = connect(url);
+  const here = new Recorder(() => 'ask');
+  const there = new Recorder(() => 'ask');
+  const late = new Recorder(() => 'ask');
   one.join('t', here);
   await here.until('token true');
   other.join('t', there);
@@ -219,7 +228,8 @@ test('the bootstrap token is lost with the connection, and not granted again onc
   const server = await start();
   const port = Number(new URL(server.url).port);
   let isFounded = false;
-  const [founder, bystander] = [new Recorder(() => (isFounded ? 'done' : 'ask')), new Recorder(() => 'ask')];
+  const founder = new Recorder(() => (isFounded ? 'done' : 'ask'));
+  const bystander = new Recorder(() => 'ask');
   connect(server.url).join('t', founder);
   await founder.until('token true');
   isFounded = true;
@@ -236,8 +246,10 @@ test('the bootstrap token is lost with the connection, and not granted again onc
 
 test('the client retries joining a full topic until there is capacity', async () => {
   const { url } = await start({ maxPeersPerTopic: 1 });
-  const [first, second] = [connect(url), connect(url)];
-  const [here, there] = [new Recorder(), new Recorder()];
+  const first = connect(url);
+  const second = connect(url);
+  const here = new Recorder();
+  const there = new Recorder();
   first.join('t', here);
   await here.until('joined 0');
   second.join('t', there);

@@ -4,7 +4,8 @@ import { nativeCipher } from '../../../src/server/hosting/native-cipher.ts';
 import { LinkKey, type MessageSeal } from '../../../src/transport/socket/message-seal.ts';
 
 async function pair(): Promise<readonly [MessageSeal, MessageSeal]> {
-  const [page, server] = [await LinkKey.make(), await LinkKey.make()];
+  const page = await LinkKey.make();
+  const server = await LinkKey.make();
   return Promise.all([page.sealWith('page', server.publicKey), server.sealWith('server', page.publicKey)]);
 }
 
@@ -51,7 +52,8 @@ test('a malformed public key is rejected', async () => {
 });
 
 test("a server with Node's cipher exchanges messages with a page, and rejects modified or truncated ones", async () => {
-  const [pageKey, serverKey] = [await LinkKey.make(), await LinkKey.make()];
+  const pageKey = await LinkKey.make();
+  const serverKey = await LinkKey.make();
   const page = await pageKey.sealWith('page', serverKey.publicKey);
   const server = await serverKey.sealWith('server', pageKey.publicKey, nativeCipher ?? expect.fail('no cipher'));
   for (const length of [0, 200, 1020, 1024, 16_384]) {

@@ -34,7 +34,8 @@ test('a channel is taken once, delivers early messages in order, and reports a c
   server?.send(Uint8Array.of(1));
   server?.send(Uint8Array.of(2));
   deliver();
-  const [atClient, atServer] = [eventsOf(client), eventsOf(server)];
+  const atClient = eventsOf(client);
+  const atServer = eventsOf(server);
   client.send(Uint8Array.of(3));
   server?.close();
   deliver();
@@ -68,7 +69,8 @@ test('the server retains no channel that was replaced, closed or disconnected be
 
 test('a second connection cannot replace a channel that waits for its offer', () => {
   const acceptor = newAcceptor();
-  const [one, other] = [connect(acceptor), connect(acceptor)];
+  const one = connect(acceptor);
+  const other = connect(acceptor);
   const ends = [one, other].map(({ socket }) => eventsOf(SocketChannel.open(socket, 'key')));
   acceptor.takeChannel('key')?.send(Uint8Array.of(1));
   one.deliver();

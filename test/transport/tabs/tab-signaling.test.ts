@@ -97,7 +97,9 @@ test('invalid messages from another same-origin script are ignored', async () =>
 describe('the bootstrap token', () => {
   test('goes to the first tab that requests it, and to the next tab when the holder leaves', async () => {
     const locks = instantLocks();
-    const [a, b, c] = [new Tab('a', locks), new Tab('b', locks, 'ask'), new Tab('c', locks, 'ask')];
+    const a = new Tab('a', locks);
+    const b = new Tab('b', locks, 'ask');
+    const c = new Tab('c', locks, 'ask');
     await b.until('token true');
     await c.until('joined a,b');
     expect([...a.told, ...c.told]).not.toContain('token true');
@@ -107,7 +109,8 @@ describe('the bootstrap token', () => {
 
   test('goes to no tab after the group is bootstrapped, while any tab of that group remains', async () => {
     const locks = instantLocks();
-    const [a, b] = [new Tab('a', locks, 'ask'), new Tab('b', locks, 'ask')];
+    const a = new Tab('a', locks, 'ask');
+    const b = new Tab('b', locks, 'ask');
     await a.until('token true');
     a.place.founded('topic');
     const member = new Tab('member', locks, 'done');

@@ -34,7 +34,8 @@ export function documentedFields(page: string): Record<string, string[]> {
 /** Returns the page with the kind numbers and test vectors that the current code produces. */
 export function regenerated(page: string): string {
   return page.replaceAll(section, (block, kind: string, text: string) => {
-    const [format, frame] = [formats[kind], frames.get(kind)];
+    const format = formats[kind];
+    const frame = frames.get(kind);
     if (format === undefined || frame === undefined) return block;
     const hex = Buffer.from(frame).toString('hex');
     return `#### ${kind} (kind ${format.number})\n${text}\`\`\`vector ${kind}\n${hex}\n\`\`\``;

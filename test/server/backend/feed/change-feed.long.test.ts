@@ -21,7 +21,8 @@ const feedsOf = (server: Mounted, group: GroupId) =>
 /** Starts a server and a page, and consumes the first command. */
 async function start(options: Parameters<typeof mount>[0] = {}): Promise<[Mounted, Page, Table]> {
   const server = await mount(options);
-  const [page, table] = [await openPage(server), new Table()];
+  const page = await openPage(server);
+  const table = new Table();
   await page.propose('first');
   await table.consume(server, 1);
   return [server, page, table];
@@ -58,7 +59,8 @@ test('compacts behind a feed that always lags', async () => {
 test('keeps a cursor valid when the log is compacted behind rejected commands', async () => {
   const server = await mount();
   const picky = defineMachine({ name: 'orders', initial: 0, apply: (n: number, c: string) => count(n, c.slice(0, 3)) });
-  const [page, table] = [await openPage(server, picky), new Table()];
+  const page = await openPage(server, picky);
+  const table = new Table();
   const stop = table.follow(server, { machine: picky });
   await page.propose('first');
   for (let i = 0; i < 60; i++) await expect(page.propose('bad'.padEnd(100_000))).rejects.toThrow('refused');
@@ -145,7 +147,8 @@ test('restores its registrations from the backup folder', async () => {
 test('follows a group that is unloaded and loaded again while the consumer waits', async () => {
   const server = await mount({ closeAfterMs: 100 });
   const host = await visitor();
-  const [page, table] = [await openPage(server, counter, host), new Table()];
+  const page = await openPage(server, counter, host);
+  const table = new Table();
   table.follow(server);
   await page.propose('one');
   await table.until(1);
@@ -159,7 +162,8 @@ test('follows a group that is unloaded and loaded again while the consumer waits
 test('halts at an upgrade that its machine lacks, and continues there with the new machine', async () => {
   const server = await mount();
   const host = await visitor();
-  const [old, table] = [await openPage(server, counter, host), new Table()];
+  const old = await openPage(server, counter, host);
+  const table = new Table();
   await old.propose('one');
   old.close();
   const migrate = (state: number): number => state;

@@ -5,7 +5,8 @@ import { mount, polling } from '../../mounted.ts';
 
 test('yields each applied command once with its cursor, and ends when the server closes', async () => {
   const server = await mount();
-  const [page, table] = [await openPage(server), new Table()];
+  const page = await openPage(server);
+  const table = new Table();
   await page.propose('one');
   await expect(page.propose('bad')).rejects.toMatchObject({ code: 'REJECTED' });
   await page.propose('two');

@@ -34,7 +34,8 @@ const key = await makeServerKey();
 async function start() {
   const database = await openDatabase();
   const group = await addGroup(database);
-  const [index, clock] = [await openIndex(database), new ManualClock()];
+  const index = await openIndex(database);
+  const clock = new ManualClock();
   const disk = { before: (_operation: Write, _path: string): void => undefined };
   const files = observedFiles((operation, path) => disk.before(operation, path));
   const folder = new BackupFolder(files, temporaryFolder());
@@ -160,7 +161,8 @@ test('exports on demand overwrite and delete nothing, even within one millisecon
 test('removes incomplete stores, and no files of the operator', async () => {
   const { database, index, folder, passAt } = await start();
   await index.add(await addEmptyGroup(database, groupId('A')), {});
-  const [partial, foreign] = [`${nameOfStore(groupId('B'), 0)}.part`, 'download.part'];
+  const partial = `${nameOfStore(groupId('B'), 0)}.part`;
+  const foreign = 'download.part';
   for (const name of [partial, foreign]) writeFileSync(folder.pathOf(name), 'text');
   await passAt(0);
   expect(readdirSync(folder.path).filter((name) => name.endsWith('.part'))).toEqual([foreign]);

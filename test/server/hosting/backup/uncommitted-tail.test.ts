@@ -27,7 +27,8 @@ const commandsOf = ({ state }: Backup): readonly Entry[] =>
 
 /** Stores a group whose only command lies beyond the commit index, and exports it to a backup folder. */
 async function afterPowerLoss() {
-  const [original, database] = [await openDatabase(), await openDatabase()];
+  const original = await openDatabase();
+  const database = await openDatabase();
   const group = await addGroup(original);
   const record = (await original.group(group)) ?? expect.unreachable('the group is not stored');
   const complete = await storeIn(original, group);

@@ -19,7 +19,8 @@ describe.skipIf(!hasPostgres).each([
   ['the PostgreSQL store, when the answer to every third write is lost', true],
 ])('%s', (_, losesAnswers) => {
   const place = async () => {
-    const [clock, log] = [systemClock, () => undefined];
+    const clock = systemClock;
+    const log = () => undefined;
     const tables = await openTables(postgres(poolFor(cluster().url())), { clock, log });
     const write = tables.write.bind(tables);
     tables.write = async (...given) => {

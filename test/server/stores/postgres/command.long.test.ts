@@ -32,7 +32,8 @@ describe.skipIf(!hasPostgres)('flotilla serve on PostgreSQL', () => {
   });
 
   test('lists, deletes, recovers and restores, with and without a running server', async () => {
-    const [backups, schema] = [freshDirectory(), newSchema()];
+    const backups = freshDirectory();
+    const schema = newSchema();
     const store = ['--postgres', cluster().url(), '--postgres-schema', schema];
     const options = [
       '--postgres-schema',
@@ -72,7 +73,10 @@ describe.skipIf(!hasPostgres)('flotilla serve on PostgreSQL', () => {
   });
 
   test('moves a directory, so that only one of the two can start wherever the move is interrupted', async () => {
-    const [url, schema, taken, copy] = [cluster().url(), newSchema(), newSchema(), freshDirectory()];
+    const url = cluster().url();
+    const schema = newSchema();
+    const taken = newSchema();
+    const copy = freshDirectory();
     const sql = (text: string) => cluster().query(text.replaceAll('@', `${schema}.flotilla_`));
     const open = async (directory?: string) => {
       const store = directory === undefined ? postgres(poolFor(url), { schema }) : { directory };

@@ -26,7 +26,9 @@ const lost = { code: 'STORAGE_LOST' };
 
 /** Opens a store that does not beat, so that only its reads and writes can notice a loss, and another store. */
 async function twoProcesses() {
-  const [schema, clock, log] = [newSchema(), suspendableClock(), [] as string[]];
+  const schema = newSchema();
+  const clock = suspendableClock();
+  const log = [] as string[];
   const [first, second] = await Promise.all([
     openStore(cluster().url(), schema, { clock, log }),
     openStore(cluster().url(), schema),
@@ -125,7 +127,8 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   });
 
   test('repeats a claim and a write whose answers were lost', async () => {
-    const [relay, schema] = [await Relay.open(cluster()), newSchema()];
+    const relay = await Relay.open(cluster());
+    const schema = newSchema();
     const store = await openStore(relay.url, schema);
     relay.loseAnswerTo = 'flotilla_claim';
     const claim = await own(store, 'board');

@@ -25,7 +25,9 @@ const hasPooler = spawnSync('pgbouncer', ['--version']).status === 0;
 
 describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   test('waits through a crash of the database, which renews the leases', async () => {
-    const [schema, pool, clock] = [newSchema(), poolFor(cluster().url()), suspendableClock()];
+    const schema = newSchema();
+    const pool = poolFor(cluster().url());
+    const clock = suspendableClock();
     // The pool has an idle connection, and no listener for its error.
     await pool.query('SELECT 1');
     const store = await openStore(pool, schema, { clock });
@@ -52,7 +54,10 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   });
 
   test('loses all claims after 10 s without a heartbeat, and reports a restore that happened meanwhile', async () => {
-    const [relay, schema, clock, log] = [await Relay.open(cluster()), newSchema(), suspendableClock(), [] as string[]];
+    const relay = await Relay.open(cluster());
+    const schema = newSchema();
+    const clock = suspendableClock();
+    const log = [] as string[];
     const store = await openStore(relay.url, schema, { clock, log });
     const claim = await own(store, 'board');
     await claim.database.addGroup(record(group));
@@ -119,7 +124,8 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   });
 
   test.skipIf(!hasPooler)('works through a transaction pooler with one server connection', async () => {
-    const [folder, port] = [temporaryFolder(), await freePort()];
+    const folder = temporaryFolder();
+    const port = await freePort();
     chmodSync(folder, 0o755);
     writeFileSync(join(folder, 'users'), `"postgres" "${postgresPassword}"\n`);
     const settings = [
@@ -131,7 +137,8 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     writeFileSync(join(folder, 'pooler.ini'), settings.join('\n'));
     const pooler = spawn('pgbouncer', ['pooler.ini'], { ...postgresUser(), cwd: folder, stdio: 'ignore' });
     onTestFinished(() => void pooler.kill('SIGKILL'));
-    const [url, schema] = [cluster().url().replace(`:${cluster().port}`, `:${port}`), newSchema()];
+    const url = cluster().url().replace(`:${cluster().port}`, `:${port}`);
+    const schema = newSchema();
     await expect.poll(() => cluster().query('SELECT 1', url)).toHaveLength(1);
     const [first, second] = await Promise.all([openStore(url, schema), openStore(url, schema)]);
     const names = ['a', 'b', 'c', 'd'];

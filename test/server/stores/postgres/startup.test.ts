@@ -71,7 +71,8 @@ describe.skipIf(!hasPostgres)('opening the PostgreSQL store', () => {
   });
 
   test('needs CREATE only for a new schema, and names a missing privilege', async () => {
-    const [url, schema] = [await createRole('limited'), newSchema()];
+    const url = await createRole('limited');
+    const schema = newSchema();
     await expectRefusal(openStore(url, schema), 'NOT_ALLOWED', 'CREATE on the database');
     await openStore(cluster().url(), schema);
     await expectRefusal(openStore(url, schema), 'NOT_ALLOWED', 'USAGE on the schema');
@@ -105,7 +106,8 @@ describe.skipIf(!hasPostgres)('opening the PostgreSQL store', () => {
   });
 
   test("uses the pool's password and hooks, but not its type parsers", async () => {
-    const [schema, types] = [newSchema(), { getTypeParser: () => () => 'parsed' }];
+    const schema = newSchema();
+    const types = { getTypeParser: () => () => 'parsed' };
     const access = { host: '127.0.0.1', port: cluster().port, user: 'postgres', password: () => postgresPassword };
     const pool = poolFor('', { ...access, types, options: '-c bytea_output=escape' });
     pool.on('connect', (client) => void client.query(`SET application_name = '${schema}'`));

@@ -115,7 +115,9 @@ describe('the safety checkers', () => {
 
   it('invariants S5 and S13 catch a different command, a different state, and a different snapshot', () => {
     const agreedState = new AgreedState('start');
-    const [one, other, third] = [runOf('n1', {}), runOf('n2', {}), runOf('n3', {})];
+    const one = runOf('n1', {});
+    const other = runOf('n2', {});
+    const third = runOf('n3', {});
     for (const index of [1, 2])
       expect(agreedState.applied(one, { index, command: `c${index}`, digest: `d${index}` })).toBeNull();
     expect(agreedState.applied(other, { index: 1, command: 'c1', digest: 'd1' })).toBeNull();
@@ -253,14 +255,18 @@ describe('the safety checkers', () => {
     };
 
     it('catches members that pull log entries from each other in a cycle', () => {
-      const [a, b, c] = [start('n1'), start('n2'), start('n3')];
+      const a = start('n1');
+      const b = start('n2');
+      const c = start('n3');
       expect(pull(a, b)).not.toThrow();
       expect(pull(b, c)).not.toThrow();
       expect(pull(c, a)).toThrow('S21');
     });
 
     it('accepts a restarted member that pulls from a member that pulled from it before the restart', () => {
-      const [a, before, after] = [start('n1'), start('n2'), start('n2')];
+      const a = start('n1');
+      const before = start('n2');
+      const after = start('n2');
       checker.crashed(before);
       expect(pull(a, before)).not.toThrow();
       expect(pull(after, a)).not.toThrow();
@@ -268,7 +274,9 @@ describe('the safety checkers', () => {
     });
 
     it('distinguishes two processes that run the same member', () => {
-      const [a, stale, current] = [start('n1'), start('n2'), start('n2')];
+      const a = start('n1');
+      const stale = start('n2');
+      const current = start('n2');
       expect(pull(stale, a)).not.toThrow();
       expect(pull(a, current)).not.toThrow();
       expect(() => checker.settled(stale)).not.toThrow();

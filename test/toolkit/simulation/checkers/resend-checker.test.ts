@@ -5,7 +5,8 @@ import { ResendChecker } from '../../../../toolkit/simulation/checkers/resend-ch
 import { nodeId } from '../../../../toolkit/simulation/cluster/network.ts';
 import type { SlowLink } from '../../../../toolkit/simulation/cluster/slow-links.ts';
 
-const [from, to] = [nodeId('a'), nodeId('b')];
+const from = nodeId('a');
+const to = nodeId('b');
 const entries = [{ index: 1, term: 1, kind: 'command', data: new Uint8Array(2000) }];
 const append = { kind: 'AppendEntries', from, to, term: 1, entries } as unknown as MemberMessage;
 const link = { isReliable: true } as SlowLink;

@@ -131,7 +131,8 @@ describe('the network', () => {
       highWaterBytes: 1_000,
       faults: { ...calm, ...faults },
     });
-    const [a, b] = [new FakeStation('a'), new FakeStation('b')];
+    const a = new FakeStation('a');
+    const b = new FakeStation('b');
     network.add(a);
     network.add(b);
     runAll(queue);
