@@ -23,7 +23,7 @@ import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
 import { type AccountHooks, type SimHandshake, SimRouter } from './router.ts';
 import type { LevelDisk } from '../world/level-disk.ts';
-import type { MemoryFiles } from '../world/memory-files.ts';
+import type { MemoryFiles } from './memory-files.ts';
 import type { SimProcess } from '../world/scheduler.ts';
 import type { TakeSocket } from '../world/web-socket.ts';
 

@@ -12,7 +12,7 @@ import type { Report } from './report.ts';
 import type { AccountHooks, SimHandshake } from './router.ts';
 import { type OnOpen, restoreOffline, ServerProcess, type ServerProcessInit } from './server-process.ts';
 import { LevelDisk } from '../world/level-disk.ts';
-import { MemoryFiles } from '../world/memory-files.ts';
+import { MemoryFiles } from './memory-files.ts';
 import type { Network } from '../world/pipes.ts';
 import { Computer, SimProcess, type SimRequest } from '../world/scheduler.ts';
 import { SimSocket } from '../world/web-socket.ts';

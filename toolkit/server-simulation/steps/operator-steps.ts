@@ -4,7 +4,7 @@ import { idsIn } from '../application.ts';
 import type { Page } from '../page.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
-import type { MemoryFiles } from '../../world/memory-files.ts';
+import type { MemoryFiles } from '../memory-files.ts';
 import type { Step } from './step.ts';
 
 /** One procedure at a time. */

@@ -1,8 +1,8 @@
 /** The backup volume: folders whose files and names survive a power loss only after they were synced. */
 import { basename, dirname } from 'node:path';
 import type { ServerFiles } from '../../src/server/hosting/backup/server-files.ts';
-import type { Dice } from './dice.ts';
-import type { SimProcess } from './scheduler.ts';
+import type { Dice } from '../world/dice.ts';
+import type { SimProcess } from '../world/scheduler.ts';
 
 interface Inode {
   /** The virtual time at which writing started. */
