@@ -1,4 +1,4 @@
-/** Groups with more visitors than the learner limit. Every pair of hosts makes a real handshake, which takes seconds. */
+/** Groups with more visitors than the learner limit. The handshakes of all pairs of hosts take seconds. */
 import { expect, test } from 'vitest';
 import { joinByInvite } from '../../src/host/public-api.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';

@@ -1,4 +1,5 @@
 /** The network of `Tabs`. Tests name hosts by id, and it finds their keys. */
+import { fail } from 'node:assert';
 import { createHash, KeyObject, sign } from 'node:crypto';
 import type { HostIdentity, HostSigner } from '../../src/identity/host-keys.ts';
 import { type HostId, hostIdBytes } from '../../src/ids.ts';
@@ -20,7 +21,7 @@ const numbered = Array.from({ length: 256 }, (_, i) => signerOf(ed25519Key(Buffe
 );
 
 /** Returns the id of a host whose key the network has. Ids repeat after 256 numbers. */
-export const hostId = (number: number): HostId => (numbered[number % numbered.length] as HostSigner).id;
+export const hostId = (number: number): HostId => numbered[number % numbered.length]?.id ?? fail();
 
 export class TestNetwork extends MemoryNetwork {
   readonly #clock: VirtualClock;

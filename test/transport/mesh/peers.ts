@@ -84,6 +84,8 @@ const unchanged: Tamper = (frame) => frame;
 /** Wraps `raw` in a `SecureLink`, and returns an `End` that records its events. */
 export function secureEnd(init: EndInit, clock: Clock, raw: Link, tamper: Tamper = unchanged): End {
   const end = new End();
+  // These links deliver in microtasks, while their virtual clock stands still.
+  (init.clock ?? clock).defer = queueMicrotask;
   const entries = new Map((init.entries ?? []).map((entry) => [entry.credentials.group, entry]));
   end.link = new SecureLink(
     tampered(raw, tamper, init),

@@ -5,8 +5,9 @@ import type { Network } from '../../world/pipes.ts';
 import { type Computer, SimProcess } from '../../world/scheduler.ts';
 import { MemoryTables } from './memory-tables.ts';
 
-/** The times after which `PostgresTables` gives up on a statement, and on a heartbeat. */
+/** The time after which `PostgresTables` gives up on a statement. */
 const statementMs = 5000;
+/** The same for a heartbeat. */
 const heartbeatMs = leaseMs / 2;
 
 export class SimDatabase {

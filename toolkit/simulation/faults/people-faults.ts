@@ -6,7 +6,7 @@
  */
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { type HostId, hostOf, type NodeId, type InviteId, type PersonId } from '../../../src/ids.ts';
+import { type HostId, hostOf, type InviteId, type PersonId } from '../../../src/ids.ts';
 import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log-command.ts';
 import type { Invite, InviteTerms } from '../../../src/group/people.ts';
 import {
@@ -312,7 +312,6 @@ export class SimulatedPeople {
     const from = liar.id;
     const to = leader.id;
     const proposer = author.id;
-    if (from === undefined || to === undefined || proposer === undefined) return false;
     leader.received({ kind: 'Propose', from, to, proposer, ...place, known: sequence - 1, payloads });
     return true;
   }

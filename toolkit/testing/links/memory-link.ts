@@ -1,6 +1,6 @@
 /**
- * A link between two hosts in one process, for `MemoryNetwork` and tests. A frame arrives after the current event has been
- * handled.
+ * A link between two hosts in one process, for `MemoryNetwork` and tests. A frame arrives after the current event has
+ * been handled.
  */
 import { LinkEndpoint } from '../../../src/transport/link-endpoint.ts';
 import {

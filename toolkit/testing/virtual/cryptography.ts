@@ -63,7 +63,7 @@ const ordered = new Proxy(unordered, {
   get:
     (real, name): Method =>
     (...given) => {
-      const work = Reflect.apply(Reflect.get(real, name) as Method, real, given) as Promise<unknown>;
+      const work = (Reflect.get(real, name) as Method).call(real, ...given);
       return isTurnRunning ? inOrder(work) : outOfOrder(work);
     },
 });
