@@ -5,6 +5,7 @@
 import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { installCrypto } from './instant-crypto.ts';
+import { instantGzip } from './instant-gzip.ts';
 import type { Dice } from './dice.ts';
 import type { Environment, Scheduler, SimProcess, SimRequest } from './scheduler.ts';
 
@@ -67,6 +68,7 @@ function install(): void {
     },
   });
   replace(globalThis, {
+    ...instantGzip,
     setTimeout: (action: () => void, milliseconds = 0) => new Timer(current().after(milliseconds, action)),
     setInterval: (action: () => void, milliseconds: number) => new Timer(current().every(milliseconds, action)),
     setImmediate: (action: () => void) => new Timer(current().after(0, action)),
