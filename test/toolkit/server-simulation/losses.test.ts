@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { Losses, type Resumption } from '../../../toolkit/server-simulation/model/losses.ts';
+import { Report } from '../../../toolkit/server-simulation/report.ts';
+
+/** Ann's writes 1 and 2 are acknowledged, and a recovery keeps only the first. */
+function recovered(changes: Partial<Resumption> = {}): { readonly losses: Losses; readonly report: Report } {
+  const report = new Report(() => 0);
+  const losses = new Losses('board', report);
+  for (const id of [1, 2]) losses.acknowledge({ id, author: 'Ann', recoveries: [], entry: null });
+  losses.resume({
+    recovery: 'first',
+    kept: new Set([1]),
+    reachable: new Map(),
+    excuse: 'no reachable disk',
+    ...changes,
+  });
+  return { losses, report };
+}
+
+test('excuses and counts a write that no reachable disk had', () => {
+  const { losses, report } = recovered({ reachable: new Map([['Bo', new Set([1])]]) });
+  losses.checkSettled([1]);
+  expect(report.violation).toBeNull();
+  expect(report.counts).toEqual({ 'write exempted: no reachable disk': 1 });
+});
+
+test('does not excuse a write that a reachable disk had, even at a later recovery', () => {
+  const { losses, report } = recovered({ reachable: new Map([['Bo', new Set([1, 2])]]) });
+  losses.resume({ recovery: 'second', kept: new Set([1]), reachable: new Map(), excuse: 'deliberate rollback' });
+  losses.checkSettled([1]);
+  expect(report.violation?.message).toMatch(/write 2 .* Bo had it on disk/);
+});
+
+test('does not excuse a write that vanishes after the recovery has kept it', () => {
+  const { losses, report } = recovered();
+  losses.checkSettled([]);
+  expect(report.violation?.message).toMatch(/write 1 .* no recovery explains it/);
+});
+
+test('withdraws the excuse of a write that has survived', () => {
+  const { losses, report } = recovered();
+  losses.checkSettled([1, 2]);
+  losses.checkSettled([1]);
+  expect(report.violation?.message).toContain('write 2');
+});
+
+test('excuses a later write only if the abandoned generation has acknowledged it', () => {
+  const { losses, report } = recovered();
+  losses.acknowledge({ id: 3, author: 'Bo', recoveries: [], entry: null });
+  losses.acknowledge({ id: 4, author: 'Ann', recoveries: ['first'], entry: null });
+  losses.checkSettled([1]);
+  expect(report.violation?.message).toContain('write 4');
+});
+
+test('accepts only a report that lists the write and goes to its author', () => {
+  const { losses } = recovered();
+  const states = (): boolean[] => losses.droppedOf('Ann', [1]).map((write) => losses.isReported(write));
+  losses.reported('Ann', []);
+  losses.reported('Ann', [1]);
+  losses.reported('Bo', [2]);
+  expect(states()).toEqual([false]);
+  losses.reported('Ann', [2]);
+  expect(states()).toEqual([true]);
+});

@@ -1,0 +1,117 @@
+/**
+ * Invariant 1 across recoveries. An acknowledged write may be lost only if no reachable disk had it when the group
+ * continued without it, or if a person has dropped it on purpose. Each loss must be reported by the write's id.
+ */
+import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { Report } from '../report.ts';
+
+/** Identifies the log entry of a write to a server, which cannot decode commands. */
+export interface EntryId {
+  readonly index: number;
+  readonly session: SessionId;
+  readonly sequence: number;
+}
+
+/** An acknowledged write. */
+export interface Receipt {
+  readonly id: number;
+  /** Who got the acknowledgement. */
+  readonly author: string;
+  /** The recoveries of the generation that acknowledged it. */
+  readonly recoveries: readonly string[];
+  /** Null if its outcome came with a snapshot. */
+  readonly entry: EntryId | null;
+}
+
+/** The ids of the writes on each disk, by the name of its owner. */
+export type Disks = ReadonlyMap<string, ReadonlySet<number>>;
+
+export const excuses = ['no reachable disk', 'deliberate rollback', 'abandoned history'] as const;
+export type Excuse = (typeof excuses)[number];
+
+/** The moment from which the group continues with the data that it has. */
+export interface Resumption {
+  /** The recovery that starts a generation; null if a rolled-back server continues without one. */
+  readonly recovery: string | null;
+  readonly kept: ReadonlySet<number>;
+  /** The disks whose writes it had to keep. */
+  readonly reachable: Disks;
+  /** Why it may drop the others. */
+  readonly excuse: Excuse;
+}
+
+export class Losses {
+  readonly receipts: Receipt[] = [];
+  readonly #group: string;
+  readonly #report: Report;
+  readonly #excused = new Set<number>();
+  /** The writes that were dropped although a reachable disk had them, each with the owner of that disk. */
+  readonly #overlooked = new Map<number, string>();
+  readonly #reported = new Set<number>();
+  /** The last recovery, unless the server has lost it again. */
+  recovery: string | null = null;
+
+  constructor(group: string, report: Report) {
+    this.#group = group;
+    this.#report = report;
+  }
+
+  acknowledge(receipt: Receipt): void {
+    this.receipts.push(receipt);
+    // Browsers that have not met the server since its recovery can still have a quorum of their own.
+    if (this.recovery !== null && !receipt.recoveries.includes(this.recovery))
+      this.#excuse(receipt.id, 'abandoned history');
+  }
+
+  #excuse(id: number, excuse: Excuse): void {
+    this.#excused.add(id);
+    this.#report.tell(`write ${id} to ${this.#group} may be lost: ${excuse}`);
+    this.#report.count(`write exempted: ${excuse}`);
+  }
+
+  /** Decides which writes a resumption may drop. */
+  resume({ recovery, kept, reachable, excuse }: Resumption): void {
+    this.recovery = recovery ?? this.recovery;
+    const earlier = this.receipts.filter(({ recoveries }) => recovery === null || !recoveries.includes(recovery));
+    const dropped = earlier.filter(({ id }) => !kept.has(id) && !this.#excused.has(id) && !this.#overlooked.has(id));
+    for (const { id } of dropped) {
+      const [holder] = [...reachable].find(([, ids]) => ids.has(id)) ?? [];
+      if (holder === undefined) this.#excuse(id, excuse);
+      else this.#overlooked.set(id, holder);
+    }
+  }
+
+  /** Checks the state in which the group has settled after its recoveries. The writes in it lose their excuses. */
+  checkSettled(ids: readonly number[]): void {
+    for (const { id, author } of this.receipts) {
+      if (ids.includes(id)) {
+        this.#excused.delete(id);
+        this.#overlooked.delete(id);
+      } else if (!this.#excused.has(id)) {
+        const holder = this.#overlooked.get(id);
+        const why = holder === undefined ? 'no recovery explains it' : `${holder} had it on disk and was reachable`;
+        this.#report.fail('durability', `write ${id} of ${author} to ${this.#group} is lost, although ${why}`);
+      }
+    }
+  }
+
+  /** A browser has received a report that lists these writes. */
+  reported(browser: string, ids: Iterable<number>): void {
+    const listed = new Set(ids);
+    for (const { id, author } of this.receipts) if (author === browser && listed.has(id)) this.#reported.add(id);
+  }
+
+  /** A browser's user has deleted its copy of the group, so nothing remains there to report from. */
+  forget(browser: string): void {
+    for (const { id, author } of this.receipts) if (author === browser) this.#reported.add(id);
+  }
+
+  /** Returns the writes of a browser that a state lacks. */
+  droppedOf(browser: string, ids: readonly number[]): readonly Receipt[] {
+    return this.receipts.filter(({ id, author }) => author === browser && !ids.includes(id));
+  }
+
+  isReported({ id }: Receipt): boolean {
+    return this.#reported.has(id);
+  }
+}
