@@ -1,5 +1,5 @@
 /** `npm run simulate:server`: the real server and real hosts in virtual time, checked against six invariants. */
-import { coverageGaps, totalCounts } from '../toolkit/server-simulation/coverage.ts';
+import { coverageGaps, describeExemptions, totalCounts } from '../toolkit/server-simulation/coverage.ts';
 import { serverMutants } from '../toolkit/server-simulation/mutants.ts';
 import type { RunResult } from '../toolkit/server-simulation/report.ts';
 import { commandLine, drawSeed, flagOption, maxSeed, wholeNumber, wordOption } from './shared/command-line.ts';
@@ -14,8 +14,8 @@ Fails when an invariant is violated, or when the runs did not exercise what they
 
   --seeds N       how many seeds (default 100)
   --from SEED     the first seed (default: random, and printed); from 4000000000 on, runs have names and a backend,
-                  from 4100000000 on accounts, from 4200000000 on several server processes, and from 4250000000 on
-                  hibernation
+                  from 4100000000 on accounts, from 4200000000 on several server processes, from 4250000000 on
+                  hibernation, and from 4280000000 on a random mix of all features and faults
   --workers N     threads (default: one for each core)
   --counts        prints how often each step and outcome occurred
   --seed SEED     one run; prints its story and its hash, which is the same for the same seed and code
@@ -57,6 +57,7 @@ async function runBatch(first: number): Promise<boolean> {
   const events = results.reduce((sum, result) => sum + result.events, 0);
   const seconds = Math.round(process.cpuUsage().user / 1e6);
   console.log(`${results.length} runs, ${events} events, ${seconds} s of processor time, ${failed} with a violation`);
+  console.log(describeExemptions(results));
   if (failed > 0) console.log('To read the story of a run: npm run simulate:server -- --seed SEED');
   return failed + gaps.length === 0;
 }

@@ -1,8 +1,12 @@
 /** The simulated application: a list of write ids, in two versions whose commands and states have different forms. */
+import { definePersistentMachine } from '../../src/features/persistent-machine/define-persistent-machine.ts';
+import type { GroupId } from '../../src/ids.ts';
 import type { Author } from '../../src/machine/author.ts';
-import type { MachineDefinition } from '../../src/machine/machine.ts';
+import type { ApplyContext, MachineDefinition } from '../../src/machine/machine.ts';
+import { decodeBounded, encodeBounded } from '../../src/machine/plain-data.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { userPrefix } from './model/accounts.ts';
+import { type ListDatabase, PersistentList } from './persistent-list.ts';
 import type { GroupPlan } from './plan.ts';
 import type { Report } from './report.ts';
 
@@ -15,18 +19,23 @@ export interface Build {
 }
 
 /** `file` stays in the state, and makes the group grow. `by` is the account that must be the author. */
-export type Command = (
-  | { readonly add: number; readonly file: string }
-  | { readonly id: number; readonly blob: string }
-) & { readonly by?: string };
+type Command = ({ readonly add: number; readonly file: string } | { readonly id: number; readonly blob: string }) & {
+  readonly by?: string;
+};
 
 export type State =
   | { readonly added: readonly number[]; readonly files: string }
   | { readonly ids: readonly number[]; readonly blobs: string };
 
-export type Machine = MachineDefinition<State, Command, number>;
+/** A persistent machine takes its commands as bytes. */
+export type Proposal = Command | Uint8Array;
 
-export const commandOf = (version: Version, id: number, file: string, by?: string): Command => ({
+export type Machine = MachineDefinition<State, Proposal, unknown>;
+
+/** The databases of a browser's persistent machines. */
+export type Databases = Map<GroupId, ListDatabase<State>>;
+
+const commandOf = (version: Version, id: number, file: string, by?: string): Command => ({
   ...(version === 1 ? { add: id, file } : { id, blob: file }),
   ...(by !== undefined && { by }),
 });
@@ -38,18 +47,70 @@ const convert = (command: Command, version: Version): Command =>
 
 export const idsIn = (state: State): readonly number[] => ('added' in state ? state.added : state.ids);
 
+export function proposalOf(plan: GroupPlan, ...fields: Parameters<typeof commandOf>): Proposal {
+  const command = commandOf(...fields);
+  return plan.isPersistent === true ? encodeBounded(command) : command;
+}
+
+const decoded = (proposal: Proposal): Command =>
+  proposal instanceof Uint8Array ? (decodeBounded(proposal) as Command) : proposal;
+
+/** Returns the id of the write that a command makes. */
+export function idOf(proposal: Proposal): number {
+  const command = decoded(proposal);
+  return 'add' in command ? command.add : command.id;
+}
+
+function checkAuthor(plan: GroupPlan, report: Report, command: Command, { id }: Author): void {
+  if (command.by === (id.startsWith(userPrefix) ? id : undefined)) return;
+  report.fail('rights', `write ${idOf(command)} of ${command.by ?? 'a guest'} to ${plan.name} has the author ${id}`);
+}
+
+export function machineOf(plan: GroupPlan, build: Build, report: Report, databases: Databases = new Map()): Machine {
+  return plan.isPersistent === true
+    ? persistentMachineOf(plan, build, report, databases)
+    : reducerOf(plan, build, report);
+}
+
+/** A byte machine applies the commands of all versions, so its state has one form. */
+function persistentMachineOf(
+  plan: GroupPlan,
+  { version, fault }: Build,
+  report: Report,
+  databases: Databases,
+): Machine {
+  const extra = fault === 'changed reducer' ? '!' : '';
+  const reduce = (state: State, bytes: Uint8Array, { author }: ApplyContext): State => {
+    const command = decoded(bytes);
+    if (author !== undefined) checkAuthor(plan, report, command, author);
+    const files = 'files' in state ? state.files : state.blobs;
+    const file = 'file' in command ? command.file : command.blob;
+    return { added: [...idsIn(state), idOf(command)], files: files + file + extra };
+  };
+  const empty = (): ListDatabase<State> => ({ state: { added: [], files: '' }, checkpoint: null });
+  const mayFrom = plan.accessControlFrom ?? Infinity;
+  return definePersistentMachine<State>({
+    name: plan.name,
+    version,
+    ...(version >= mayFrom && { may: 'editor', mayFrom }),
+    create: () => new PersistentList(empty(), reduce),
+    open({ group }) {
+      const database = databases.get(group) ?? empty();
+      databases.set(group, database);
+      if (database.checkpoint !== null) report.count('database of a machine reopened');
+      return new PersistentList(database, reduce);
+    },
+    isStorageError: () => false,
+  });
+}
+
 /** The reducers check invariant 6: each receives only commands and states of its own version. */
-export function machineOf(plan: GroupPlan, build: Build, report: Report): Machine {
+function reducerOf(plan: GroupPlan, build: Build, report: Report): Machine {
   const extra = build.fault === 'changed reducer' ? '!' : '';
   const mixed = (version: Version, state: State, command: Command): never => {
     const given = `the command {${Object.keys(command).join(', ')}} and the state {${Object.keys(state).join(', ')}}`;
     report.fail('versions', `the version ${version} reducer of ${plan.name} received ${given}`);
     throw new Error('wrong version');
-  };
-  const checkAuthor = (command: Command, { id }: Author): void => {
-    if (command.by === (id.startsWith(userPrefix) ? id : undefined)) return;
-    const write = 'add' in command ? command.add : command.id;
-    report.fail('rights', `write ${write} of ${command.by ?? 'a guest'} to ${plan.name} has the author ${id}`);
   };
   const define = (version: Version, options: Parameters<typeof defineMachine<State, Command, number>>[0]): Machine =>
     version >= (plan.accessControlFrom ?? Infinity)
@@ -58,7 +119,7 @@ export function machineOf(plan: GroupPlan, build: Build, report: Report): Machin
           version,
           may: 'editor',
           apply(state, command, context) {
-            checkAuthor(command, context.author);
+            checkAuthor(plan, report, command, context.author);
             return options.apply(state, command, context);
           },
         })

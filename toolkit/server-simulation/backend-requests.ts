@@ -1,12 +1,13 @@
 /** The application's request handlers. Each opens a group in the server, and reports to the model as a page does. */
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
-import { commandOf, idsIn, machineOf } from './application.ts';
+import { idsIn, machineOf, proposalOf } from './application.ts';
 import type { Acknowledgement } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
 import { expectStored, type SimGroup } from './page.ts';
 import { exited, type ServerProcess } from './server-process.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
+import { receiptOf } from './stored-writes.ts';
 
 const author = 'the backend';
 
@@ -42,6 +43,7 @@ export async function handle<Result>(
     const group = await backend.open({
       name: plan.serverName,
       machine,
+      minDurableCopies: plan.minDurableCopies,
       id: byName ? undefined : (site.id ?? undefined),
     });
     try {
@@ -99,7 +101,7 @@ export function writeInBackend(stage: Stage, site: Site, at?: ServerProcess | nu
       const isGuest = !plan.isCreatedByBackend && plan.accessControlFrom === 1;
       report.tell(`${author} proposes write ${write.id} to ${site.name}`);
       try {
-        await group.propose(commandOf(deployed, write.id, ''));
+        await group.propose(proposalOf(plan, deployed, write.id, ''));
       } catch (error) {
         if (error instanceof RaftError) write.outcome = error.outcome;
         if (error instanceof RaftError && error.code === 'NOT_ALLOWED') report.count('backend write refused');
@@ -107,6 +109,7 @@ export function writeInBackend(stage: Stage, site: Site, at?: ServerProcess | nu
       }
       const mayBeLost = !ledger.isCurrent(idsIn(group.state));
       ledger.acknowledge(write, { at: scheduler.now, storedAt: null, isCopied: false, mayBeLost });
+      site.losses.acknowledge(receiptOf(group, write.id, author));
       report.tell(`${author}: write ${write.id} is acknowledged`);
       report.count('backend write acknowledged');
       if (isGuest) report.fail('rights', `${author} made write ${write.id} to ${site.name} without a role`);

@@ -6,13 +6,16 @@ import { Host } from '../../src/host/host.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupId } from '../../src/ids.ts';
+import type { TimingOptions } from '../../src/member/timing-option.ts';
 import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { Mesh } from '../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
+import type { Databases } from './application.ts';
 import type { SimServer } from './server.ts';
 import { Computer, SimProcess } from '../world/scheduler.ts';
 import { SimChannels, SimLocks } from '../world/tab-apis.ts';
+import type { SimSocket } from '../world/web-socket.ts';
 import type { SimWebRtc } from '../world/webrtc.ts';
 
 /** What a browser needs of a server. */
@@ -27,8 +30,13 @@ export class Browser {
   readonly #webRtc: SimWebRtc;
   readonly #locks = new SimLocks();
   readonly #channels = new SimChannels();
+  /** The open WebSockets of each tab, with the times at which they opened. */
+  readonly #sockets = new WeakMap<SimProcess, ReadonlyMap<SimSocket, number>>();
   /** Its disk. Replace it only while no tab is open. */
   stores: MemoryStores = new MemoryStores();
+  readonly databases: Databases = new Map();
+  /** The `timing` option of its pages. */
+  timing: TimingOptions | undefined;
   /** The users who have signed in here, in order. */
   readonly users: string[] = [];
   tabsOpened = 0;
@@ -59,6 +67,11 @@ export class Browser {
     return (await new MemoryDatabase(this.identity, this.stores).group(group))?.isCopy === true;
   }
 
+  /** Returns since when a tab has had a socket to the server; Infinity if it has none. */
+  connectedSince(tab: SimProcess): number {
+    return Math.min(...(this.#sockets.get(tab)?.values() ?? []));
+  }
+
   newTab(): SimProcess {
     const tab = new SimProcess(this.#webRtc.network.scheduler, this.computer);
     this.tabsOpened++;
@@ -77,9 +90,14 @@ export class Browser {
     const owner = await hostSigner(database);
     const identity = await hostSigner(await makeIdentity());
     const tabLocks = this.#locks.of(tab);
+    const sockets = new Map<SimSocket, number>();
+    this.#sockets.set(tab, sockets);
     const open = (url: string, protocols: readonly string[] = []): WebSocket => {
       this.dials++;
-      return this.#server.dial(tab, { url: new URL(url), protocols }) as unknown as WebSocket;
+      const socket = this.#server.dial(tab, { url: new URL(url), protocols });
+      socket.once('open', () => sockets.set(socket, tab.trueNow));
+      socket.once('close', () => sockets.delete(socket));
+      return socket as unknown as WebSocket;
     };
     return new Host({
       database,

@@ -12,12 +12,14 @@ import type { Stage } from './stage.ts';
 import { invite } from './steps/access-steps.ts';
 import { openAs } from './steps/account-steps.ts';
 import { withdrawFaultyBuilds } from './steps/build-steps.ts';
-import { restoreFile } from './steps/operator-steps.ts';
+import { procedure, recover, restoreFile } from './steps/operator-steps.ts';
 
 /** Longer than the server's pause before it opens a failed group again. */
 const limitMs = 100_000;
 /** Longer than a catch-up in which every browser responds, and shorter than its timeout for a silent browser. */
 const restoredWithinMs = 45_000;
+const metWithinMs = 15_000;
+const reportedWithinMs = 5000;
 
 /** Repeats an attempt until it has a result. Reports a violation if it has none within the limit. */
 async function insist<Result>(
@@ -64,12 +66,49 @@ async function visitAlone(stage: Stage, site: Site, link: Link): Promise<void> {
   stage.report.count('newcomer served by the server alone');
 }
 
+/** A browser that is back in the group must be told the id of each write that it had acknowledged and that is lost. */
+export async function awaitReports(stage: Stage, site: Site, { name }: Browser, ids: readonly number[]): Promise<void> {
+  const { scheduler, report } = stage;
+  const { losses } = site;
+  for (const write of losses.droppedOf(name, ids)) {
+    report.count('dropped write');
+    if (await scheduler.until(() => losses.isReported(write), reportedWithinMs)) continue;
+    report.fail('durability', `write ${write.id} to ${site.name} was dropped, and no report to ${name} lists it`);
+  }
+}
+
+/**
+ * Writes until the generation stays the same while every page receives a write. A page that has not met the server yet
+ * can still reveal a rollback, or bring a later generation.
+ */
+async function writeToAll(stage: Stage, site: Site, write: () => Promise<Write>): Promise<Write> {
+  const generationOf = ({ id }: Write): string | undefined =>
+    site.losses.receipts.find((receipt) => receipt.id === id)?.recoveries.at(-1);
+  for (let last = await write(); ;) {
+    const { id } = last;
+    const hasMet = ({ isRefused, group }: Page): boolean =>
+      isRefused || (group !== null && idsIn(group.state).includes(id));
+    await stage.scheduler.until(() => stage.pagesOf(site).every(hasMet), metWithinMs);
+    const next = await write();
+    if (generationOf(next) === generationOf(last)) return next;
+    last = next;
+  }
+}
+
+/** Judges the losses since the last checkpoint by a state that has the new write `marker`. */
+async function settleLosses(stage: Stage, site: Site, marker: Write): Promise<void> {
+  const states = stage.pagesOf(site).map(({ group }) => (group === null ? [] : idsIn(group.state)));
+  const ids = states.find((each) => each.includes(marker.id)) ?? [];
+  await stage.watches.get(site)?.settle(ids);
+  site.ledger.mark(marker, ids);
+}
+
 async function catchUp(stage: Stage, site: Site, browser: Browser, last: Write): Promise<void> {
   const ids = await insist(stage, site, `${browser.name} does not catch up`, () => {
     const page = stage.pagesOf(site).find((each) => each.browser === browser);
     return page?.group && idsIn(page.group.state).includes(last.id) ? page.read(true) : undefined;
   });
-  if (ids.length > 0) site.ledger.checkReported(browser.name, ids);
+  await awaitReports(stage, site, browser, ids);
   if (site.ledger.undelivered(browser.name, []).length === 0) return;
   await insist(stage, site, `the outbox of ${browser.name} does not deliver its commands`, async () => {
     const now = await stage
@@ -173,6 +212,9 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
     dice.pick(stage.pagesOf(site).filter((page) => page.isKept && isSuitable(page.group?.me?.role ?? 'owner')));
   let hasRestored = false;
   const restoreIfNeeded = async (): Promise<null> => {
+    if (site.mayNeedOperator && stage.server.advice.get(`group ${site.id}`)?.includes('--recover') === true) {
+      await procedure(recover)(stage, site);
+    }
     if (hasRestored || !(await needsBackup(stage, site))) return null;
     hasRestored = true;
     await restoreFile(stage, site, 'newest');
@@ -182,13 +224,12 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
     return null;
   };
   const goal = 'the server does not lead and accept writes with all browsers online';
-  const write = await insist(
-    stage,
-    site,
-    goal,
-    () => keptWith((role) => role !== 'reader')?.write() ?? restoreIfNeeded(),
-  );
-  if (ledger.needsMarker) ledger.mark(write);
+  const writeOnce = (): Promise<Write> =>
+    insist(stage, site, goal, () => keptWith((role) => role !== 'reader')?.write() ?? restoreIfNeeded());
+  const mayBeSplit = ledger.needsMarker && stage.plan.hasDisasters === true;
+  const write = await (mayBeSplit ? writeToAll(stage, site, writeOnce) : writeOnce());
+  if (ledger.needsMarker) await settleLosses(stage, site, write);
+  site.mayNeedOperator = false;
   const members = [...visitors].filter(([{ user }, { link, admission, mayBeRemoved }]) =>
     user === null
       ? admission?.mayBeLost === false && !mayBeRemoved

@@ -1,8 +1,10 @@
 /** Checks that a batch of runs has exercised what it claims to. */
-import { firstAccountSeed, firstBackendSeed, firstClusterSeed, firstHibernationSeed } from './plan.ts';
+import { excuses } from './model/losses.ts';
+import { firstAccountSeed, firstBackendSeed, firstClusterSeed, firstHibernationSeed, firstMixedSeed } from './plan.ts';
 import type { RunResult } from './report.ts';
 import { accountSteps } from './steps/account-steps.ts';
 import { clusterSteps } from './steps/cluster-steps.ts';
+import { disasterSteps } from './steps/disaster-steps.ts';
 import { steps, stepsWithBackend } from './steps/all.ts';
 
 /** A batch of this size takes every kind of step, and has each outcome of `inEveryBatch`. */
@@ -39,7 +41,7 @@ const inEveryBatch = [
   'server restored',
   'page stopped with RECOVERED',
   'server restored offline',
-  'writes rescued from a tab',
+  'resumption with a reachable browser',
   'write near the size limit',
   'reopened after a clean close',
   'outbox delivered',
@@ -90,6 +92,18 @@ const inEveryClusterBatch = [
 
 const inEveryHibernationBatch = ['name hibernated', 'name woken by a page', 'write seen after hibernation'];
 
+const inEveryMixedBatch = [
+  ...disasterSteps.map(({ name }) => name),
+  'volume rolled back',
+  'database rolled back',
+  'group recovered in a browser',
+  'resumption with a reachable browser',
+  'database of a machine reopened',
+  'name hibernated',
+  'sign-in',
+  'table complete',
+];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered', 'dropped write'];
 
@@ -99,6 +113,17 @@ export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, 
     totals.set(name, (totals.get(name) ?? 0) + count);
   }
   return totals;
+}
+
+/** Says how many acknowledged writes were allowed to be lost, and why. */
+export function describeExemptions(results: readonly RunResult[]): string {
+  const totals = totalCounts(results);
+  const total = (name: string): number => totals.get(name) ?? 0;
+  const acknowledged = total('write acknowledged') + total('backend write acknowledged');
+  const exempted = excuses.reduce((sum, excuse) => sum + total(`write exempted: ${excuse}`), 0);
+  const share = ((100 * exempted) / Math.max(1, acknowledged)).toFixed(1);
+  const reasons = excuses.map((excuse) => `${excuse}: ${total(`write exempted: ${excuse}`)}`).join(', ');
+  return `${exempted} of ${acknowledged} acknowledged writes (${share} %) were exempted from durability (${reasons})`;
 }
 
 /** What should have happened and did not, as sentences. */
@@ -112,7 +137,8 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
     ...(count(firstClusterSeed, firstHibernationSeed) >= seedsForRangeCoverage ? inEveryClusterBatch : []),
     ...(count(0, firstAccountSeed) >= seedsForCoverage ? inEveryBatch : []),
     ...(count(0, firstAccountSeed) >= seedsForRareOutcomes ? rareOutcomes : []),
-    ...(count(firstHibernationSeed, Infinity) >= 14 ? inEveryHibernationBatch : []),
+    ...(count(firstHibernationSeed, firstMixedSeed) >= 14 ? inEveryHibernationBatch : []),
+    ...(count(firstMixedSeed, Infinity) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
   ];
   return [
     ...passed.flatMap(({ seed, counts }) =>

@@ -2,7 +2,7 @@
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import type { ChangeFeeds } from '../../src/server/backend/feed/change-feeds.ts';
 import type { Resync } from '../../src/server/backend/feed/feed-options.ts';
-import { idsIn, machineOf, type State } from './application.ts';
+import { idOf, idsIn, machineOf, type State } from './application.ts';
 import type { MirrorTable } from './model/mirror-table.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
@@ -59,8 +59,7 @@ export class FeedWorker {
       resync: (resync) => this.#commit(() => table.replace(resync, idsIn(resync.state), this.#isExplained(resync))),
     });
     for await (const change of changes) {
-      const { command } = change;
-      await this.#commit(() => table.insert(change, 'add' in command ? command.add : command.id));
+      await this.#commit(() => table.insert(change, idOf(change.command)));
     }
   }
 

@@ -9,6 +9,7 @@ import {
   firstBackendSeed,
   firstClusterSeed,
   firstHibernationSeed,
+  firstMixedSeed,
   smallGroupBytes,
 } from './plan.ts';
 
@@ -32,6 +33,8 @@ export type FocusName =
   | 'builds'
   | 'outbox'
   | 'hibernation'
+  | 'second copy'
+  | 'lost browser'
   | BackendFocusName
   | AccountFocusName
   | ClusterFocusName;
@@ -173,6 +176,22 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
       ['founder returns', 'settle', 'hibernate', 'go offline', 'write', 'hibernate', 'newcomer', 'keep writing'],
     ],
   },
+  'second copy': {
+    sequences: [
+      ['founder returns', 'settle', 'copy the store', 'write', 'write', 'roll the store back', 'settle'],
+      ['settle', 'copy the store', 'newcomer', 'settle', 'write and close', 'roll the store back', 'come back', 'wait'],
+      ['founder returns', 'settle', 'remove a person', 'remove an account', 'wait', 'roll the store back', 'come back'],
+      ['founder returns', 'settle', 'lose a fresh write', 'read in the backend', 'settle'],
+      ['close all tabs', 'newcomer', 'settle', 'lose a fresh write', 'write in the backend', 'settle'],
+    ],
+  },
+  'lost browser': {
+    sequences: [
+      ['newcomer', 'settle', 'write', 'clear a browser', 'write', 'settle'],
+      ['newcomer', 'settle', 'SIGTERM', 'write', 'clear a browser', 'come back', 'wait'],
+      ['founder returns', 'newcomer', 'settle', 'keep writing', 'recover in a browser', 'wait', 'write', 'settle'],
+    ],
+  },
   'idle names': {
     server: { closeAfterMs: 1000, backupEveryMs: 4000, forgetAfterMs: 30 * dayMs },
     group: { serverName: 'team' },
@@ -299,6 +318,8 @@ export const focusCycle: readonly (FocusName | null)[] = [
 /** The same for the seeds from `firstBackendSeed` on. */
 const backendFocusCycle: readonly (FocusName | null)[] = [...focusCycle, ...backendFocusNames, ...backendFocusNames];
 
+const disasterFocusCycle: readonly (FocusName | null)[] = ['second copy', 'lost browser', 'second copy', null];
+
 /** The ranges of seeds, in ascending order, each with its cycle. */
 export const seedRanges: readonly { readonly first: number; readonly cycle: readonly (FocusName | null)[] }[] = [
   { first: 1, cycle: focusCycle },
@@ -309,6 +330,7 @@ export const seedRanges: readonly { readonly first: number; readonly cycle: read
   },
   { first: firstClusterSeed, cycle: [...clusterFocusNames, null, null] },
   { first: firstHibernationSeed, cycle: ['hibernation', null, 'hibernation', 'feed', 'hibernation', 'outbox', null] },
+  { first: firstMixedSeed, cycle: [...focusCycle, ...disasterFocusCycle, ...disasterFocusCycle] },
 ];
 
 export function focusOf(seed: number): FocusName | null {

@@ -6,18 +6,20 @@ import type { Group } from '../../src/group/group.ts';
 import { joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import { openByAccount } from '../../src/features/server-client/account-room.ts';
-import { type Build, type Command, commandOf, idsIn, machineOf, type State } from './application.ts';
+import type { LogEntry } from '../../src/member/member-status.ts';
+import { type Build, idOf, idsIn, machineOf, type Proposal, proposalOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';
 import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
 import type { Site, Visitor } from './site.ts';
+import { diskOf, receiptOf, writesOn } from './stored-writes.ts';
 import { type CloseManner, Tab } from './tab.ts';
 import type { Dice } from '../world/dice.ts';
 import type { Scheduler, SimProcess } from '../world/scheduler.ts';
 
-export type SimGroup = Group<State, Command, number>;
+export type SimGroup = Group<State, Proposal, unknown>;
 
 /** The `Stage`. */
 export interface PageContext {
@@ -77,8 +79,6 @@ export class Page {
   isRefused = false;
   /** The account for which the group was opened. Offline, that may be the browser's previous user. */
   #account: string | undefined;
-  /** Called when the group stops because it was recovered. */
-  onRecovered: (() => void) | null = null;
   /** Whether no other tab of the browser has had the group open at the same time, so that this one runs the member. */
   #isOnlyTab = true;
   #lastAcknowledged: Write | null = null;
@@ -122,9 +122,12 @@ export class Page {
     const { plan, id } = this.site;
     const host = await this.#tab.openHost();
     const options = {
-      machine: machineOf(plan, this.build, this.#stage.report),
+      machine: machineOf(plan, this.build, this.#stage.report, this.browser.databases),
       server: this.#stage.server.addressOf(plan.serverName),
       outbox: plan.hasOutbox,
+      minDurableCopies: plan.minDurableCopies,
+      compression: plan.compression,
+      timing: this.browser.timing,
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },
       waiting: ({ reason }: { readonly reason: string }) => void (this.waitsFor = reason),
     };
@@ -152,7 +155,7 @@ export class Page {
       this.#stage.report.fail('rights', `${this.name} is ${this.#account}, who has never signed in on that browser`);
     }
     if (this.#hasChangedHands) {
-      site.ledger.told(browser.name, this.#stage.scheduler.now);
+      site.losses.forget(browser.name);
       delete this.#visitor.closedAfter;
     }
     return group;
@@ -165,7 +168,7 @@ export class Page {
   }
 
   #opened(group: SimGroup): void {
-    const { report, scheduler } = this.#stage;
+    const { report } = this.#stage;
     const { site } = this;
     site.id ??= group.id;
     report.tell(`${this.name} has opened ${site.name}${group.me === null ? '' : ` as ${group.me.role}`}`);
@@ -176,9 +179,10 @@ export class Page {
     group.on('state', (state) => this.#checkVisible(state));
     group.on('stopped', (reason) => this.#ended(reason));
     group.on('outgrown', (reason) => this.#outgrown(reason));
-    group.on('conflict', ({ code, message }) => {
+    group.on('conflict', (conflict) => {
+      const { code, message } = conflict;
       report.tell(`${this.name} reports ${code}: ${message}`);
-      if (code === 'COPIED') site.ledger.told(this.browser.name, scheduler.now);
+      if (code === 'COPIED') void this.#readReport(conflict);
       else if (code === 'RECOVERED_TWICE' && this.#isLeftOut(message)) this.#rejoin();
       else report.fail('one-name', `${this.name} reports ${code} for ${site.name}`);
     });
@@ -195,12 +199,20 @@ export class Page {
   }
 
   #rejoin(): void {
-    const { scheduler, dice, report } = this.#stage;
+    const { dice, report } = this.#stage;
     report.count('left out by a recovery');
-    this.process.after(dice.duration(10, 1500), () => {
-      this.site.ledger.told(this.browser.name, scheduler.now);
-      this.#stage.forgetAndRejoin(this);
-    });
+    this.process.after(dice.duration(10, 1500), () => this.#stage.forgetAndRejoin(this));
+  }
+
+  /** Records the writes that an error lists. Compacted ones can only be in the saved group that it names. */
+  async #readReport({ code, cause, message }: RaftError): Promise<void> {
+    const { browser, site } = this;
+    const entries = Array.isArray(cause) ? (cause as readonly LogEntry<Proposal>[]) : [];
+    const ids = entries.flatMap(({ command }) => (command === null ? [] : idOf(command)));
+    if (ids.length > 0) this.#stage.report.tell(`${this.name}: ${code} lists ${ids.join(' ')}`);
+    site.losses.reported(browser.name, ids);
+    const saved = [...browser.stores.groups.keys()].find((id) => id !== site.id && message.includes(id));
+    if (saved !== undefined) site.losses.reported(browser.name, (await writesOn(diskOf(browser, saved))).compacted);
   }
 
   /** A member that was closed cleanly reopens with all that it had acknowledged, before it hears from any other. */
@@ -239,7 +251,7 @@ export class Page {
   }
 
   #ended(error: unknown): void {
-    const { report, scheduler, dice } = this.#stage;
+    const { report, dice } = this.#stage;
     const [code, message] = error instanceof RaftError ? [error.code, error.message] : [null, String(error)];
     if (code === 'CLOSED' && !this.#stage.pages.has(this)) return;
     const wasOpen = this.group !== null;
@@ -247,10 +259,7 @@ export class Page {
     this.waitsFor = `${code}: ${message}`;
     report.tell(`${this.name} stops with ${this.waitsFor}`);
     report.count(`page stopped with ${code}`);
-    if (code === 'RECOVERED') {
-      this.site.ledger.told(this.browser.name, scheduler.now);
-      this.onRecovered?.();
-    }
+    if (error instanceof RaftError && code === 'RECOVERED') void this.#readReport(error);
     const hasUser = this.browser.user !== null;
     const signsInAgain =
       hasUser && ((code === 'REMOVED' && wasOpen) || (code === 'NOT_ALLOWED' && this.#hasChangedHands));
@@ -289,6 +298,14 @@ export class Page {
 
   get isKept(): boolean {
     return this.group?.status().server?.isKept === true;
+  }
+
+  /** Whether it has the group open, and has write access by any permissions that the server may know. */
+  get isWriter(): boolean {
+    const { group, browser, site } = this;
+    const { user } = browser;
+    if (group === null || group.control.replica().isReadOnly || this.#visitor.mayHaveOtherAccess === true) return false;
+    return user === null || (!this.#hasChangedHands && site.accounts?.hasAlwaysWritten(user) === true);
   }
 
   get isVoter(): boolean {
@@ -350,7 +367,7 @@ export class Page {
       const write = site.ledger.propose(this.browser.name, scheduler.now);
       report.tell(`${this.name} proposes write ${write.id} to ${site.name}`);
       try {
-        const proposed = group.propose(commandOf(this.build.version, write.id, file, this.#account));
+        const proposed = group.propose(proposalOf(site.plan, this.build.version, write.id, file, this.#account));
         if (site.plan.hasOutbox) this.#expectDelivery(write, group);
         await proposed.catch(() => proposed.settled);
       } catch (error) {
@@ -362,7 +379,8 @@ export class Page {
         throw error;
       }
       site.ledger.acknowledge(write, this.acknowledge());
-      this.#lastAcknowledged = write;
+      site.losses.acknowledge(receiptOf(group, write.id, this.browser.name));
+      this.#lastAcknowledged = { ...write };
       report.count('write acknowledged');
       report.tell(`${this.name}: write ${write.id} is acknowledged${this.isKept ? ', and the server leads' : ''}`);
       this.checkRole('editor', write.proposedAt, `made write ${write.id}`);

@@ -1,4 +1,5 @@
 /** The configuration of a run, drawn from its seed. */
+import type { TimingOptions } from '../../src/member/timing-option.ts';
 import type { Dice } from '../world/dice.ts';
 
 export const hourMs = 3_600_000;
@@ -23,6 +24,10 @@ export interface GroupPlan {
   readonly isCreatedByBackend: boolean;
   /** Whether the application's users open it with their accounts. Guests still follow invites. */
   readonly hasAccounts?: true;
+  readonly minDurableCopies?: number;
+  readonly compression?: true;
+  /** Whether its machine keeps the state in a database of each browser. */
+  readonly isPersistent?: true;
 }
 
 export interface ServerPlan {
@@ -35,6 +40,7 @@ export interface ServerPlan {
   readonly keepsVote: boolean;
   /** The number of processes that share a database. Omitted for one process on a directory. */
   readonly processes?: number;
+  readonly timing?: TimingOptions | undefined;
   readonly maxFeedBytes?: number;
   /** Set if its names hibernate, as at the edge. */
   readonly hibernateAfterMs?: number;
@@ -54,6 +60,12 @@ export interface Plan {
   /** Each round ends with a checkpoint. */
   readonly rounds: number;
   readonly stepsPerRound: number;
+  /** A round with a focus has this many of its sequences, or one more. */
+  readonly minSequences: number;
+  /** Whether each browser draws its own `timing`. */
+  readonly hasMixedTiming?: boolean;
+  /** Whether the server's store can be rolled back, and browsers can lose their storage or force a recovery. */
+  readonly hasDisasters?: true;
 }
 
 /** Seeds from here on have names and a backend. Those below run `flotilla serve` at its root address. */
@@ -67,6 +79,9 @@ export const firstClusterSeed = 4_200_000_000;
 
 /** Seeds from here on hibernate. One in four has accounts. */
 export const firstHibernationSeed = 4_250_000_000;
+
+/** Seeds from here on have a random subset of all features and faults. */
+export const firstMixedSeed = 4_280_000_000;
 
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
@@ -101,6 +116,7 @@ export function drawPlan(dice: Dice): Plan {
     isFirstClockWrong: false,
     rounds: names.length === 1 && dice.chance(0.25) ? 2 : 1,
     stepsPerRound: dice.between(20, 40),
+    minSequences: 2,
   };
 }
 
@@ -139,6 +155,38 @@ export function withHibernation(plan: Plan, dice: Dice): Plan {
   const groups = plan.groups.map((group) => ({ ...group, serverName: group.serverName || 'team' }));
   const server = { ...plan.server, keepsVote: true, hibernateAfterMs: dice.pick([200, 1000, 1000, 3000]) };
   return { ...plan, groups, server };
+}
+
+export const drawTiming = (dice: Dice): TimingOptions | undefined =>
+  dice.pick([
+    undefined,
+    { heartbeatIntervalMs: 100, electionTimeoutMs: 500 },
+    { heartbeatIntervalMs: 500, electionTimeoutMs: 1500 },
+    { heartbeatIntervalMs: 1000, electionTimeoutMs: 3000 },
+  ]);
+
+function withSomeHosting(plan: Plan, dice: Dice): Plan {
+  if (dice.chance(0.3)) return plan;
+  const named = withBackend(plan, dice);
+  if (dice.chance(0.25)) return withCluster(named, dice);
+  const hosted = dice.chance(0.3) ? withHibernation(named, dice) : named;
+  return dice.chance(1 / 3) ? withAccounts(hosted) : hosted;
+}
+
+/** Adds the choices of the seeds from `firstMixedSeed` on, each independently of the others. */
+export function withMixedFeatures(plan: Plan, dice: Dice): Plan {
+  const hosted = withSomeHosting(plan, dice);
+  const groups = hosted.groups.map((group): GroupPlan => ({
+    ...group,
+    ...(dice.chance(0.4) && { minDurableCopies: 2 }),
+    ...(dice.chance(0.4) && { compression: true }),
+    ...(dice.chance(0.3) && { isPersistent: true }),
+  }));
+  const hasMixedTiming = dice.chance(0.35);
+  const server = { ...hosted.server, ...(hasMixedTiming && { timing: drawTiming(dice) }) };
+  // Many short runs try more combinations than a few long ones.
+  const length = { rounds: 1, stepsPerRound: dice.between(12, 28), minSequences: 1 };
+  return { ...hosted, ...length, groups, server, hasMixedTiming, hasDisasters: true };
 }
 
 /** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its name. */

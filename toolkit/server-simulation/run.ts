@@ -12,6 +12,7 @@ import type { Site } from './site.ts';
 import { Stage } from './stage.ts';
 import { shareLink } from './steps/access-steps.ts';
 import { openAs } from './steps/account-steps.ts';
+import { copyStore } from './steps/disaster-steps.ts';
 import { Workload } from './workload.ts';
 import { Year, type YearPlan } from './year/year.ts';
 import { Dice } from '../world/dice.ts';
@@ -96,6 +97,7 @@ async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
     await admitUsers(stage, site);
     if (scenario !== null) return scenario(stage, site);
   }
+  if (plan.hasDisasters === true) copyStore(stage);
   const workload = new Workload(stage);
   for (let round = 1; round <= plan.rounds; round++) {
     await workload.playRound();

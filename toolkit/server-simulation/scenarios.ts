@@ -1,5 +1,6 @@
 /** Scripted runs, for faults that need an exact order of events. A seed only varies their settings and latencies. */
 import { RaftError } from '../../src/errors.ts';
+import { awaitReports } from './checkpoint.ts';
 import type { Page } from './page.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
@@ -74,7 +75,7 @@ function rollBackVolume(disturbances: Disturbances): Scenario {
     const ids = await current()?.read(true);
     if (!Array.isArray(ids) || !ids.includes(isForked ? write.id + 1 : write.id)) {
       report.fail('durability', `the recovered group lacks a write: ${String(ids)}`);
-    } else site.ledger.checkReported(page.browser.name, ids);
+    } else await awaitReports(stage, site, page.browser, ids);
   };
 }
 

@@ -42,9 +42,11 @@ export class SimServer {
   /** The application's code in the server. Set it before the first start. */
   onOpen: OnOpen | undefined;
   accounts: AccountHooks | undefined;
+  /** The last snapshot of the volume, or dump of the database. Restore it only while no process runs. */
+  storeCopy: { readonly at: number; readonly restore: () => void } | null = null;
   /** How many faults it has had. */
   faults = 0;
-  /** Whether an offline restore has the data directory open. */
+  /** Whether no process can start, as while an offline restore has the data directory open. */
   #isLocked = false;
   readonly #network: Network;
   readonly #report: Report;
@@ -88,6 +90,21 @@ export class SimServer {
   losePower(): void {
     this.disk.losePower();
     this.files.losePower();
+  }
+
+  copyStore(): void {
+    const volume = this.disk.copy();
+    const restore = this.database?.tables.dump() ?? ((): void => void (this.disk = volume.copy()));
+    this.storeCopy = { at: this.#network.scheduler.now, restore };
+  }
+
+  /** Ends all processes, and starts them again after `action`. */
+  async whileDown(action: () => Promise<void>): Promise<void> {
+    this.#isLocked = true;
+    for (const { run } of this.machines) run?.process.exit();
+    await action();
+    this.#isLocked = false;
+    await this.untilServing();
   }
 
   replaceDisk(): void {

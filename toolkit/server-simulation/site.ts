@@ -4,6 +4,7 @@ import type { Machine, Version } from './application.ts';
 import type { Browser } from './browser.ts';
 import { Accounts } from './model/accounts.ts';
 import { type Acknowledgement, Ledger, type Write } from './model/ledger.ts';
+import { Losses } from './model/losses.ts';
 import { MirrorTable } from './model/mirror-table.ts';
 import { highest, type Link, type ModelRole, Rights } from './model/rights.ts';
 import type { GroupPlan } from './plan.ts';
@@ -16,6 +17,8 @@ export interface Visitor {
   admission: Acknowledgement | null;
   /** Whether a removal may have taken effect. */
   mayBeRemoved: boolean;
+  /** Whether an owner has tried to take or to give its right to write. */
+  mayHaveOtherAccess?: true;
   /** The last write that a member in this browser acknowledged before it was closed cleanly. */
   closedAfter?: Write;
 }
@@ -24,6 +27,7 @@ export class Site {
   readonly plan: GroupPlan;
   readonly name: string;
   readonly ledger: Ledger;
+  readonly losses: Losses;
   readonly rights: Rights = new Rights();
   readonly accounts: Accounts | null;
   readonly visitors: Map<Browser, Visitor> = new Map();
@@ -62,11 +66,18 @@ export class Site {
   wasLedByBrowser = false;
   /** The backend's requests in flight that open the group without its id. */
   opensByName = 0;
+  /** Whether the operator has asked for a rollback whose generation the server has not led yet. */
+  isRollbackIntended = false;
+  /** Whether that command still runs. */
+  isRestoring = false;
+  /** Whether a voter's store may be gone or rolled back, after which the server's log can ask for `--recover`. */
+  mayNeedOperator = false;
 
   constructor(plan: GroupPlan, report: Report) {
     this.plan = plan;
     this.name = plan.name;
     this.ledger = new Ledger(plan.name, report);
+    this.losses = new Losses(plan.name, report);
     this.accounts = plan.hasAccounts ? new Accounts() : null;
     this.table = plan.hasFeed ? new MirrorTable(plan.name, report) : null;
   }
@@ -126,6 +137,25 @@ export class Site {
       isCopied || (storedAt ?? Infinity) <= backedUpUntil;
     this.rollBack(backedUpUntil, isBackedUp);
     if (this.kept === null || !isBackedUp(this.kept)) this.#dependOnBrowsers();
+  }
+
+  /** The server's store returns to a copy from that time. The backup folder still has the later changes of rights. */
+  rollStoreBack(copiedAt: number): void {
+    this.rollBack(copiedAt, ({ storedAt, isCopied }) => isCopied || (storedAt ?? Infinity) <= copiedAt);
+    this.isIndependent = false;
+    this.mayNeedOperator = true;
+  }
+
+  /** The group continues with the data and the rights that one browser has. */
+  recoverInBrowser(): void {
+    this.rollBack(-1, () => false);
+    this.isIndependent = false;
+  }
+
+  loseBrowser(browser: Browser): void {
+    this.visitors.delete(browser);
+    this.losses.forget(browser.name);
+    this.mayNeedOperator ||= !this.isIndependent || this.ledger.needsMarker;
   }
 
   #dependOnBrowsers(): void {

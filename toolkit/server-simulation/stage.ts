@@ -8,18 +8,22 @@ import { Page, type PageContext } from './page.ts';
 import {
   drawClockError,
   drawPlan,
+  drawTiming,
   firstAccountSeed,
   firstBackendSeed,
   firstClusterSeed,
   firstHibernationSeed,
+  firstMixedSeed,
   hourMs,
   type Plan,
   withAccounts,
   withBackend,
   withCluster,
   withHibernation,
+  withMixedFeatures,
   withPossibleCreators,
 } from './plan.ts';
+import { RecoveryWatch } from './recovery-watch.ts';
 import { Report } from './report.ts';
 import { SimServer } from './server.ts';
 import { Site } from './site.ts';
@@ -29,6 +33,20 @@ import { Scheduler } from '../world/scheduler.ts';
 import { SimWebRtc } from '../world/webrtc.ts';
 
 const names = ['Ann', 'Bo', 'Cy', 'Di', 'Ed', 'Flo', 'Gus', 'Hal', 'Ida', 'Jo', 'Kim', 'Lu'];
+
+/** Adds the choices of a seed's range and focus to the plan that every seed draws. */
+function planOf(seed: number, drawn: Plan, focus: FocusName | null): Plan {
+  const focused = (plan: Plan): Plan => (focus === null ? plan : withFocus(plan, focuses[focus]));
+  const dice = new Dice(seed, 4);
+  if (seed >= firstMixedSeed) return withMixedFeatures(focused(drawn), dice);
+  if (seed < firstBackendSeed) return focused(drawn);
+  const plan = focused(withBackend(drawn, new Dice(seed, 3)));
+  if (seed < firstAccountSeed) return plan;
+  if (seed < firstClusterSeed) return withAccounts(plan);
+  if (seed < firstHibernationSeed) return withCluster(plan, dice);
+  const hosted = withHibernation(plan, dice);
+  return seed % 4 === 0 ? withAccounts(hosted) : hosted;
+}
 
 export class Stage implements PageContext {
   readonly scheduler: Scheduler = new Scheduler();
@@ -40,34 +58,32 @@ export class Stage implements PageContext {
   readonly sites: readonly Site[];
   readonly browsers: Browser[] = [];
   readonly pages: Set<Page> = new Set();
+  readonly watches: ReadonlyMap<Site, RecoveryWatch>;
+  #browsersMade = 0;
   readonly #webRtc: SimWebRtc;
 
   constructor(seed: number) {
     this.dice = new Dice(seed, 1);
     this.focus = focusOf(seed);
-    const drawn = drawPlan(this.dice);
-    const plan = seed < firstBackendSeed ? drawn : withBackend(drawn, new Dice(seed, 3));
-    const focused = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
-    if (seed >= firstHibernationSeed) {
-      const hosted = withHibernation(focused, new Dice(seed, 4));
-      this.plan = withPossibleCreators(seed % 4 === 0 ? withAccounts(hosted) : hosted);
-    } else if (seed >= firstClusterSeed) this.plan = withPossibleCreators(withCluster(focused, new Dice(seed, 4)));
-    else this.plan = withPossibleCreators(seed < firstAccountSeed ? focused : withAccounts(focused));
+    this.plan = withPossibleCreators(planOf(seed, drawPlan(this.dice), this.focus));
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
     this.server = new SimServer(network, this.plan.server, this.report);
     this.sites = this.plan.groups.map((plan) => new Site(plan, this.report));
+    this.watches = new Map(this.sites.map((site) => [site, new RecoveryWatch(this, site)]));
   }
 
   async newBrowser(needsWebRtc = false): Promise<Browser> {
     const { dice, browsers, plan } = this;
-    const name = names[browsers.length] ?? `Visitor${browsers.length}`;
+    const number = this.#browsersMade++;
+    const name = names[number] ?? `Visitor${number}`;
     const hasWebRtc = dice.chance(plan.webRtcShare) || needsWebRtc;
     const browser = new Browser(name, await makeIdentity(), this.server, this.#webRtc, hasWebRtc);
     browser.computer.latencyMs = dice.duration(2, 60);
+    if (plan.hasMixedTiming === true) browser.timing = drawTiming(dice);
     browsers.push(browser);
     this.report.tell(`${name} has a latency of ${browser.computer.latencyMs} ms${hasWebRtc ? '' : ', and no WebRTC'}`);
-    if (plan.isFirstClockWrong && browsers.length === 1) this.setWrongClock(browser);
+    if (plan.isFirstClockWrong && number === 0) this.setWrongClock(browser);
     return browser;
   }
 
@@ -135,6 +151,7 @@ export class Stage implements PageContext {
       host.close();
       this.report.tell(`${browser.name} has forgotten ${site.name}`);
       site.ledger.excuseOutboxes();
+      site.losses.forget(browser.name);
       visitor.admission = null;
       delete visitor.closedAfter;
       this.open(site, browser, visitor.link ?? site.rights.links.find(({ role }) => role === 'owner') ?? null);

@@ -21,12 +21,13 @@ export class Workload {
   async playRound(): Promise<void> {
     const { dice, plan, focus, sites } = this.#stage;
     if (focus === null) return this.#takeRandom(plan.stepsPerRound);
-    for (let left = dice.between(2, 3); left > 0; left--) {
+    for (let left = dice.between(plan.minSequences, plan.minSequences + 1); left > 0; left--) {
       await this.#takeRandom(dice.between(0, 4));
       const site = dice.pick(sites);
       for (const name of dice.pick(focuses[focus].sequences) ?? []) {
         if (dice.chance(0.1)) await this.#takeRandom(1);
-        if (site !== undefined && dice.chance(0.95)) await this.#take(stepNamed(name), site);
+        const step = stepNamed(name);
+        if (site !== undefined && dice.chance(0.95) && stepsOf(plan).includes(step)) await this.#take(step, site);
       }
     }
   }

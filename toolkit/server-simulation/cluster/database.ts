@@ -1,4 +1,4 @@
-/** The database that several server processes share, behind an unreliable network. It never forgets a write. */
+/** The database that several server processes share, behind an unreliable network. */
 import { type FencedTables, leaseMs, Unanswered } from '../../../src/server/stores/leases/fenced-tables.ts';
 import type { Report } from '../report.ts';
 import type { Network } from '../../world/pipes.ts';

@@ -45,6 +45,17 @@ export class MemoryTables {
     this.#now = now;
   }
 
+  /** Dumps the names and their records. Returns the function that restores the dump. */
+  dump(): () => void {
+    const copyOf = (names: Iterable<[string, NameRow]>): [string, NameRow][] =>
+      [...names].map(([name, row]) => [name, { ...row, records: new Map(row.records) }]);
+    const dumped = copyOf(this.#names);
+    return () => {
+      this.#names.clear();
+      for (const [name, row] of copyOf(dumped)) this.#names.set(name, row);
+    };
+  }
+
   /** The process that has last claimed a name, whether or not it is alive. */
   claimantOf(name: string): string | null {
     return this.#names.get(name)?.process ?? null;

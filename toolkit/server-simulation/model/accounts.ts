@@ -21,6 +21,8 @@ interface User {
   /** What `authorize` returns. */
   role: AccountRole;
   hasChanged: boolean;
+  /** Whether `authorize` or the backend has ever made the user a reader. */
+  wasReader: boolean;
   /** When `role` was last changed, and what ends the grant of that change; null if there is none to confirm. */
   change: { readonly at: number; readonly settle: (now: number) => void } | null;
   /** The role of the last sign-in, if that is known. */
@@ -43,7 +45,14 @@ export class Accounts {
 
   register(role: AccountRole): string {
     const user = `${userPrefix}${this.#users.size + 1}`;
-    this.#users.set(user, { role, hasChanged: false, change: null, confirmed: null, removals: [] });
+    this.#users.set(user, {
+      role,
+      hasChanged: false,
+      wasReader: role === 'reader',
+      change: null,
+      confirmed: null,
+      removals: [],
+    });
     // The first role from `authorize` never overrides a `setRole`.
     this.#roles.grant(user, role)(-1);
     this.#membership.grant(user, 'owner')(-1);
@@ -66,6 +75,7 @@ export class Accounts {
     if (user.change !== null) user.confirmed = null;
     user.role = role;
     user.hasChanged = true;
+    user.wasReader ||= role === 'reader';
     user.change = { at: now, settle: this.#roles.grant(id, role) };
     this.hasRestrictions = true;
   }
@@ -84,6 +94,7 @@ export class Accounts {
   }
 
   setRole(id: string, role: AccountRole, proposedAt: number): AccountChange {
+    this.#user(id).wasReader ||= role === 'reader';
     this.hasRestrictions = true;
     return {
       settle: this.#roles.grant(id, role),
@@ -111,6 +122,12 @@ export class Accounts {
         }
       },
     };
+  }
+
+  /** Whether the user has had write access all the time. */
+  hasAlwaysWritten(id: string): boolean {
+    const { wasReader, removals } = this.#user(id);
+    return !wasReader && removals.length === 0;
   }
 
   mayBeRemoved(id: string): boolean {

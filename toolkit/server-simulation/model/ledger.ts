@@ -8,7 +8,7 @@ export interface Acknowledgement {
   storedAt: number | null;
   /** Whether the server had the time to copy it to the backup folder, if it is a change of rights. */
   isCopied: boolean;
-  /** A restore, a recovery or the loss of the server's copy was allowed to drop it. */
+  /** A restore, a recovery or the loss of the server's copy may have dropped it. For a write, `Losses` decides. */
   mayBeLost: boolean;
 }
 
@@ -34,8 +34,6 @@ export class Ledger {
    * next checkpoint writes a marker through the server, and only states that contain it count from then on.
    */
   #marker: number | 'missing' | null = null;
-  /** When each browser was last told that the group was rolled back. */
-  readonly #toldAt = new Map<string, number>();
   /** Counts the events after which the group may reject or drop commands from an outbox. */
   outboxEpoch = 0;
   rollbacks = 0;
@@ -80,9 +78,15 @@ export class Ledger {
     write.marker = this.#marker === 'missing' ? null : this.#marker;
   }
 
-  mark(write: Write): void {
-    this.#marker = write.marker = write.id;
-    if (isAcknowledged(write.outcome)) write.outcome.mayBeLost = false;
+  /** Ends the time after a rollback with a new write. The writes in `ids` have survived, and must stay from now on. */
+  mark({ id: marker, outcome }: Write, ids: readonly number[]): void {
+    if (!isAcknowledged(outcome)) return;
+    this.#marker = marker;
+    for (const write of this.#writes.values()) {
+      if (!ids.includes(write.id) || !isAcknowledged(write.outcome) || !write.outcome.mayBeLost) continue;
+      write.marker = marker;
+      write.outcome = { ...outcome, mayBeLost: false };
+    }
   }
 
   /** The group continues from the data that the server had stored at that time. */
@@ -92,14 +96,6 @@ export class Ledger {
     this.excuseOutboxes();
     for (const { outcome } of this.#writes.values()) {
       if (isAcknowledged(outcome) && (outcome.storedAt ?? Infinity) > toTime) outcome.mayBeLost = true;
-    }
-  }
-
-  /** The last rollback must not have dropped these writes after all. */
-  retain(ids: readonly number[]): void {
-    for (const id of ids) {
-      const outcome = this.#writes.get(id)?.outcome ?? 'unknown';
-      if (isAcknowledged(outcome) && outcome.mayBeLost) Object.assign(outcome, { mayBeLost: false, storedAt: null });
     }
   }
 
@@ -122,10 +118,6 @@ export class Ledger {
     return owed.map(({ id }) => id).filter((id) => !ids.includes(id));
   }
 
-  told(browser: string, now: number): void {
-    this.#toldAt.set(browser, now);
-  }
-
   /**
    * Checks the result of a linearizable read.
    * @param mustBeCurrent whether the reader can only have met the server's generation
@@ -138,16 +130,6 @@ export class Ledger {
       if (outcome === 'not-done' && present.has(id)) fail(`write ${id} is there, but was reported as not done`);
       if (!isAcknowledged(outcome) || outcome.mayBeLost || outcome.at >= startedAt || present.has(id)) continue;
       if (marker === null || mustBeCurrent || present.has(marker)) fail(`write ${id} of ${browser} is missing`);
-    }
-  }
-
-  /** Checks that a browser which is back in the group was told about each of its writes that a rollback dropped. */
-  checkReported(browser: string, ids: readonly number[]): void {
-    for (const { id, browser: author, outcome } of this.#writes.values()) {
-      if (author !== browser || !isAcknowledged(outcome) || ids.includes(id)) continue;
-      this.#report.count('dropped write');
-      if ((this.#toldAt.get(browser) ?? -1) >= outcome.at) continue;
-      this.#report.fail('durability', `write ${id} to ${this.#group} was dropped, and ${browser} was never told`);
     }
   }
 }

@@ -105,6 +105,7 @@ export function changeRole(
   const proposedAt = scheduler.now;
   const settle = site.rights.grant(browser.name, role);
   if (role === 'none') visitor.mayBeRemoved = true;
+  if (ranks[role] < ranks.editor || person.role === 'reader') visitor.mayHaveOtherAccess = true;
   // A lower role ends the links that grant more. Those from before access control grant ownership.
   const mayEnd = (link: Link): boolean => ranks[role] < ranks[link.role];
   if (site.entrance !== null && mayEnd(site.entrance.link)) site.entrance = null;

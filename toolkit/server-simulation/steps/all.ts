@@ -6,6 +6,7 @@ import { backendSteps } from './backend-steps.ts';
 import { buildSteps } from './build-steps.ts';
 import { clusterSteps } from './cluster-steps.ts';
 import { deletionSteps } from './deletion-steps.ts';
+import { disasterSteps } from './disaster-steps.ts';
 import { hibernationSteps } from './hibernation-steps.ts';
 import { operatorSteps } from './operator-steps.ts';
 import { pageSteps } from './page-steps.ts';
@@ -17,7 +18,13 @@ export const steps: readonly Step[] = [...pageSteps, ...accessSteps, ...buildSte
 /** The steps of the runs that have a backend. */
 export const stepsWithBackend: readonly Step[] = [...steps, ...backendSteps, ...deletionSteps];
 
-export const allSteps: readonly Step[] = [...stepsWithBackend, ...accountSteps, ...clusterSteps, ...hibernationSteps];
+export const allSteps: readonly Step[] = [
+  ...stepsWithBackend,
+  ...accountSteps,
+  ...clusterSteps,
+  ...hibernationSteps,
+  ...disasterSteps,
+];
 
 /** The steps that need a single process on a directory. */
 const directorySteps: ReadonlySet<string> = new Set([
@@ -26,10 +33,11 @@ const directorySteps: ReadonlySet<string> = new Set([
 ]);
 
 /** The kinds of steps that are possible in a run. */
-export function stepsOf({ groups, hasBackend, server }: Plan): readonly Step[] {
+export function stepsOf({ groups, hasBackend, hasDisasters, server }: Plan): readonly Step[] {
   const kinds = [...(hasBackend ? stepsWithBackend : steps)];
   if (groups.some(({ hasAccounts }) => hasAccounts)) kinds.push(...accountSteps);
   if (server.hibernateAfterMs !== undefined) kinds.push(...hibernationSteps);
+  if (hasDisasters === true) kinds.push(...disasterSteps);
   if (server.processes === undefined) return kinds;
   return [...kinds.filter(({ name }) => !directorySteps.has(name)), ...clusterSteps];
 }

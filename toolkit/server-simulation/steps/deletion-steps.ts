@@ -56,6 +56,8 @@ async function undo(stage: Stage, site: Site, promised: string | undefined): Pro
 async function deleteAndUndo(stage: Stage, site: Site, id: GroupId): Promise<void> {
   const { server, scheduler, report, dice } = stage;
   report.tell(`the operator deletes ${site.name}`);
+  stage.watches.get(site)?.expect('lost');
+  server.storeCopy = null;
   site.delete(scheduler.now);
   server.trouble(0);
   // The room is free, so a visitor who is still looking for it would create its group again.

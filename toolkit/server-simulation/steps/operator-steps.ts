@@ -1,7 +1,5 @@
 /** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
 import type { RestoreResult } from '../../../src/server/hosting/backup/restore.ts';
-import { idsIn } from '../application.ts';
-import type { Page } from '../page.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
 import type { MemoryFiles } from '../memory-files.ts';
@@ -40,9 +38,11 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
   );
   site.rollBack(file.createdAt, ({ storedAt }) => storedAt !== null);
   const restore = async (): Promise<void> => {
+    site.isRollbackIntended = site.isRestoring = true;
     const result = await server.serving?.command(
       async (operations) => (await operations.restore({ path: file.path })).report,
     );
+    site.isRestoring = false;
     report.tell(`--restore ${outcomeOf(result)}`);
     if (typeof result === 'string') report.count('group restored');
   };
@@ -50,7 +50,7 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
 }
 
 /** `--recover GROUP`, which the server refuses while the group has a quorum. */
-function recover({ server, scheduler, report }: Stage, site: Site): Promise<void> | null {
+export function recover({ server, scheduler, report }: Stage, site: Site): Promise<void> | null {
   const { id } = site;
   // An operator only has a reason to run it if the server does not lead the group.
   if (id === null || site.isIndependent) return null;
@@ -65,33 +65,14 @@ function recover({ server, scheduler, report }: Stage, site: Site): Promise<void
 }
 
 /**
- * Before it recovers a group, the server fetches what the connected browsers have. So the writes that a tab has now
- * survive the next rollback, if that tab stays connected and the server has no other fault.
- */
-function expectRescue({ server, scheduler, report }: Stage, page: Page): void {
-  const { site, group, browser } = page;
-  const lostAt = scheduler.now;
-  const { ledger } = site;
-  const ids = group === null ? [] : idsIn(group.state);
-  const rollbacks = ledger.rollbacks + 1;
-  const faults = server.faults;
-  const isWriter = (): boolean => site.rights.ceiling(browser.name, lostAt) !== 'reader' && !site.mayRejectWriters;
-  if (!page.isKept || group?.me?.role === 'reader' || !ledger.isCurrent(ids) || server.healthySince > lostAt) return;
-  page.onRecovered = () => {
-    if (ledger.rollbacks > rollbacks || server.faults > faults || page.undisturbedSince > lostAt || !isWriter()) return;
-    report.count('writes rescued from a tab');
-    ledger.retain(ids);
-  };
-}
-
-/**
  * The server gets an empty disk. `--restore FOLDER` runs before the server starts, or after pages may have reached it,
  * and is repeated until it succeeds.
  */
 export async function loseDisk(stage: Stage): Promise<void> {
   const { server, scheduler, dice, report, sites } = stage;
   report.tell("the server's disk is lost");
-  for (const page of stage.pages) expectRescue(stage, page);
+  for (const watch of stage.watches.values()) watch.expect('lost');
+  server.storeCopy = null;
   for (const site of sites) {
     site.loseDisk(server.backedUpUntil);
     // Without a backup, nothing stops a visitor who is still looking for the room from founding it again.

@@ -64,6 +64,9 @@ async function passDays(stage: Stage): Promise<boolean> {
   const { server, scheduler, report, dice, plan, sites } = stage;
   if (server.isBusy || server.healthySince > scheduler.now) return false;
   if (!(await unload(stage))) return true;
+  // A page may have woken its name just before it closed. The server dates that visit when it has handled it.
+  await scheduler.sleep(1000);
+  if (server.groups.length > 0 && !(await unload(stage))) return true;
   const days = dice.pick([1, 3, 10, 45]);
   report.tell(`${days} days pass`);
   for (let jump = 0; jump < 3; jump++) {
@@ -75,6 +78,7 @@ async function passDays(stage: Stage): Promise<boolean> {
     site.ledger.excuseOutboxes();
     if (scheduler.now - site.visitedAt < (plan.server.forgetAfterMs ?? Infinity)) continue;
     report.count('group expired');
+    stage.watches.get(site)?.expect('lost');
     site.expire();
   }
   const due = sites.filter(({ kept, rights }) => kept !== null && rights.areClocksTrusted).length;
