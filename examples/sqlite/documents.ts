@@ -80,6 +80,8 @@ class Documents implements PersistentMachine<Queries> {
     const { name } = head;
     // Reject a command before changing anything, or wrap the changes in `db.transaction`, which nests.
     if (typeof name !== 'string' || name === '') throw new Error('a document needs a name');
+    // SQLite returns a lone surrogate as U+FFFD, so a snapshot would change such a name.
+    if (/\p{Surrogate}/u.test(name)) throw new Error('a name must be well-formed Unicode');
     const revision = (this.state.get(name)?.revision ?? 0) + 1;
     this.#db.prepare('INSERT OR REPLACE INTO documents VALUES (?, ?, ?)').run(name, revision, body);
     this.#db.prepare('UPDATE totals SET writes = writes + 1, checksum = ?').run(crc32(command, this.digest()));
