@@ -66,6 +66,7 @@ export function encryptedStore(inner: KeyValueStore, passphrase: string): KeyVal
     value: value && (await encrypt(await secret(), prefix + key, value)),
   });
   return {
+    isInMemory: inner.isInMemory,
     async get(name) {
       const key = await secret();
       const record = await inner.get(prefix + name);

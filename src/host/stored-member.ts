@@ -71,7 +71,7 @@ export async function loadMember(
       ? Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0)
       : hardState.commit;
     const openings = cloneRules.withOpening(before, reached, clock.wallTime(), random);
-    const isRelaxed = shared?.durability === 'relaxed';
+    const isRelaxed = (shared ?? storage).durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };
     if (isOurs()) await database.updateGroup(record.group, change);
     const replica = { record, isSecondary: false, storage, persistent, openings };

@@ -92,7 +92,7 @@ export interface GroupRecord {
    * @internal
    */
   readonly retainedLogs?: readonly RetainedLog[];
-  /** Whether the primary tab writes with `relaxed` durability. */
+  /** Whether the store's latest owner writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */
   readonly seen?: Sightings;

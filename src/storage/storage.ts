@@ -12,6 +12,8 @@ import { RaftError } from '../errors.ts';
  */
 export type Durability = 'strict' | 'relaxed' | 'memory' | 'unknown';
 
+export type KnownDurability = Exclude<Durability, 'unknown'>;
+
 /** One atomic write to a `Storage`. Its fields are applied in the order in which they are declared. */
 export interface Batch {
   /**
@@ -109,8 +111,8 @@ export interface Storage {
   readonly outbox: OutboxContent;
 
   /**
-   * The actual durability of completed writes, as reported by the platform. A store on disk reports `unknown` before
-   * its first write.
+   * The actual durability of completed writes, as reported by the platform. A store on disk may report `unknown`
+   * before its first write.
    */
   readonly durability: Durability;
 

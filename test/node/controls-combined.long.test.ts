@@ -1,7 +1,7 @@
 /** The optional controls work together, through the public API, in real time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createGroup, joinGroup, type Logger } from '../../src/node/index.ts';
-import { createMemoryStore, type KeyValueStore, openDatabase } from '../../src/storage/key-value/index.ts';
+import { createMemoryStore, openDatabase } from '../../src/storage/key-value/index.ts';
 import { createTransport, type CustomTransport } from '../../src/transport/custom/index.ts';
 import { bytes, LedgerFile, ledgerOn, text } from '../features/persistent-machine/ledger.ts';
 import { numbered } from '../features/persistent-machine/members.ts';
@@ -76,24 +76,23 @@ test('an access-controlled group with a minimum durability runs on custom storag
     onTestFinished(() => [near, far].forEach((channel) => channel.close()));
     return transport;
   };
-  const optionsOn = async (name: string, store: KeyValueStore) => {
+  const optionsOn = async (name: string) => {
+    const store = { ...createMemoryStore(), isInMemory: false };
     const database = closedAfterTest(await openDatabase({ name, store }));
     return { ...controls, machine: guarded, database, transport: connect() };
   };
-  const owner = closedAfterTest(
-    await createGroup({ ...(await optionsOn('owner', createMemoryStore())), minDurableCopies: 2 }),
-  );
+  const owner = closedAfterTest(await createGroup({ ...(await optionsOn('owner')), minDurableCopies: 2 }));
   const waiting = owner.propose('first', patient);
   await vi.waitFor(() => expect(owner.status().cause).toMatchObject({ kind: 'too-few-copies', available: 1 }), polling);
 
   const invite = await owner.invites.create({ role: 'editor' });
-  const editor = closedAfterTest(await joinGroup({ ...(await optionsOn('editor', createMemoryStore())), invite }));
+  const editor = closedAfterTest(await joinGroup({ ...(await optionsOn('editor')), invite }));
   expect(await waiting).toBe(1);
   await expect(editor.setMinDurableCopies(1, patient)).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
   for (const item of numbered(30)) await editor.propose(item, patient);
   for (const group of [owner, editor]) await group.snapshot(patient);
 
-  const late = closedAfterTest(await joinGroup({ ...(await optionsOn('late', createMemoryStore())), invite }));
+  const late = closedAfterTest(await joinGroup({ ...(await optionsOn('late')), invite }));
   expect(await late.propose('last', patient)).toBe(32);
   expect(late.state).toEqual(['first', ...numbered(30), 'last']);
   expect(late.metrics().counters.snapshotsInstalled).toBeGreaterThan(0);

@@ -64,8 +64,10 @@ export class StoreOpener<State> {
         closed: (done) => this.#closed(key, done),
       });
       close = () => store.close();
+      // A store may report its durability only after a write.
+      const unchanged = storage.durability === 'unknown' ? persistent.hardState : null;
       // Another tab may have taken over while the database was opening, and then its checkpoint is not ours to judge.
-      if (!(await writeIfOwned(replica, null))) {
+      if (!(await writeIfOwned(replica, unchanged))) {
         close();
         // The member learns of the takeover at its first write, and is replaced.
         return replica;

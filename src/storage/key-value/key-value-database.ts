@@ -16,9 +16,10 @@ export interface DatabaseOptions {
   readonly store: KeyValueStore;
   /**
    * What a completed write of the store survives, as reported by `status().durability`. `strict` (default): a power
-   * failure. `relaxed`: only a crash of the tab or process.
+   * failure. `relaxed`: only a crash of the tab or process. `memory`: nothing, so the member does not count towards
+   * `minDurableCopies`. A store with `isInMemory` always has `memory`.
    */
-  readonly durability?: 'strict' | 'relaxed';
+  readonly durability?: 'strict' | 'relaxed' | 'memory';
 }
 
 /** A `Database` on a `KeyValueStore`. */
@@ -38,7 +39,7 @@ export const validateStore: Validator = validator('an object with the methods ge
 });
 
 const validateOptions = callOptions<DatabaseOptions>(
-  { name: text(256), store: validateStore, durability: oneOf('strict', 'relaxed') },
+  { name: text(256), store: validateStore, durability: oneOf('strict', 'relaxed', 'memory') },
   'name',
   'store',
 );
@@ -50,7 +51,8 @@ const validateOptions = callOptions<DatabaseOptions>(
  *   content; STORAGE_FAILED, with the store's error as `cause`; QUOTA_EXCEEDED; NOT_SUPPORTED
  */
 export async function openDatabase(options: DatabaseOptions): Promise<KeyValueDatabase> {
-  const { name, store, durability } = validateOptions(options);
+  const { name, store, durability: declared } = validateOptions(options);
+  const durability = store.isInMemory === true ? 'memory' : declared;
   const unlock = await lockName(name);
   try {
     const level = new StoreLevel(store);

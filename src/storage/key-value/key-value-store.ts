@@ -11,6 +11,8 @@ export interface KeyValueChange {
  * characters. Each method may return its result directly or as a promise.
  */
 export interface KeyValueStore {
+  /** Whether the data is lost with the page or process. The durability is then `memory`. A wrapper must pass it on. */
+  readonly isInMemory?: boolean | undefined;
   /** Returns the value of a key, or undefined if the key is absent. Must throw if the value cannot be read. */
   get(key: string): Uint8Array | undefined | Promise<Uint8Array | undefined>;
   /** Returns all keys with `from <= key < to`, compared by character code, in any order. */

@@ -31,6 +31,7 @@ import { encodeGroup, readGroup } from './leveldb-group-record.ts';
 import { callOptions, flag } from '../../arguments.ts';
 import { gzip } from '../../encoding/gzip.ts';
 import type { CompressionOption } from '../compressed-backup.ts';
+import type { KnownDurability } from '../storage.ts';
 import { exportGroup } from '../write-backup.ts';
 
 /** A host's persistent data in the LevelDB format: its identity and the stores of all its groups. */
@@ -40,13 +41,13 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
   /** Called after `updateGroup` has stored a change. @internal */
   onGroupUpdated: (group: GroupId, change: GroupChange) => void = () => undefined;
   readonly #connection: LevelConnection;
-  readonly #durability: 'strict' | 'relaxed';
+  readonly #durability: KnownDurability;
   readonly #ownerships: Map<GroupId, Ownership> = new Map();
   /** The unfinished `updateGroup` calls, oldest first. A host does not await the one that sets `usedAt`. */
   readonly #updates = new Map<Promise<void>, { readonly group: GroupId; readonly change: GroupChange }>();
 
   /** @internal */
-  constructor(connection: LevelConnection, { host, keys }: HostIdentity, durability: 'strict' | 'relaxed') {
+  constructor(connection: LevelConnection, { host, keys }: HostIdentity, durability: KnownDurability) {
     super();
     this.#connection = connection;
     this.host = host;
@@ -63,7 +64,7 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
   static async openWith(
     open: () => Promise<Level>,
     name: string,
-    durability: 'strict' | 'relaxed' = 'strict',
+    durability: KnownDurability = 'strict',
   ): Promise<BaseLevelDatabase> {
     let opened: Level | null = null;
     try {

@@ -14,7 +14,7 @@ import {
   singleTables,
   type StoredRecords,
 } from '../record-tables.ts';
-import type { Durability } from '../storage.ts';
+import type { KnownDurability } from '../storage.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isDiskFull, type LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 
@@ -87,14 +87,13 @@ export class LevelRecords implements RecordTables {
   readonly #connection: LevelConnection;
   readonly #group: GroupId;
   readonly #ownership: Ownership;
-  readonly #requestedDurability: 'strict' | 'relaxed';
-  durability: Durability = 'unknown';
+  readonly durability: KnownDurability;
 
-  constructor(connection: LevelConnection, group: GroupId, ownership: Ownership, durability: 'strict' | 'relaxed') {
+  constructor(connection: LevelConnection, group: GroupId, ownership: Ownership, durability: KnownDurability) {
     this.#connection = connection;
     this.#group = group;
     this.#ownership = ownership;
-    this.#requestedDurability = durability;
+    this.durability = durability;
   }
 
   get problem(): string | null {
@@ -134,7 +133,7 @@ export class LevelRecords implements RecordTables {
   }
 
   #write(operations: readonly LevelOperation[]): Promise<void> {
-    return this.#connection.write(operations, this.#requestedDurability === 'strict');
+    return this.#connection.write(operations, this.durability === 'strict');
   }
 
   commit(changes: readonly Change[]): Promise<void> {
@@ -154,7 +153,6 @@ export class LevelRecords implements RecordTables {
         }
       }
       await this.#write(operations);
-      this.durability = this.#requestedDurability;
     });
   }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { HostIdentity } from '../../identity/host-keys.ts';
 import { optionalPackage } from '../../optional-package.ts';
 import { BaseLevelDatabase } from './leveldb-base.ts';
+import type { KnownDurability } from '../storage.ts';
 import type { Level, LevelConnection } from './leveldb-connection.ts';
 
 /** The mode of a new database directory: accessible only to its owner, because it contains the host's private key. */
@@ -22,7 +23,7 @@ export interface LevelOptions {
 
 /** A Node host's persistent data in LevelDB: its identity and the stores of all its groups. */
 export class LevelDatabase extends BaseLevelDatabase {
-  private constructor(connection: LevelConnection, identity: HostIdentity, durability: 'strict' | 'relaxed') {
+  private constructor(connection: LevelConnection, identity: HostIdentity, durability: KnownDurability) {
     super(connection, identity, durability);
   }
 

@@ -5,6 +5,7 @@ import type { KeyValueStore } from './key-value-store.ts';
 export function createMemoryStore(): KeyValueStore {
   const values = new Map<string, Uint8Array>();
   return {
+    isInMemory: true,
     get: (key) => values.get(key)?.slice(),
     keys: (from, to) => [...values.keys()].filter((key) => from <= key && key < to),
     write: (changes) => {
