@@ -4,6 +4,7 @@
  */
 import { callOptions, flag, text, validateSignal } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
+import { RaftError } from '../errors.ts';
 import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import { validateFile } from '../host/opening-options.ts';
 import type { GroupId } from '../ids.ts';
@@ -120,7 +121,11 @@ async function exportAll(
   const opened = await IndexedDbDatabase.open(database, { mustExist: true });
   try {
     await waitForCommitIndex(opened, group, applied);
-    return await blobOf(exportGroup(opened, group), signal);
+    return await blobOf(exportGroup(opened, group), signal).catch((error: unknown) => {
+      if (!(error instanceof RaftError) || error.code !== 'STORAGE_FAILED') throw error;
+      // A member in another tab sees no pin. Read each snapshot in one transaction, which takes more memory.
+      return blobOf(exportGroup(opened, group, Infinity), signal);
+    });
   } finally {
     await opened.close();
   }

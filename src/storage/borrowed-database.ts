@@ -72,6 +72,7 @@ function borrowStorage(storage: Storage): Storage {
     readSnapshot: (snapshot, offset, length, done) =>
       call(done, (own) => storage.readSnapshot(snapshot, offset, length, own)),
     onFlush: (writePostponed) => storage.onFlush?.(writePostponed),
+    onUnreadable: (listener) => storage.onUnreadable?.(listener),
     close: () => storage.close(),
   };
 }

@@ -18,9 +18,11 @@ import type {
   OutboxChange,
   OutboxContent,
   SnapshotPart,
+  SnapshotRange,
   SnapshotRetention,
   Storage,
 } from './storage.ts';
+import { SnapshotReaders } from './snapshot-readers.ts';
 import type { PlannedOutbox } from './stored-outbox.ts';
 import { StoredState } from './stored-state.ts';
 import type { GroupId, HostId } from '../ids.ts';
@@ -68,6 +70,7 @@ export class RecordStorage implements Storage {
   #state: 'new' | 'open' | 'full' = 'new';
   #failure: RaftError | null = null;
   #writePostponed: (() => void) | undefined;
+  #unreadable: ((range: SnapshotRange) => void) | undefined;
   readonly #closed: (() => void) | undefined;
 
   /**
@@ -271,6 +274,16 @@ export class RecordStorage implements Storage {
     return this.#stored.snapshots.read(this.#records, snapshot, offset, length);
   }
 
+  /** @internal */
+  onUnreadable(listener: (range: SnapshotRange) => void): void {
+    this.#unreadable = listener;
+  }
+
+  /** @internal */
+  reportUnreadable(range: SnapshotRange): void {
+    this.#unreadable?.(range);
+  }
+
   onFlush(writePostponed: () => void): void {
     this.#writePostponed = writePostponed;
   }
@@ -300,6 +313,8 @@ export const corruptGroupError = (group: GroupId): RaftError =>
 export abstract class RecordDatabase implements Database {
   /** The most recently opened `RecordStorage` of each store, until it is closed. */
   readonly #owners = new Map<GroupId, RecordStorage>();
+  /** @internal */
+  readers: SnapshotReaders = new SnapshotReaders();
   abstract readonly host: HostId;
   abstract readonly keys: HostKeys;
   abstract addGroup(record: GroupRecord): Promise<void>;
@@ -327,9 +342,14 @@ export abstract class RecordDatabase implements Database {
   }
 
   storage(group: GroupId): Storage {
-    const storage = new RecordStorage(this.records(group), undefined, () => {
+    const { readers } = this;
+    const stored = new StoredState();
+    stored.snapshots.pins = () => readers.pinsOf(group);
+    const storage = new RecordStorage(this.records(group), stored, () => {
+      if (readers.owners.get(group) === storage) readers.owners.delete(group);
       if (this.#owners.get(group) === storage) this.#owners.delete(group);
     });
+    readers.owners.set(group, storage);
     this.#owners.set(group, storage);
     return storage;
   }

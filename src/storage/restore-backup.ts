@@ -76,8 +76,10 @@ export async function restoreStore(
  * @throws RaftError STORAGE_CORRUPT if the backup is corrupt, INVALID_ARGUMENT if it is empty
  */
 export async function verifiedStateIn(file: BackupFile): Promise<CommittedState> {
-  const { problems } = await inspectStore(file.record, file);
-  if (problems.length > 0) {
+  const { problems, snapshots } = await inspectStore(file.record, file);
+  // Only the newest snapshot is restored. Each damaged older one accounts for one problem.
+  const harmless = snapshots.slice(0, -1).filter(({ problem }) => problem !== null);
+  if (problems.length > harmless.length) {
     throw new RaftError('STORAGE_CORRUPT', `the backup is corrupt and was not restored: ${problems.join('; ')}`);
   }
   const stored = await storedIn(file);

@@ -50,6 +50,13 @@ export interface SnapshotPart {
   readonly data: Uint8Array;
 }
 
+/** A byte range of a stored snapshot. @internal */
+export interface SnapshotRange {
+  readonly snapshot: Snapshot;
+  readonly offset: number;
+  readonly length: number;
+}
+
 /** A command in the outbox. It stays there until its outcome is known. */
 export interface StoredProposal {
   /** A counter that increases in proposal order. */
@@ -179,6 +186,9 @@ export interface Storage {
    * has postponed, such as that of the commit index. Optional, like `Database.flush`.
    */
   onFlush?(writePostponed: () => void): void;
+
+  /** Registers the owner's callback for a snapshot that another reader, such as an export, cannot read. @internal */
+  onUnreadable?(listener: (range: SnapshotRange) => void): void;
 
   /** Closes the store. Queued batches fail with CLOSED; batches already in flight may still complete. */
   close(): void;

@@ -11,6 +11,7 @@ import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
 import type { Change, RecordReader } from './record-tables.ts';
 import { checksumOf, isStoredNodeId, maxChecksum, decodeRecord, recordBytes, encodeRecord } from './record-format.ts';
+import type { SnapshotPin } from './snapshot-readers.ts';
 import type { PlannedChanges } from './stored-entries.ts';
 import type { SnapshotName, SnapshotPart } from './storage.ts';
 import { configurationFields, readConfiguration } from '../encoding/configuration.ts';
@@ -31,12 +32,14 @@ export class StoredSnapshots {
   /** See `SnapshotRetention`. */
   count: number = retainedSnapshotCount;
   corrupt: readonly string[] = [];
+  /** Returns the pins of the exports that are reading this store. */
+  pins: () => readonly SnapshotPin[] = () => [];
   #retained: readonly RetainedSnapshot[] = [];
   readonly #staged: Map<string, StagedSnapshot> = new Map();
   #nextSlot = 1;
   /** The checksum of the record that lists the retained snapshots; 0 if there is none. */
   #sum = 0;
-  /** The slots of abandoned stagings. Their chunks are deleted together with the next staged chunk. */
+  /** The slots of abandoned stagings and superseded snapshots. The next staged chunk deletes those without a pin. */
   #abandoned: number[] = [];
 
   /** The retained snapshots, oldest first. */
@@ -54,13 +57,16 @@ export class StoredSnapshots {
 
   /**
    * Initializes this object from the stored list of snapshots.
-   * @returns the changes that delete the chunks of all unlisted snapshots
+   * @returns the changes that delete the chunks of all snapshots that are neither listed nor pinned
    * @throws RaftError STORAGE_CORRUPT
    */
   load(record: unknown): Change[] {
     this.#retained = record === undefined ? [] : decodeSnapshotList(record);
     this.#sum = record instanceof Uint8Array ? checksumOf(record) : 0;
-    const slots = this.#retained.map(({ slot }) => slot).sort((a, b) => a - b);
+    const listed = this.#retained.map(({ slot }) => slot);
+    const pinned = this.pins().flatMap((pin) => (pin.slots === 'all' ? [] : pin.slots));
+    this.#abandoned = pinned.filter((slot) => !listed.includes(slot));
+    const slots = [...listed, ...this.#abandoned].sort((a, b) => a - b);
     this.#nextSlot = (slots.at(-1) ?? 0) + 1;
     const borders = [-1, ...slots, Infinity];
     const changes: Change[] = [];
@@ -114,9 +120,13 @@ export class StoredSnapshots {
   }
 
   #sweep(): Change[] {
-    const swept = this.#abandoned.map(slotRange);
-    this.#abandoned = [];
-    return swept;
+    const swept = this.#abandoned.filter((slot) => !this.#isPinned(slot));
+    this.#abandoned = this.#abandoned.filter((slot) => this.#isPinned(slot));
+    return swept.map(slotRange);
+  }
+
+  #isPinned(slot: number): boolean {
+    return this.pins().some(({ slots }) => slots === 'all' || slots.includes(slot));
   }
 
   /**
@@ -135,6 +145,8 @@ export class StoredSnapshots {
     const stale = [...this.#staged.values()].filter(({ snapshot }) => snapshot.index <= newest.index);
     const slots = new Set([...all, ...stale].map(({ slot }) => slot));
     for (const { slot } of kept) slots.delete(slot);
+    const pinned = [...slots].filter((slot) => this.#isPinned(slot));
+    for (const slot of pinned) slots.delete(slot);
     const bytes = encodeSnapshotList(kept);
     const sum = checksumOf(bytes);
     return {
@@ -142,6 +154,7 @@ export class StoredSnapshots {
       sum,
       done: () => {
         this.#retained = kept;
+        this.#abandoned.push(...pinned);
         this.corrupt = [];
         this.#sum = sum;
         for (const { snapshot } of stale) this.#staged.delete(snapshot.id);

@@ -1,7 +1,7 @@
 /**
  * Exports a store to a backup file, which also works while its member is running. Used by `exportStore` and `flotilla
- * inspect --export`; `read-backup.ts` reads the file. The file contains the records exactly as stored, including
- * corrupt ones. It also contains the group's access secret, so treat it as a credential.
+ * inspect --export`; `read-backup.ts` reads the file. The file contains the records exactly as stored.
+ * It also contains the group's access secret, so treat it as a credential.
  *
  *     file     a head, the records, and an end marker. Each is encoded as in record-format.ts, and prefixed
  *              with its length (4 bytes, little-endian).
@@ -19,10 +19,9 @@ import { validateGroupId, type GroupId, isGroupId, isMemberId } from '../ids.ts'
 import { type GroupRecord, storeOf } from './database.ts';
 import { decodeRecord, encodeRecord } from './record-format.ts';
 import { RaftError } from '../errors.ts';
-import type { RecordReader, StoredRecords } from './record-tables.ts';
-import { migrate, migrationSteps } from './migration.ts';
+import { PinnedStore } from './pinned-store.ts';
+import type { StoredRecords } from './record-tables.ts';
 import type { RecordDatabase } from './record-storage.ts';
-import { decodeSnapshotList, type RetainedSnapshot } from './stored-snapshots.ts';
 
 const fileFormat = 'flotilla store';
 
@@ -160,62 +159,41 @@ function readRecord(fields: FieldReader): FileRecord {
   return { table, key, bytes: fields.bytes() };
 }
 
-/** The number of snapshot bytes read at a time. */
-const pieceBytes = 1024 * 1024;
-
 /**
- * Exports a group's store as a backup file, yielded in chunks.
- * @throws RaftError NO_SUCH_GROUP, STORAGE_CORRUPT, STORAGE_FAILED (also if a snapshot is deleted during the export)
+ * Exports a group's store as a backup file, yielded in chunks. An export that completes has an intact log and newest
+ * snapshot.
+ * @param pieceBytes the number of snapshot bytes read at a time
+ * @throws RaftError NO_SUCH_GROUP, STORAGE_CORRUPT, STORAGE_FAILED
  */
-export async function* exportGroup(database: RecordDatabase, group: GroupId): AsyncGenerator<Uint8Array> {
+export async function* exportGroup(
+  database: RecordDatabase,
+  group: GroupId,
+  pieceBytes: number = 1024 * 1024,
+): AsyncGenerator<Uint8Array> {
   validateGroupId(group, 'group');
   const record = await database.group(group);
   if (record === null) throw new RaftError('NO_SUCH_GROUP', `this database has no group ${group}`);
-  await database.flush(storeOf(record));
-  yield encodeHead(record);
-  let count = 0;
-  for await (const one of recordsOf(database.records(storeOf(record)))) {
-    count++;
-    yield encodeFileRecord(one);
+  const store = new PinnedStore(database, storeOf(record), pieceBytes);
+  try {
+    const stored = await store.read();
+    yield encodeHead(record);
+    let count = 0;
+    for await (const one of recordsOf(stored, store)) {
+      count++;
+      yield encodeFileRecord(one);
+    }
+    yield encodeFileEnd(count);
+  } finally {
+    store.release();
   }
-  yield encodeFileEnd(count);
 }
 
-async function* recordsOf(records: RecordReader): AsyncGenerator<FileRecord> {
-  const stored = await records.read();
+async function* recordsOf(stored: StoredRecords, store: PinnedStore): AsyncGenerator<FileRecord> {
   const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
   if (isBytes(stored.start)) yield { table: 'starts', key: [], bytes: stored.start };
   if (isBytes(stored.snapshots)) yield { table: 'snapshots', key: [], bytes: stored.snapshots };
   for (const table of ['hardStates', 'entries', 'commands'] as const) {
     for (const [key, bytes] of stored[table]) if (isBytes(bytes)) yield { table, key: [key], bytes };
   }
-  const kept = retainedIn(stored);
-  for (const { slot, snapshot } of kept) {
-    let next = 0;
-    for (let offset = 0; offset < snapshot.bytes; offset += pieceBytes) {
-      for (const [at, bytes] of await records.chunks(slot, offset, Math.min(offset + pieceBytes, snapshot.bytes))) {
-        if (at < next || !isBytes(bytes)) continue;
-        next = at + 1;
-        yield { table: 'chunks', key: [slot, at], bytes };
-      }
-    }
-  }
-  if (kept.length === 0) return;
-  const still = retainedIn(await records.read());
-  if (kept.every(({ slot, snapshot }) => still.some((one) => one.slot === slot && one.snapshot.id === snapshot.id)))
-    return;
-  throw new RaftError('STORAGE_FAILED', 'a snapshot was replaced during the export: retry the export');
-}
-
-/**
- * Returns the retained snapshots, sorted by slot. If their list is corrupt, returns none; the list is still exported as
- * is.
- */
-function retainedIn(stored: StoredRecords): readonly RetainedSnapshot[] {
-  try {
-    const { snapshots } = migrate(stored, migrationSteps).records;
-    return snapshots === undefined ? [] : decodeSnapshotList(snapshots).sort((one, other) => one.slot - other.slot);
-  } catch {
-    return [];
-  }
+  for await (const chunk of store.chunks()) yield { table: 'chunks', ...chunk };
 }

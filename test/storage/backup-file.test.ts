@@ -139,14 +139,15 @@ describe('a backup file', () => {
     await expect(persistStorage({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  test('of a corrupt store reports the corruption on inspection, and cannot be restored', async () => {
+  test('of a corrupt store is not exported; one from an earlier release is reported, and cannot be restored', async () => {
     const name = `files-${made + 1}`;
-    await fillSample(await freshTab());
+    const frames = framesOf(await bytesOf(await sampleFile()));
     const raw = await openDB(name);
     const bytes = (await raw.get('starts', group)) as Uint8Array;
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
     await raw.put('starts', bytes, group);
-    const file = await exportStore(name, group);
+    expect(await codeOf(exportStore(name, group))).toBe('STORAGE_CORRUPT');
+    const file = new Blob(frames.with(1, frame(encodeRecord(['starts', [], bytes]))));
     const { problems } = await inspectStoreFile(file);
     expect(problems.join()).toContain('the start of the log fails its checksum');
     const elsewhere = await freshTab();
@@ -156,28 +157,6 @@ describe('a backup file', () => {
       expect(String(error)).toContain('the start of the log fails its checksum');
     }
     expect(await isUntouched(elsewhere)).toBe(true);
-  });
-
-  test.each([
-    ['newer ones', (index: number) => `of ${index}`],
-    ['the same one, taken again', () => snapshot.id],
-  ])('export fails if the snapshot is replaced meanwhile by %s', async (_, idOf) => {
-    const database = await freshTab();
-    const store = await fillSample(database);
-    const take = async (index: number): Promise<void> => {
-      const next = { ...snapshot, index, id: idOf(index) };
-      await store.stage({ snapshot: next, offset: 0, data });
-      await store.write({ snapshot: next });
-    };
-    const pieces = exportGroup(database, group);
-    await pieces.next();
-    await pieces.next();
-    for (const index of [9, 10]) await take(index);
-    const rest = async () => {
-      for await (const piece of pieces) expect(piece.byteLength).toBeGreaterThan(0);
-    };
-    expect(await codeOf(rest())).toBe('STORAGE_FAILED');
-    expect((await inspectStoreFile(await fileOf(database))).problems).toEqual([]);
   });
 });
 

@@ -22,6 +22,7 @@ import {
 import { acceptedDurability, IndexedDbRecords } from './indexeddb-records.ts';
 import { encodeFencingRecord } from '../record-format.ts';
 import { corruptGroupError, RecordDatabase } from '../record-storage.ts';
+import type { SnapshotReaders } from '../snapshot-readers.ts';
 import { outboxNumbers, type SharedDatabase } from '../cross-tab-database.ts';
 import type { Durability } from '../storage.ts';
 
@@ -40,6 +41,9 @@ export interface IndexedDbOptions {
  * writes.
  */
 const closing = new Map<string, Promise<unknown>>();
+
+/** The connections of a page share these, because `exportStore` opens a connection of its own. */
+const readersByName = new Map<string, SnapshotReaders>();
 
 export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase {
   override readonly host: HostId;
@@ -64,6 +68,8 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     this.keys = keys;
     this.#requestedDurability = requested;
     this.durability = durability;
+    this.readers = readersByName.get(name) ?? this.readers;
+    readersByName.set(name, this.readers);
   }
 
   /**
