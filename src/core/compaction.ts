@@ -8,11 +8,13 @@ import { entryBytes, type Index, type NodeId, type Snapshot } from './types.ts';
  * Schedules a snapshot that the driver has stored to become the newest with the next write. Returns false, and discards
  * it, if it is ahead of the applied index, is not newer than the current snapshot, or would evict one that is being
  * sent.
+ * @param unreadable a snapshot that one with the same index may replace (S11)
  */
-export function snapshotTaken(replica: RaftState, snapshot: Snapshot): boolean {
+export function snapshotTaken(replica: RaftState, snapshot: Snapshot, unreadable: Snapshot | null = null): boolean {
   const newest = newestSnapshot(replica);
   if (snapshot.index > replica.log.applied) return false;
-  if (newest !== null && (snapshot.index <= newest.index || isSendingOlderSnapshot(replica, newest))) return false;
+  if (newest !== null && (snapshot.index < newest.index || isSendingOlderSnapshot(replica, newest))) return false;
+  if (snapshot.index === newest?.index && newest !== unreadable) return false;
   replica.snapshotToWrite = snapshot;
   if (replica.tracing) replica.emit({ name: 'SnapshotTaken', snapshot });
   return true;

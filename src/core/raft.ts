@@ -420,11 +420,12 @@ export class Raft {
    * Reports that the driver has stored a snapshot taken at a `snapshotPoint`. The next write makes it the latest
    * snapshot, atomically with a commit index that covers it (D10). Once that write is durable, `compact` can drop the
    * entries it covers.
+   * @param unreadable the value of `Raft.snapshot`, if the driver cannot read it. The same index then suffices (S11).
    * @returns false if the snapshot is discarded: it is not newer than the latest one, is ahead of the applied index, or
    *   would evict an older one that is still being sent (S9)
    */
-  snapshotTaken(snapshot: Snapshot): boolean {
-    return this.#run((replica) => snapshotTaken(replica, snapshot));
+  snapshotTaken(snapshot: Snapshot, unreadable: Snapshot | null = null): boolean {
+    return this.#run((replica) => snapshotTaken(replica, snapshot, unreadable));
   }
 
   /**

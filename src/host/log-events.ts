@@ -42,6 +42,7 @@ export const logEvents = {
   'storage.snapshot-taken': ['info', 'took a snapshot'],
   'storage.snapshot-installed': ['info', 'installed a snapshot from a peer'],
   'storage.snapshot-failed': ['error', 'the machine cannot serialize its state'],
+  'storage.snapshot-unreadable': ['error', 'the stored snapshot cannot be read'],
   'storage.degraded': ['warn', 'data cannot be persisted'],
   'storage.recovered': ['info', 'data is persisted again'],
   'storage.failed': ['error', 'the store has failed'],

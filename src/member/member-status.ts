@@ -60,7 +60,10 @@ export interface MemberStatus extends ReplicaStatus {
    * It stays set while the transfer is interrupted.
    */
   readonly download?: { readonly receivedBytes: number; readonly totalBytes: number } | null | undefined;
-  /** SNAPSHOT_FAILED while the machine cannot serialize its state, which prevents log compaction; otherwise null. */
+  /**
+   * SNAPSHOT_FAILED while the machine cannot serialize its state, which prevents log compaction. STORAGE_CORRUPT or
+   * STORAGE_FAILED while the stored snapshot is unreadable and has not been replaced yet. Otherwise null.
+   */
   readonly snapshotError: RaftError | null;
   /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
@@ -77,7 +80,7 @@ export interface StatusSources {
   readonly peers: PeerReports;
   readonly peerServices: { readonly autopilot: Pick<Autopilot, 'status'> };
   readonly proposals: Pick<Proposals<unknown>, 'pending'>;
-  readonly snapshots: Pick<Snapshots, 'loading' | 'download' | 'error'>;
+  readonly snapshots: Pick<Snapshots, 'loading' | 'download' | 'error' | 'damage'>;
 }
 
 /** Every field of `MemberStatus` except `members`. An absent optional field is `undefined`. @internal */
@@ -109,7 +112,7 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
     outgrown: applier.refusal ?? machine.stateError,
     loading: snapshots.loading,
     download: snapshots.download,
-    snapshotError: snapshots.error,
+    snapshotError: snapshots.error ?? snapshots.damage.error,
     stopped,
   };
 }

@@ -42,6 +42,7 @@ class GroupLog implements GroupFeature {
   #status: GroupStatus | null = null;
   #replica: GroupReplica | null = null;
   #snapshots = { latest: null as Snapshot | null, taken: 0, installed: 0 };
+  #damage: Error | null = null;
   #signaling: SignalingState | null = null;
   /** Identifies the connection problem that was logged last. */
   #problem = '';
@@ -102,7 +103,14 @@ class GroupLog implements GroupFeature {
     this.#snapshots = { latest, taken, installed };
   }
 
+  #logDamage(): void {
+    const error = this.#replica?.member.components.snapshots.damage.lastError ?? null;
+    if (error !== null && error !== this.#damage) this.#emit('storage.snapshot-unreadable', { code: error.code });
+    this.#damage = error;
+  }
+
   #logSnapshots(): void {
+    this.#logDamage();
     const member = this.#replica?.member;
     const latest = member?.components.raft.snapshot;
     const before = this.#snapshots;

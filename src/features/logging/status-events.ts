@@ -30,7 +30,7 @@ function logStorage(emit: Emit, before: GroupStatus | null, { storageProblem, du
   const hasProblem = storageProblem !== undefined;
   if (hasProblem !== (before?.storageProblem !== undefined))
     emit(hasProblem ? 'storage.degraded' : 'storage.recovered', { durability });
-  if (member.snapshotError !== null && !before?.member.snapshotError)
+  if (member.snapshotError?.code === 'SNAPSHOT_FAILED' && before?.member.snapshotError?.code !== 'SNAPSHOT_FAILED')
     emit('storage.snapshot-failed', { code: member.snapshotError.code });
 }
 

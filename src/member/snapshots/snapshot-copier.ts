@@ -17,6 +17,7 @@ import { RaftError } from '../../errors.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { CopySnapshot, SnapshotCopy } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
+import type { SnapshotDamage } from './snapshot-damage.ts';
 
 export interface SnapshotCopierInit {
   readonly id: NodeId;
@@ -24,6 +25,7 @@ export interface SnapshotCopierInit {
   readonly storage: Storage;
   readonly transport: Transport & LinkActivity;
   readonly random: Random;
+  readonly damage: SnapshotDamage;
   /** Returns the connected members from which a snapshot can be requested, after `timeouts` failed transfers. */
   readonly sources: (timeouts: number) => readonly NodeId[];
   /** The number of ticks without progress after which a transfer is abandoned. */
@@ -80,6 +82,8 @@ export class SnapshotCopier {
    * little still passes it.
    */
   #heldBack: Snapshot | null = null;
+  /** The last copied snapshot, if a change feed still needed the log before it. Adopting it compacts nothing. */
+  aheadOfFeeds: Snapshot | null = null;
   readonly #served = new Map<NodeId, Served>();
   /** The last snapshot that the store failed to read. Its requesters restart once a newer one exists. */
   #unreadable: Snapshot | null = null;
@@ -123,7 +127,7 @@ export class SnapshotCopier {
   }
 
   get #oldest(): Index {
-    return Math.max(this.#after, this.#init.raft.snapshot?.index ?? 0);
+    return Math.max(this.#after, this.#init.damage.coveredIndex);
   }
 
   /** Stops waiting for a snapshot, because the local state has become the group's state. */
@@ -187,7 +191,7 @@ export class SnapshotCopier {
   }
 
   /**
-   * Handles another member's request for a snapshot chunk. Errors are not reported: the requester times out and
+   * Handles another member's request for a snapshot chunk. After a failed read, the requester times out and
    * retries.
    */
   receiveRequest(request: CopySnapshot): void {
@@ -209,11 +213,16 @@ export class SnapshotCopier {
     if (last?.snapshot === snapshot && last.offset === offset && (!last.isRead || transport.isDelivering(to))) return;
     const served: Served = { snapshot, offset, ticks: 0, isRead: false };
     this.#served.set(to, served);
-    storage.readSnapshot(snapshot, offset, Math.min(chunkBytes, snapshot.bytes - offset), (data) => {
+    const length = Math.min(chunkBytes, snapshot.bytes - offset);
+    storage.readSnapshot(snapshot, offset, length, (data) => {
       react(() => {
         served.isRead = true;
-        if (data instanceof RaftError) this.#unreadable = snapshot;
-        else transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data }, 'bulk');
+        if (data instanceof RaftError) {
+          this.#unreadable = snapshot;
+          this.#init.damage.suspect({ snapshot, offset, length });
+        } else {
+          transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data }, 'bulk');
+        }
       });
     });
   }
@@ -226,7 +235,8 @@ export class SnapshotCopier {
       transfer.isResponsive ||= snapshot.index > this.#init.raft.appliedIndex;
       const usable = this.#isUsable(snapshot) && this.#withConfiguration(snapshot);
       if (!usable) return;
-      transfer.snapshot = usable;
+      // Stored snapshots are compared by identity, and a copy may replace an unreadable one with the same id.
+      transfer.snapshot = { ...usable };
       transfer.offset = 0;
     }
     if (offset !== transfer.offset || data.byteLength === 0 || offset + data.byteLength > snapshot.bytes) return;
@@ -236,7 +246,8 @@ export class SnapshotCopier {
   /** Returns whether a snapshot is new enough, and ends at an entry that is in the local log and already applied. */
   #isUsable({ index, term }: Snapshot): boolean {
     const { raft } = this.#init;
-    return index > this.#oldest && index <= raft.appliedIndex && raft.entryAt(index)?.term === term;
+    const own = index === raft.snapshot?.index ? raft.snapshot : raft.entryAt(index);
+    return index > this.#oldest && index <= raft.appliedIndex && own?.term === term;
   }
 
   /**
@@ -276,11 +287,14 @@ export class SnapshotCopier {
   }
 
   #finish(snapshot: Snapshot): void {
-    const { raft, copied, options } = this.#init;
+    const { raft, copied, options, damage } = this.#init;
     this.#transfer = null;
     this.#interrupted = null;
     this.#timeouts = 0;
-    this.#heldBack = options.isHeldBack?.(snapshot.index) ? snapshot : null;
-    if (this.#heldBack === null && raft.snapshotTaken(snapshot)) copied(snapshot.index);
+    const isLogNeeded = options.isHeldBack?.(snapshot.index) === true;
+    // No feed can start from an unreadable snapshot, so waiting might never end. One that is running needs only the log.
+    this.#heldBack = isLogNeeded && damage.unreadable === null ? snapshot : null;
+    this.aheadOfFeeds = isLogNeeded ? snapshot : null;
+    if (this.#heldBack === null && raft.snapshotTaken(snapshot, damage.unreadable)) copied(snapshot.index);
   }
 }

@@ -12,6 +12,7 @@ import type { MachineDefinition, Restorer } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { splitIntoChunks, SectionReader } from '../../machine/snapshot-stream.ts';
 import { SnapshotCopier, type SnapshotCopierInit } from './snapshot-copier.ts';
+import { SnapshotDamage } from './snapshot-damage.ts';
 
 export interface SnapshotOptions {
   /**
@@ -67,12 +68,15 @@ const partBytes = 60 * 1024;
  */
 const maxCopyTimeouts = 10;
 
+/** The number of sections before the application's state: the header and the sessions. */
+const sharedSections = 2;
+
 /** The number of random 32-bit words in a snapshot id. */
 const idWords = 4;
 
 export interface SnapshotsInit extends Omit<
   SnapshotCopierInit,
-  'options' | 'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
+  'options' | 'damage' | 'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
 > {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
   readonly options: SnapshotOptions;
@@ -120,6 +124,8 @@ interface Restoring {
   readonly machine: Restorer<void>;
   /** Whether the snapshot was just received from another member, rather than loaded at startup. */
   readonly isReceived: boolean;
+  /** The number of complete sections that have been read. */
+  sections: number;
   offset: number;
   checksum: number;
   /** The error that the machine threw, or null. It is reported only after the checksum has ruled out corrupt bytes. */
@@ -130,6 +136,7 @@ export class Snapshots {
   readonly #init: SnapshotsInit;
   /** Transfers snapshots to and from log-only and diverged members. */
   readonly copies: SnapshotCopier;
+  readonly damage: SnapshotDamage;
   /** Splits a snapshot into the chunks to stage. A persistent machine replaces it, to choose their sizes. */
   split: typeof splitIntoChunks = splitIntoChunks;
   /** The number of entries applied since the last snapshot. */
@@ -161,8 +168,10 @@ export class Snapshots {
 
   constructor(init: SnapshotsInit) {
     this.#init = init;
+    this.damage = new SnapshotDamage({ ...init, retryTicks: init.timeoutTicks, replace: () => this.take() });
     this.copies = new SnapshotCopier({
       ...init,
+      damage: this.damage,
       chunkBytes: partBytes,
       take: () => this.take(),
       copied: (index) => {
@@ -256,6 +265,7 @@ export class Snapshots {
   takeIfDue(): void {
     const { raft, machine, storage, options, isSigned, idleTicks } = this.#init;
     const { isExact = false, intervalTicks = Infinity } = options;
+    this.damage.checkIfDue();
     const last = raft.snapshot?.bytes ?? 0;
     // Writing a small state is faster than verifying a thousand signatures after a restart.
     const entries =
@@ -279,7 +289,7 @@ export class Snapshots {
     if (this.#isStopped || this.#taking !== null || this.isRestoring || raft.isSendingOldSnapshot) return;
     if (this.copies.isServingOldSnapshot && this.#bytesSinceSnapshot < this.#init.maxLogBytes / 2) return;
     const position = raft.snapshotPoint();
-    if (position === null || position.index <= (raft.snapshot?.index ?? 0)) return;
+    if (position === null || position.index <= this.damage.coveredIndex) return;
     if (!machine.hasState || this.#divergence !== null) {
       this.copies.start();
       return;
@@ -333,7 +343,8 @@ export class Snapshots {
       this.#taking = null;
       this.error = null;
       this.#bytesSinceSnapshot = 0;
-      const isAccepted = raft.snapshotTaken({ ...position, id, bytes: offset, checksum: taking.checksum });
+      const snapshot = { ...position, id, bytes: offset, checksum: taking.checksum };
+      const isAccepted = raft.snapshotTaken(snapshot, this.damage.unreadable);
       this.#isRetakeDue = !isAccepted && position.index > (raft.snapshot?.index ?? 0);
       return;
     }
@@ -361,7 +372,7 @@ export class Snapshots {
       this.restore(snapshot, true);
       return;
     }
-    this.#init.raft.compact();
+    if (snapshot !== this.copies.aheadOfFeeds) this.#init.raft.compact();
     if (this.#divergence?.restores === true && this.#divergence.copied === snapshot.index) this.restore(snapshot, true);
   }
 
@@ -391,8 +402,12 @@ export class Snapshots {
     const { raft, storage, react } = this.#init;
     storage.readSnapshot(read.snapshot, read.offset, read.length, (result) => {
       react(() => {
-        if (result instanceof RaftError) raft.reportSnapshot(read.to, 'failed');
-        else raft.partRead(read, result);
+        if (result instanceof RaftError) {
+          raft.reportSnapshot(read.to, 'failed');
+          this.damage.suspect(read);
+        } else {
+          raft.partRead(read, result);
+        }
       });
     });
   }
@@ -406,6 +421,7 @@ export class Snapshots {
       reader: new SectionReader(),
       machine,
       isReceived,
+      sections: 0,
       offset: 0,
       checksum: 0,
       error: null,
@@ -426,7 +442,7 @@ export class Snapshots {
       react(() => {
         if (this.#restoring !== restoring) return;
         if (result instanceof RaftError) {
-          this.#init.fail(result);
+          this.#readFailed(restoring, length, result);
           return;
         }
         restoring.offset += result.byteLength;
@@ -437,12 +453,27 @@ export class Snapshots {
     });
   }
 
-  #finish({ snapshot, reader, machine, checksum, error }: Restoring): void {
+  /**
+   * Stops the member, unless it is log-only and has read the sections that it needs. Those precede the application's
+   * state, and the store has verified them. The member then starts, and replaces the snapshot with a peer's (S11).
+   */
+  #readFailed(restoring: Restoring, length: number, error: RaftError): void {
+    const { snapshot, offset, sections } = restoring;
+    if (this.#init.machine.hasState || sections < sharedSections) {
+      this.#init.fail(error);
+      return;
+    }
+    this.#finish(restoring);
+    this.damage.suspect({ snapshot, offset, length });
+  }
+
+  #finish({ snapshot, reader, machine, offset, checksum, error }: Restoring): void {
+    const isWhole = offset === snapshot.bytes;
     const { fail, restored, halted } = this.#init;
     try {
-      if (checksum !== snapshot.checksum) throw new RangeError('checksum mismatch');
+      if (isWhole && checksum !== snapshot.checksum) throw new RangeError('checksum mismatch');
       if (error !== null) throw error;
-      reader.end();
+      if (isWhole) reader.end();
       machine.end();
     } catch (cause) {
       if (cause instanceof RaftError) {
@@ -467,6 +498,7 @@ function feedChunk(restoring: Restoring, part: Uint8Array): void {
   const { reader, machine } = restoring;
   try {
     reader.add(part);
+    restoring.sections += reader.sections.length;
     for (const section of reader.sections.splice(0)) machine.add(section);
   } catch (error) {
     restoring.error = error instanceof Error ? error : new Error(String(error));

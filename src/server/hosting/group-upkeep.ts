@@ -32,7 +32,7 @@ export class GroupUpkeep {
     const { clock, settings } = this.#context.deps;
     const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && pin === null;
     this.#context.inBackground(hosted.feeds.save());
-    if (isIdle) void this.#unloadIdle(slot, hosted, status);
+    if (isIdle && !hosted.isDamaged) void this.#unloadIdle(slot, hosted, status);
     else this.#maintain(slot, hosted, status, pin);
     if (slot.hasJoined) this.#context.inBackground(this.saveCheckpoint(slot, hosted));
   }
@@ -43,7 +43,7 @@ export class GroupUpkeep {
     const now = clock.now();
     const { member, quorum } = status;
     hosted.tick(status);
-    const problem = hosted.problem(status, slot.entry, settings);
+    const problem = hosted.problem(status, slot.entry, settings) ?? hosted.pollDamage();
     if (problem !== null || !hosted.isLeaving) {
       slot.report(problem, problem?.advice ?? member.snapshotError?.message);
     }

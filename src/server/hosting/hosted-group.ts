@@ -43,6 +43,7 @@ export class HostedGroup {
   #catchUp: RecoveryCatchUp | null = null;
   /** Identifies the last checkpoint that `newCheckpoint` has returned. */
   #checkpointed = '';
+  #reportedDamage: Error | null = null;
   #handingOver: Promise<boolean> | null = null;
   /** Whether the group is too large or the server is shutting down. The member then does not request leadership. */
   isLeaving = false;
@@ -166,6 +167,20 @@ export class HostedGroup {
     if (version === null || key === this.#checkpointed || this.isClone) return null;
     this.#checkpointed = key;
     return { index, version, people: people?.isEnabled === true ? people.encode() : null };
+  }
+
+  /** Whether the stored snapshot is unreadable. The group then stays loaded, because it might not load again. */
+  get isDamaged(): boolean {
+    return Boolean(this.#replica()?.member.components.snapshots.damage.error);
+  }
+
+  /** Returns a problem if the stored snapshot is unreadable, or has been since the last call. */
+  pollDamage(): GroupProblem | null {
+    const error = this.#replica()?.member.components.snapshots.damage.lastError ?? null;
+    if (error === null || (error === this.#reportedDamage && !this.isDamaged)) return null;
+    this.#reportedDamage = error;
+    const remedy = 'The server copies one from the next browser with write access. Keep it running, and check the disk';
+    return { cause: 'group-failed', advice: `${error.message} (${error.code}). ${remedy}` };
   }
 
   /**

@@ -79,7 +79,13 @@ export class FeedLog {
   }
 
   /** @throws RaftError STORAGE_FAILED if the snapshot has been deleted; STORAGE_CORRUPT */
-  readSnapshot(snapshot: Snapshot, offset: number, length: number): Promise<Uint8Array> {
-    return resultOf((done) => this.#log.storage.readSnapshot(snapshot, offset, length, done));
+  async readSnapshot(snapshot: Snapshot, offset: number, length: number): Promise<Uint8Array> {
+    const { storage, driver, snapshots } = this.#log;
+    try {
+      return await resultOf<Uint8Array>((done) => storage.readSnapshot(snapshot, offset, length, done));
+    } catch (error) {
+      driver.react(() => snapshots.damage.suspect({ snapshot, offset, length }));
+      throw error;
+    }
   }
 }
