@@ -132,6 +132,20 @@ function bodyOf(number: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(words.buffer);
 }
 
+test('the SQLite example rejects a name that a snapshot would change @long', () => {
+  const program = `
+    import { createTransport } from 'flotilla/transport';
+    import { createGroup } from 'flotilla/node';
+    import { documentsIn, encode } from './documents.ts';
+    const group = await createGroup({ machine: documentsIn('.'), storage: 'memory', transport: createTransport() });
+    for (const name of ['😀', '😀'.slice(0, 1), '😀'.slice(1)])
+      console.log(await group.propose(encode({ name })).then(() => 'applied', (error) => error.code));
+    group.close();
+  `;
+  const args = ['--import', 'tsx', '--input-type=module', '--eval', program];
+  expect(execFileSync(process.execPath, args, { cwd: folder, encoding: 'utf8' })).toBe('applied\nREJECTED\nREJECTED\n');
+});
+
 test('the SQLite example holds more than its heap, and is correct after kill -9 at any point @long', async ({
   signaling,
 }) => {
