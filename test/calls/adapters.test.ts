@@ -51,7 +51,7 @@ test('groups in a custom database can be listed, inspected, exported, imported, 
   const database = await open();
   const other = await open();
   const group = await create({ database });
-  expect(group.status().durability).toBe('strict');
+  expect(group.status().durability).toBe('memory');
   expect([await listed({ database }), await listed({ database: other })]).toEqual([[group.id], []]);
   expect(await listed({ storage: 'indexeddb' })).toEqual([]);
   expect(await flotilla.inspectStorage({ database })).toMatchObject([{ record: { group: group.id }, problems: [] }]);
