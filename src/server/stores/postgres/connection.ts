@@ -34,6 +34,13 @@ export const internalsOf = (pool: PostgresPool): PoolInternals => pool as unknow
 /** The `cause` of an `Unanswered` error if the database has sent nothing for too long. */
 export class Silence extends Error {}
 
+/**
+ * A `FROM` item for every statement that commits durably. It enables the warning about a cancelled wait for the standby
+ * until the transaction ends. A setting of the session would not pass through a transaction pooler, and one in the
+ * schema's functions would need a role that may migrate.
+ */
+export const withWarnings = `set_config('client_min_messages', 'warning', true)`;
+
 const asText = { getTypeParser: () => String };
 /** Silence is counted in ticks, so that a pause of this process does not count as one of the database. */
 const tickMs = 250;
@@ -83,7 +90,7 @@ export class PostgresConnection {
       binary: false,
     });
     this.#client.on('error', (error) => this.destroy(error));
-    // A commit whose wait for the standby is cancelled reports success, with only this warning.
+    // A commit whose wait for the standby is cancelled reports success, with only this warning (`withWarnings`).
     this.#client.on('notice', (notice: Error & { readonly routine?: string }) => {
       if (notice.routine === 'SyncRepWaitForLSN') this.destroy(new Error(notice.message));
     });

@@ -23,6 +23,26 @@ import {
 const cluster = usePostgres();
 const hasPooler = spawnSync('pgbouncer', ['--version']).status === 0;
 
+/** Starts PgBouncer in transaction mode, and returns its URL. */
+async function startPooler(database: TemporaryPostgres, connections: number): Promise<string> {
+  const folder = temporaryFolder();
+  const port = await freePort();
+  chmodSync(folder, 0o755);
+  writeFileSync(join(folder, 'users'), `"postgres" "${postgresPassword}"\n"app" "${postgresPassword}"\n`);
+  const settings = [
+    ...['[databases]', `postgres = host=127.0.0.1 port=${database.port}`, '[pgbouncer]'],
+    ...['listen_addr = 127.0.0.1', `listen_port = ${port}`, 'unix_socket_dir =', 'auth_file = users'],
+    ...['auth_type = scram-sha-256', 'pool_mode = transaction', `default_pool_size = ${connections}`],
+    ...['server_reset_query = DISCARD ALL', 'server_reset_query_always = 1'],
+  ];
+  writeFileSync(join(folder, 'pooler.ini'), settings.join('\n'));
+  const pooler = spawn('pgbouncer', ['pooler.ini'], { ...postgresUser(), cwd: folder, stdio: 'ignore' });
+  onTestFinished(() => void pooler.kill('SIGKILL'));
+  const url = database.url().replace(`:${database.port}`, `:${port}`);
+  await expect.poll(() => database.query('SELECT 1', url)).toHaveLength(1);
+  return url;
+}
+
 describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
   test('waits through a crash of the database, which renews the leases', async () => {
     const schema = newSchema();
@@ -123,23 +143,44 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     expect(await checked).toEqual([{ standby: false }]);
   });
 
+  test.for(['directly', 'through a pooler'])(
+    'repeats a cancelled wait for the standby although warnings are off, %s',
+    async (route, { skip }) => {
+      if (route !== 'directly' && !hasPooler) skip();
+      const primary = await TemporaryPostgres.create({ client_min_messages: 'error', synchronous_commit: 'off' });
+      onTestFinished(() => primary.remove());
+      await (await openStore(primary.url(), 'app')).close();
+      // This role cannot migrate the schema.
+      await primary.query(`CREATE ROLE app LOGIN PASSWORD '${postgresPassword}'; GRANT USAGE ON SCHEMA app TO app;
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA app TO app`);
+      const url = route === 'directly' ? primary.url() : await startPooler(primary, 5);
+      const store = await openStore(url.replace('//postgres', '//app'), 'app');
+      const claim = await own(store, 'board');
+      const requireStandby = async (name: string): Promise<void> => {
+        await primary.query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`);
+        await primary.query('SELECT pg_reload_conf()');
+        // The checkpointer publishes this setting.
+        await primary.query('CHECKPOINT');
+      };
+      const cancelWaits = `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`;
+
+      for (const commit of [() => writeNote(claim, 'replicated'), () => own(store, 'other')]) {
+        await requireStandby('absent');
+        let isAcknowledged = false;
+        const committed = commit().then(() => (isAcknowledged = true));
+        for (let attempt = 0; attempt < 2; attempt++) {
+          await expect.poll(async () => isAcknowledged || (await primary.query(cancelWaits)).length > 0).toBe(true);
+        }
+        expect(isAcknowledged).toBe(false);
+        await requireStandby('');
+        await committed;
+      }
+    },
+  );
+
   test.skipIf(!hasPooler)('works through a transaction pooler with one server connection', async () => {
-    const folder = temporaryFolder();
-    const port = await freePort();
-    chmodSync(folder, 0o755);
-    writeFileSync(join(folder, 'users'), `"postgres" "${postgresPassword}"\n`);
-    const settings = [
-      ...['[databases]', `postgres = host=127.0.0.1 port=${cluster().port}`, '[pgbouncer]'],
-      ...['listen_addr = 127.0.0.1', `listen_port = ${port}`, 'unix_socket_dir =', 'auth_file = users'],
-      ...['auth_type = scram-sha-256', 'pool_mode = transaction', 'default_pool_size = 1'],
-      ...['server_reset_query = DISCARD ALL', 'server_reset_query_always = 1'],
-    ];
-    writeFileSync(join(folder, 'pooler.ini'), settings.join('\n'));
-    const pooler = spawn('pgbouncer', ['pooler.ini'], { ...postgresUser(), cwd: folder, stdio: 'ignore' });
-    onTestFinished(() => void pooler.kill('SIGKILL'));
-    const url = cluster().url().replace(`:${cluster().port}`, `:${port}`);
+    const url = await startPooler(cluster(), 1);
     const schema = newSchema();
-    await expect.poll(() => cluster().query('SELECT 1', url)).toHaveLength(1);
     const [first, second] = await Promise.all([openStore(url, schema), openStore(url, schema)]);
     const names = ['a', 'b', 'c', 'd'];
     await Promise.all(names.map(async (name) => writeNote(await own(first, name), name)));
