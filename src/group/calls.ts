@@ -33,7 +33,13 @@ export interface Cancellation {
 
 /** The timeout of calls that do not specify `timeoutMs`. */
 const defaultTimeoutMs = 10_000;
+/** The default timeout of a write that has to wait until the server has recovered the group. */
+const recoveryTimeoutMs = 90_000;
 const pollIntervalMs = 100;
+
+export function allowingRecovery({ signal, timeoutMs = recoveryTimeoutMs }: CallOptions): CallOptions {
+  return { signal, timeoutMs };
+}
 
 interface WaitingCall {
   readonly timeoutMs: number | undefined;

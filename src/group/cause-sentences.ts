@@ -83,6 +83,8 @@ export function describeCause(cause: Cause, now: number): string {
       return stalls[cause.reason];
     case 'stale-data':
       return "this browser's data is out of date: waiting for a trusted device; recover only if all others are lost";
+    case 'awaits-recovery':
+      return 'the server is restoring its data: the latest changes may be missing';
     case 'no-webrtc':
       return noWebRtc;
     case 'not-loaded':

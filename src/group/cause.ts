@@ -52,6 +52,11 @@ export type Cause =
    * rejoining the group. It needs a quorum, and a peer that its store does not list as removed or as a reader.
    */
   | { readonly kind: 'stale-data' }
+  /**
+   * Only in a backend: the server has lost data, and the group awaits its recovery. The state is the restored one, and
+   * may lack commands that a browser has.
+   */
+  | { readonly kind: 'awaits-recovery' }
   /** The browser has no WebRTC, and the group has no server. */
   | { readonly kind: 'no-webrtc' }
   /** The networking code failed to load, and is being retried. */

@@ -50,6 +50,7 @@ export function groupCause(
 ): Cause | undefined {
   const { stopped, member } = facts;
   if (stopped !== null) return { kind: 'stopped', code: stopped.code, message: stopped.forPeople };
+  if (replica.awaitsRecovery) return { kind: 'awaits-recovery' };
   if (replica.isCopy) return connection ?? { kind: 'stale-data' };
   const { hasQuorum, isMajorityLinked, stallProblem: stall, disks } = replica.member;
   const { progress } = replica.catchUp;

@@ -50,7 +50,8 @@ export async function handle<Result>(
       site.id ??= group.id;
       if (group.id !== site.id) report.fail('one-name', `${author} opened a second group named ${site.name}`);
       report.tell(`${author} has opened ${site.name} with ${idsIn(group.state).join(' ')}`);
-      ledger.checkRead(author, startedAt, idsIn(group.state), false);
+      const isMarkedStale = group.status().cause?.kind === 'awaits-recovery';
+      if (!isMarkedStale) ledger.checkRead(author, startedAt, idsIn(group.state), false);
       return await handler(group);
     } finally {
       group.close();

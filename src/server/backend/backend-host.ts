@@ -7,7 +7,7 @@ import { featuresWith } from '../../features/feature-set.ts';
 import { optionalCode } from '../../features/index.ts';
 import { trackServerWatermark } from '../../features/server-client/server-watermark.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
-import type { FeatureContext } from '../../host/feature-context.ts';
+import type { FeatureContext, Features } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { Host } from '../../host/host.ts';
 import type { Platform } from '../../host/platform.ts';
@@ -20,18 +20,22 @@ import { socketConnect } from '../../transport/socket/socket-connection.ts';
 export interface BackendHostInit extends Pick<Platform, 'database' | 'shared' | 'clock' | 'isGuest'> {
   /** Opens a socket to the owner of the name. */
   readonly connect: WebSocketFactory;
+  /** Creates a further feature of the host's group. */
+  readonly feature?: ((context: FeatureContext) => GroupFeature) | undefined;
 }
 
-const serverFeatures = (context: FeatureContext): GroupFeature[] => [
-  trackServerWatermark(context),
-  { status: () => ({ server: { isKept: true, problem: null } }) },
-];
-
-const features = featuresWith({ ...optionalCode, server: () => Promise.resolve({ serverFeatures }) });
+function backendFeatures(feature: BackendHostInit['feature']): Features {
+  const serverFeatures = (context: FeatureContext): GroupFeature[] => [
+    trackServerWatermark(context),
+    { status: () => ({ server: { isKept: true, problem: null } }) },
+    ...(feature ? [feature(context)] : []),
+  ];
+  return featuresWith({ ...optionalCode, server: () => Promise.resolve({ serverFeatures }) });
+}
 
 const runBytes = 8;
 
-export async function openBackendHost({ connect, clock: outer, ...platform }: BackendHostInit): Promise<Host> {
+export async function openBackendHost({ connect, feature, clock: outer, ...platform }: BackendHostInit): Promise<Host> {
   const owner = await hostSigner(platform.database);
   const identity = await hostSigner(await makeIdentity());
   const clock = scoped(outer);
@@ -40,7 +44,7 @@ export async function openBackendHost({ connect, clock: outer, ...platform }: Ba
   return new Host({
     ...platform,
     clock,
-    features,
+    features: backendFeatures(feature),
     connector: (received) => new Mesh(received, { ...links, owner, identity, run, clock }),
     fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),
     idle: () => undefined,

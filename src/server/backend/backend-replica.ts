@@ -3,23 +3,22 @@
  * and never acquires the store's lock, so it never votes and is not in the configuration.
  */
 import type { Clock } from '../../clock.ts';
-import { emptyState } from '../../core/initial-state.ts';
 import { RaftError } from '../../errors.ts';
 import { tableOf } from '../../features/access-control/access-policy.ts';
+import { allowingRecovery, type CallOptions, unlessAborted } from '../../group/calls.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AnyGroup, AnyMachine } from '../../host/feature.ts';
 import type { Host } from '../../host/host.ts';
 import type { OpeningOptions } from '../../host/opening-options.ts';
 import type { StoreLocks } from '../../host/platform.ts';
-import { type HostIdentity, identityOf } from '../../identity/host-keys.ts';
+import { identityOf } from '../../identity/host-keys.ts';
 import { signalingOf } from '../../identity/invite.ts';
-import { type GroupId, type HostId, hostOf, type PersonId } from '../../ids.ts';
-import type { InviteKeys } from '../hosting/group-index.ts';
-import type { GroupChange } from '../../storage/database.ts';
-import { MemoryDatabase } from '../../storage/memory.ts';
-import { storeNewMember } from '../../storage/new-member.ts';
+import { type HostId, hostOf, type PersonId } from '../../ids.ts';
 import type { OwnerCaller } from '../names/owner-calls.ts';
 import type { FoundGroup } from '../names/backend-calls.ts';
+import { AwaitedRecovery } from './awaited-recovery.ts';
 import { openBackendHost } from './backend-host.ts';
+import { ReplicaDatabase } from './replica-database.ts';
 
 export interface BackendReplicaInit {
   readonly clock: Clock;
@@ -32,10 +31,8 @@ export interface BackendReplicaInit {
   readonly address: () => string;
 }
 
-/** How often a replica without a link asks the owner whether the group still exists. */
+/** How often a replica without a link or a quorum asks the owner about its group. */
 const checkMs = 500;
-/** Stands in for the server's address until that is known. The replica never dials an address. */
-const unknownAddress = `ws://localhost#${'0'.repeat(43)}`;
 
 const lockedForever: StoreLocks = {
   take: () => Promise.resolve(null),
@@ -47,12 +44,22 @@ export class BackendReplica {
   readonly group: AnyGroup;
   readonly #init: BackendReplicaInit;
   readonly #host: Host;
+  readonly #database: ReplicaDatabase;
   readonly #stopChecking: () => void;
   readonly #isOwned: boolean;
   #isChecking = false;
   #hasAddress = false;
+  /** The number of operations that wait for a recovery before they are proposed. */
+  #delayedWrites = 0;
 
-  private constructor(init: BackendReplicaInit, host: Host, group: AnyGroup, isOwned: boolean) {
+  private constructor(
+    init: BackendReplicaInit,
+    host: Host,
+    database: ReplicaDatabase,
+    group: AnyGroup,
+    isOwned: boolean,
+  ) {
+    this.#database = database;
     this.#isOwned = isOwned;
     this.group = group;
     this.#init = init;
@@ -65,24 +72,68 @@ export class BackendReplica {
    * Starts an empty replica, which then catches up from the server's member.
    * @throws RaftError WRONG_MACHINE; INVALID_ARGUMENT for a machine that cannot start
    */
-  static async open(
-    init: BackendReplicaInit,
-    { hostKey, record: stored, firstVoters, isOwned }: FoundGroup,
-  ): Promise<BackendReplica> {
+  static async open(init: BackendReplicaInit, found: FoundGroup): Promise<BackendReplica> {
     const { clock, owner, name, machine, options, connect } = init;
-    const record = { ...stored, signaling: signalingOf(unknownAddress) };
-    const database = new ReplicaDatabase(await identityOf(hostKey), (keys) =>
-      owner.call(name, 'storeInviteKeys', { group: record.group, keys }),
-    );
-    await storeNewMember(database, record, emptyState(firstVoters));
+    const { hostKey, isOwned, restoredIndex } = found;
+    const database = new ReplicaDatabase(await identityOf(hostKey), { clock, owner, name, group: found.record.group });
+    const record = await database.initialize(found);
+    const feature =
+      restoredIndex === undefined ? undefined : (context: FeatureContext) => new AwaitedRecovery(context, database);
     const shared = { database, durability: 'strict', locks: lockedForever } as const;
-    const host = await openBackendHost({ database, shared, clock, connect, isGuest: !isOwned });
+    const host = await openBackendHost({ database, shared, clock, connect, feature, isGuest: !isOwned });
     try {
-      return new BackendReplica(init, host, await host.open(machine, record, options), isOwned);
+      return new BackendReplica(init, host, database, await host.open(machine, record, options), isOwned);
     } catch (error) {
       host.close();
       throw error;
     }
+  }
+
+  get #hasPeer(): boolean {
+    return (this.#host.replicaOf(this.group.id)?.member.components.peers.linked.length ?? 0) > 0;
+  }
+
+  get #awaitsRecovery(): boolean {
+    return this.group.control.replica().awaitsRecovery === true;
+  }
+
+  /**
+   * Waits until the replica has everything that was committed before this call, or the restored state while the group
+   * awaits recovery.
+   * @throws RaftError RECOVERED if the server has lost data since this replica was opened; ABORTED
+   */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    const ended = new AbortController();
+    const limits = { timeoutMs: Infinity, signal: ended.signal };
+    try {
+      await unlessAborted(signal, Promise.race([this.group.barrier(limits), this.#untilRestored(ended.signal)]));
+    } finally {
+      ended.abort(null);
+    }
+  }
+
+  /** Resolves once the group awaits recovery and the replica has the restored state. */
+  async #untilRestored(signal: AbortSignal): Promise<void> {
+    if (!this.#awaitsRecovery) await this.#pause(signal);
+    for (; ; await this.#pause(signal)) {
+      const found = await this.#database.lookUp();
+      if (found?.kind !== 'found' || found.restoredIndex === undefined) continue;
+      if (!this.#awaitsRecovery) throw new RaftError('RECOVERED', 'the server has restored the group: open it again');
+      await this.group.waitFor(found.restoredIndex, { timeoutMs: Infinity, signal });
+      return;
+    }
+  }
+
+  /** Resolves after `checkMs`, or never if `signal` is aborted first. */
+  #pause(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      if (signal.aborted) return;
+      const stopTimer = this.#init.clock.after(checkMs, () => {
+        signal.removeEventListener('abort', stopTimer);
+        resolve();
+      });
+      signal.addEventListener('abort', stopTimer);
+    });
   }
 
   /**
@@ -101,22 +152,40 @@ export class BackendReplica {
    * Enables accounts if an operation on `person` needs them, because that user has not joined the backend's group.
    * Returns null if it does not.
    */
-  enableAccountsFor(person: PersonId): Promise<unknown> | null {
+  enableAccountsFor(person: PersonId, options: CallOptions): Promise<unknown> | null {
     const table = tableOf(this.#host.replicaOf(this.group.id)?.member);
     if (!this.#isOwned || table?.isEnabled !== true || table.backend !== null) return null;
     // A user who joined by invite has the id of their first device.
     const isNeeded = table.person(person) === null && !table.wasRemoved(person as string as HostId);
-    return isNeeded ? this.#init.owner.call(this.#init.name, 'enableAccounts', this.group.id) : null;
+    return isNeeded ? this.#enableAccounts(options) : null;
+  }
+
+  async #enableAccounts(options: CallOptions): Promise<void> {
+    if (this.#awaitsRecovery) {
+      this.#delayedWrites++;
+      await this.group.barrier(allowingRecovery(options)).finally(() => this.#delayedWrites--);
+    }
+    await this.#init.owner.call(this.#init.name, 'enableAccounts', this.group.id);
+  }
+
+  async #check(): Promise<void> {
+    if (this.#isChecking) return;
+    const { owner, name } = this.#init;
+    const { link, quorum } = this.group.status();
+    // A restored server is outside the configuration, so the status does not list its link.
+    const isLinked = link.connected.length > 0 || (this.#awaitsRecovery && this.#hasPeer);
+    const isWriting = this.group.control.proposing.unsettled + this.#delayedWrites > 0;
+    this.#isChecking = true;
+    // After a failure, the next check retries.
+    if (isWriting && !quorum.reached) await owner.call(name, 'requestRecovery', this.group.id).catch(() => null);
+    if (!isLinked) await this.#reconnect();
+    this.#isChecking = false;
   }
 
   /** Stops the replica if its group was deleted. Otherwise reconnects without backoff, because the owner responds. */
-  async #check(): Promise<void> {
-    if (this.#isChecking || this.group.status().link.connected.length > 0) return;
-    const { owner, name } = this.#init;
-    this.#isChecking = true;
-    // After a failure, the next check retries.
-    const found = await owner.call(name, 'findGroup', this.group.id).catch(() => null);
-    this.#isChecking = false;
+  async #reconnect(): Promise<void> {
+    const { name } = this.#init;
+    const found = await this.#database.lookUp();
     const { stopped, signaling } = this.group.status();
     if (found === null || stopped !== null) return;
     if (found.kind === 'empty' || found.kind === 'missing') {
@@ -131,22 +200,5 @@ export class BackendReplica {
   close(reason: RaftError): void {
     this.#stopChecking();
     this.#host.close(reason);
-  }
-}
-
-/** An in-memory database that also persists the keys of new invites at the owner. */
-class ReplicaDatabase extends MemoryDatabase {
-  readonly #persist: (keys: InviteKeys) => Promise<unknown>;
-
-  constructor(identity: HostIdentity, persist: (keys: InviteKeys) => Promise<unknown>) {
-    super(identity);
-    this.#persist = persist;
-  }
-
-  override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
-    const known = new Set((await this.group(group))?.keys?.made.map(({ id }) => id));
-    const added = change.keys?.made.filter(({ id }) => !known.has(id)) ?? [];
-    if (added.length > 0) await this.#persist(added);
-    await super.updateGroup(group, change);
   }
 }

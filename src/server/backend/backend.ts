@@ -148,13 +148,13 @@ export class Backend {
     }
   }
 
-  /** Waits until a replica has everything that was committed before this call, and returns a handle to it. */
+  /** Waits until a replica has caught up, and returns a handle to it. */
   async #handleOf(shared: SharedReplica, scope: OpenScope | undefined, signal: AbortSignal): Promise<AnyGroup> {
     const { clock, scopes } = this.#init;
     const release = shared.retain();
     try {
       const replica = await unlessAborted(signal, unlessClosed(shared));
-      await replica.group.barrier({ timeoutMs: Infinity, signal });
+      await replica.catchUp(signal);
       return groupHandle({ replica, clock, inContext: (listener) => scopes.run(scope, listener), closed: release });
     } catch (error) {
       // A replica that has halted or stopped stays that way. One that is only slow keeps its progress.

@@ -60,7 +60,7 @@ function withAccounts(people: People, replica: BackendReplica): People {
     call: () => Promise<Result>,
   ): Promise<Result> => {
     const { signal } = validateCallOptions(options ?? {});
-    const enabling = replica.enableAccountsFor(validatePerson(person as PersonId, 'person'));
+    const enabling = replica.enableAccountsFor(validatePerson(person as PersonId, 'person'), options ?? {});
     if (enabling !== null) await unlessAborted(signal, enabling);
     return call();
   };

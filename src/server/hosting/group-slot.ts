@@ -36,6 +36,10 @@ export class GroupSlot {
   hasJoined = false;
   /** No automatic recovery is retried before this time. */
   recoverAt: number = Number.NEGATIVE_INFINITY;
+  /** When a backend's write first waited for the group's recovery; null if none has. */
+  writeRequestedAt: number | null = null;
+  /** When a page first waited to sign in; null if none has. */
+  firstSignInAt: number | null = null;
   /** The number of consecutive errors. The slot of a retry inherits it. */
   errors = 0;
   readonly #createdAt: number;
@@ -55,7 +59,13 @@ export class GroupSlot {
     return this.#context.deps.topics.clients(this.entry.topics[0] ?? '');
   }
 
-  /** Whether a page is in one of the group's topics or connected to it. */
+  /** Whether a page, as opposed to a backend, is in one of the group's topics. */
+  get hasPages(): boolean {
+    const { topics } = this.#context.deps;
+    return this.entry.topics.some((topic) => topics.clients(topic) > topics.backendsIn(topic).length);
+  }
+
+  /** Whether a page or a backend is in one of the group's topics or connected to it. */
   get isVisited(): boolean {
     const isInTopic = this.entry.topics.some((topic) => this.#context.deps.topics.clients(topic) > 0);
     return isInTopic || (this.state.kind === 'loaded' && this.state.hosted.hasPeers);

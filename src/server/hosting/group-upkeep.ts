@@ -9,7 +9,7 @@ import type { HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
 
 const measureMs = 10_000;
-/** How long after startup automatic recoveries wait, so that open tabs with newer data than a backup can reconnect. */
+/** The browsers' grace period: how long after startup, a sign-in or a backend's write further tabs may connect. */
 const reconnectMs = 12_000;
 
 /**
@@ -38,8 +38,7 @@ export class GroupUpkeep {
   }
 
   #maintain(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, pin: Pin | null): void {
-    const { id } = slot;
-    const { clock, settings, recoverLost } = this.#context.deps;
+    const { clock, settings } = this.#context.deps;
     const now = clock.now();
     const { member, quorum } = status;
     hosted.tick(status);
@@ -51,17 +50,29 @@ export class GroupUpkeep {
       slot.hasJoined = true;
       this.#context.inBackground(this.#markComplete(slot));
     }
-    const isNeeded = pin === null ? slot.isVisited : pin === 'request';
-    const isLost = isNeeded && hosted.awaitsLostMember(status, slot.entry);
-    const isDue = now >= Math.max(slot.recoverAt, this.#startedAt + reconnectMs);
-    if (isLost && hosted.catchUp(slot.clients) && isDue) {
-      slot.recoverAt = now + retryMs;
-      this.#context.inBackground(recoverLost(id));
-    }
+    if (pin !== 'recovery') this.#recoverIfDue(slot, hosted, status, pin === 'request');
     const hasGrown = now - slot.measured.at >= measureMs && member.lastIndex !== slot.measured.lastIndex;
     if (hasGrown || (hosted.isLeaving && quorum.reached)) {
       slot.measured = { at: now, lastIndex: member.lastIndex };
       this.#context.inBackground(this.#leaveIfTooLarge(slot, hosted));
+    }
+  }
+
+  /**
+   * Starts an automatic recovery for a page, or for a backend's write. A backend that only reads starts none: it may be
+   * rendering the page for the browser that has the missing commands.
+   */
+  #recoverIfDue(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, isSigningIn: boolean): void {
+    const { clock, recoverLost } = this.#context.deps;
+    const now = clock.now();
+    // A page that is signing in enters the topic only afterwards.
+    const requestedAt = isSigningIn ? (slot.firstSignInAt ??= now) : slot.writeRequestedAt;
+    const graceFrom = slot.hasPages ? this.#startedAt : requestedAt;
+    if (graceFrom === null || !hosted.awaitsLostMember(status, slot.entry)) return;
+    const isDue = now >= Math.max(slot.recoverAt, graceFrom + reconnectMs);
+    if (hosted.catchUp(slot.clients) && isDue) {
+      slot.recoverAt = now + retryMs;
+      this.#context.inBackground(recoverLost(slot.id));
     }
   }
 

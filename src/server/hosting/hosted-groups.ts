@@ -64,6 +64,18 @@ export class HostedGroups {
     return this.#slots.get(id)?.problem ?? null;
   }
 
+  /** Returns whether a loaded group cannot commit until the server recovers it. */
+  awaitsRecovery(id: GroupId): boolean {
+    const hosted = this.loaded(id);
+    return hosted?.awaitsLostMember(hosted.group.status(), this.#slots.get(id)?.entry ?? noEntry) === true;
+  }
+
+  /** Schedules the recovery of a loaded group for a backend's write. Does nothing unless the group awaits recovery. */
+  requestRecovery(id: GroupId): void {
+    const slot = this.#slots.get(id);
+    if (slot !== undefined && this.awaitsRecovery(id)) slot.writeRequestedAt ??= this.#context.deps.clock.now();
+  }
+
   /** Returns the number of pages in the group's own topic. */
   clientsOf(id: GroupId): number {
     return this.#slots.get(id)?.clients ?? 0;

@@ -31,6 +31,7 @@ export const repeatableCalls: ReadonlySet<CallKind> = new Set([
   'findGroup',
   'createGroup',
   'storeInviteKeys',
+  'requestRecovery',
   'maintain',
 ] as const);
 

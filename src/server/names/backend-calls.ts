@@ -1,5 +1,5 @@
 /** The calls of a backend at the owner of a name: find the name's group, create it, store invite keys. */
-import type { NodeId, PersistentState } from '../../core/types.ts';
+import type { Index, NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { KeyBytes } from '../../identity/host-keys.ts';
 import { type GroupId, hostOf } from '../../ids.ts';
@@ -18,6 +18,8 @@ export interface FoundGroup {
   readonly firstVoters: readonly NodeId[];
   /** Whether a backend has created the group, rather than a page. */
   readonly isOwned: boolean;
+  /** The index of the restored state, if the group awaits recovery. */
+  readonly restoredIndex?: Index;
 }
 
 export type GroupLookup =
@@ -55,11 +57,14 @@ export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<G
   // A creation has failed, and so has the removal of its entry.
   if (stored === null && isOwned && !groups.isInUse(group)) await removeUnstored(deps, group);
   if (stored === null || stored.machine === statelessName) return { kind: 'pending' };
-  await groups.load(group);
+  const hosted = await groups.load(group);
+  // Loading can replace the member, and waits for a recovery that is running.
+  const loaded = await database.group(group);
   const configuration = host.replicaOf(group)?.member.configuration;
-  if (configuration === undefined) return { kind: 'pending' };
+  if (configuration === undefined || loaded === null) return { kind: 'pending' };
   const firstVoters = configuration.version === 0 ? configuration.voters : [];
-  const { member, access, machine, generation = [], rooms = [], keys } = stored;
+  const restoredIndex = groups.awaitsRecovery(group) ? hosted?.group.status().member.commit : undefined;
+  const { member, access, machine, generation = [], rooms = [], keys } = loaded;
   const record: GroupRecord = {
     group,
     member,
@@ -70,7 +75,14 @@ export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<G
     signaling: null,
     ...(keys && { keys: { cameBy: null, made: await index.inviteKeys(group), secrets: keys.secrets } }),
   };
-  return { kind: 'found', hostKey, record, firstVoters, isOwned };
+  return {
+    kind: 'found',
+    hostKey,
+    record,
+    firstVoters,
+    isOwned,
+    ...(restoredIndex !== undefined && { restoredIndex }),
+  };
 }
 
 /**

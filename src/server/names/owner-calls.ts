@@ -35,6 +35,8 @@ interface OwnerCalls {
   readonly createGroup: [NewGroup, isCreated: boolean];
   /** Persists the keys of a backend's new invites. */
   readonly storeInviteKeys: [{ readonly group: GroupId; readonly keys: InviteKeys }, unknown];
+  /** Reports that a backend's write is waiting, which starts the recovery of a group that awaits one. */
+  readonly requestRecovery: [GroupId, unknown];
   /** Force-recovers a group, and returns the report. */
   readonly recover: [group: string, report: string];
   /** Restores a backup file. */
@@ -69,6 +71,10 @@ const handlers: {
   findGroup: ({ core }, id) => findGroup(core.deps, id),
   createGroup: ({ core }, group) => createGroup(core.deps, group),
   storeInviteKeys: ({ core }, { group, keys }) => storeInviteKeys(core.deps, group, keys),
+  requestRecovery: ({ core }, group) => {
+    core.deps.groups.requestRecovery(group);
+    return Promise.resolve(null);
+  },
   recover: ({ core }, group) => core.recover(group),
   restore: ({ core }, path) => core.restore(path),
   restoreFolder: ({ core }, path) => core.restoreFolder(path),

@@ -1,0 +1,102 @@
+/** A backend's `open` while its group awaits recovery. */
+import { expect, test } from 'vitest';
+import { hasPostgres } from '../../../scripts/shared/postgres.ts';
+import type { FlotillaServer, ServerOptions } from '../../../src/server/index.ts';
+import { NodeServer } from '../../../src/server/node/node-server.ts';
+import { Deployment } from '../cluster/fixture.ts';
+import { temporaryFolder } from '../hosting/fixture.ts';
+import { mount, type Mounted } from '../mounted.ts';
+import { board, newBrowser, type Notes, signIn, withAccounts } from '../names/account-fixture.ts';
+import { usePostgres } from '../stores/postgres/fixture.ts';
+
+const cluster = usePostgres();
+const stale = { kind: 'awaits-recovery' };
+const texts = ({ state }: Notes): string[] => state.map(({ text }) => text);
+
+async function backUp(flotilla: FlotillaServer): Promise<void> {
+  const group = await flotilla.open(board);
+  await group.propose('in the backup');
+  const names = flotilla instanceof NodeServer ? flotilla.names : expect.fail();
+  await names.find(board.name)?.core.deps.backups?.exportNow(group.id);
+}
+
+async function restoreOnNewDisk(server: Mounted, path: string, options: ServerOptions = {}): Promise<Mounted> {
+  const next = await server.restart({
+    ...options,
+    backup: { directory: path },
+    store: { directory: temporaryFolder() },
+  });
+  await next.flotilla.restore({ path });
+  return next;
+}
+
+test('open, onOpen, feeds and reads leave the recovery to the browser that has the other copy', async () => {
+  const backup = { directory: temporaryFolder() };
+  const first = await mount({ ...withAccounts, backup });
+  await first.flotilla.open(board);
+  const database = await newBrowser();
+  const page = await signIn(first, 'editor:ann', { database });
+  await backUp(first.flotilla);
+  await page.propose('in the browser');
+  page.close();
+
+  const fed: string[] = [];
+  const server: Mounted = await restoreOnNewDisk(first, backup.directory, {
+    ...withAccounts,
+    async onOpen() {
+      await server.flotilla.open(board);
+      for await (const { command } of server.flotilla.changes({ ...board, feed: 'all', after: null }))
+        fed.push(command);
+    },
+  });
+  const group = await server.flotilla.open(board);
+  expect(texts(group)).toEqual(['in the backup']);
+  expect(group.status().cause).toEqual(stale);
+  const commands = group.commands();
+  const read = group.read((state) => state.length, { timeoutMs: 60_000 });
+  // This is longer than the browsers' grace period.
+  await expect(group.barrier({ timeoutMs: 16_000 })).rejects.toMatchObject({ code: 'TIMEOUT' });
+  expect((await server.flotilla.open(board)).status().cause).toEqual(stale);
+
+  await signIn(server, 'editor:ann', { database }).catch(() => undefined);
+  expect((await read).value).toBe(2);
+  expect(group.status().cause).toBeUndefined();
+  expect(await group.propose('afterwards')).toBe(3);
+  expect((await commands.next()).value).toMatchObject({ command: 'in the browser' });
+  expect((await commands.next()).value).toMatchObject({ command: 'afterwards' });
+  await expect.poll(() => fed).toEqual(texts(group));
+}, 90_000);
+
+test('a removal starts the recovery, even if it has to enable accounts first', async () => {
+  const backup = { directory: temporaryFolder() };
+  const first = await mount({ backup });
+  await backUp(first.flotilla);
+  const server = await restoreOnNewDisk(first, backup.directory, withAccounts);
+  const group = await server.flotilla.open(board);
+  await group.people.remove('ann');
+  await expect(signIn(server, 'editor:ann')).rejects.toMatchObject({ code: 'REMOVED' });
+}, 60_000);
+
+test.skipIf(!hasPostgres)(
+  'a proposal that is forwarded to the owner recovers the group and succeeds',
+  async () => {
+    const backup = { directory: temporaryFolder() };
+    const lost = await (await Deployment.open(cluster())).start({ backup });
+    await backUp(lost.flotilla);
+    await lost.flotilla.close();
+    const deployment = await Deployment.open(cluster());
+    const owner = await deployment.start({ backup });
+    await owner.flotilla.restore({ path: backup.directory });
+    const atOwner = await owner.flotilla.open(board);
+    const other = await deployment.start({ backup });
+    const group = await other.flotilla.open(board);
+    expect(group.status().cause).toEqual(stale);
+
+    expect(await group.propose('afterwards')).toBe(2);
+    expect(texts(group)).toEqual(['in the backup', 'afterwards']);
+    expect(group.status().phase).toBe('running');
+    expect(group.status().cause).toBeUndefined();
+    expect((await atOwner.read((state) => state.length)).value).toBe(2);
+  },
+  60_000,
+);
