@@ -21,13 +21,14 @@ import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { type Backup, configurationIn, replaceMember } from '../../../features/recovery/new-generation.ts';
 import { newMemberId, storeNewMember } from '../../../storage/new-member.ts';
 import { BackupFolder, inWriteOrder, type Manifest, openStoreFile } from './backup-folder.ts';
+import { isLoadable, withLogOf } from './damaged-copy.ts';
 import { latestOf } from './checkpoint.ts';
 import { type GroupIndex, isIncomplete } from '../group-index.ts';
 import { reopenNote, startGeneration } from './recovery.ts';
 import { backedUpServerKey } from '../server-keys.ts';
 import type { ServerDeps } from '../server-deps.ts';
 import { messageOf } from '../server-settings.ts';
-import { readFile, readStore, replay } from './store-replay.ts';
+import { lastIndexOf, readFile, readStore, replay } from './store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from './uncommitted-tail.ts';
 
 export interface RestoreResult {
@@ -277,7 +278,7 @@ async function hasCompleteCopy({ database, index }: ServerDeps, id: GroupId): Pr
   const record = await database.group(id).catch(nullIfCorrupt);
   if (entry === null || isIncomplete(entry) || record === null) return false;
   const stored = await readStore(database, record).catch(nullIfCorrupt);
-  return stored !== null && isMember(configurationIn(stored.state), record.member);
+  return stored !== null && isMember(configurationIn(stored.state), record.member) && isLoadable(database, id, stored);
 }
 
 /**
@@ -286,7 +287,7 @@ async function hasCompleteCopy({ database, index }: ServerDeps, id: GroupId): Pr
  * must be unloaded.
  */
 async function importGroup(
-  { host, database, index, clock }: ServerDeps,
+  { host, database, index, clock, settings }: ServerDeps,
   group: GroupId,
   backup: OpenedBackup | null,
   ...contents: readonly FolderContent[]
@@ -330,6 +331,12 @@ async function importGroup(
     }
     if (source !== null && isMoreUpToDate(source, stored)) {
       await replaceMember(stores, before, random, source);
+    } else if (source !== null && !(await isLoadable(database, group, stored))) {
+      const repaired = withLogOf(stored, source);
+      await replaceMember(stores, before, random, repaired ?? source);
+      const entries = `the entries after ${lastIndexOf(source)}, up to ${lastIndexOf(stored)}`;
+      const loss = `its snapshot was damaged, and the backup does not reach its log: only browsers can supply ${entries}`;
+      if (repaired === null) settings.logProblem(`damaged copy of group ${group}`, loss);
     }
     await stores.updateGroup(group, change);
     return before;
