@@ -1,5 +1,5 @@
 /**
- * Tracks whether a member's newest snapshot is unreadable, and has `Snapshots` replace it (S11). The error code does not
+ * Tracks whether a member's newest snapshot is unreadable, and has `Snapshots` replace it (S11). An error code cannot
  * tell damage from an outage: an encrypting store, for example, throws for both. A read that has failed is therefore
  * repeated until it succeeds or the snapshot is replaced, and each further failure requests a replacement.
  */

@@ -14,7 +14,7 @@ import {
   singleTables,
   type StoredRecords,
 } from '../record-tables.ts';
-import type { KnownDurability } from '../storage.ts';
+import type { Durability, KnownDurability } from '../storage.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isDiskFull, type LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 
@@ -87,7 +87,7 @@ export class LevelRecords implements RecordTables {
   readonly #connection: LevelConnection;
   readonly #group: GroupId;
   readonly #ownership: Ownership;
-  readonly durability: KnownDurability;
+  durability: Durability;
 
   constructor(connection: LevelConnection, group: GroupId, ownership: Ownership, durability: KnownDurability) {
     this.#connection = connection;
