@@ -41,13 +41,13 @@ test('without WebRTC, the tabs of a browser share a group, even while offline @l
   expect(await b.propose(append(3))).toEqual([1, 2, 3]);
 });
 
-test('without WebRTC or a reachable signaling server, the tabs of a browser share a room', async ({
+test('without WebRTC or a signaling address, the tabs of a browser share a room', async ({
   browserContext,
   harness,
 }) => {
   for (const value of [1, 2]) {
     const page = await browserContext.newPage();
-    await page.goto(`${harness}limited.html?without=webrtc&room=kitchen&signaling=${nowhere}`);
+    await page.goto(`${harness}limited.html?without=webrtc&room=kitchen`);
     expect(await write(page, value)).toHaveLength(value);
   }
 });

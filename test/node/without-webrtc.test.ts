@@ -24,7 +24,9 @@ const missing = {
   message: 'the optional package node-datachannel is required: npm install node-datachannel',
 };
 
-async function serve(): Promise<{ readonly server: string; readonly stop: () => Promise<void> }> {
+async function serve(
+  maxGroups = defaultSettings.maxGroups,
+): Promise<{ readonly server: string; readonly stop: () => Promise<void> }> {
   const data = temporaryFolder();
   const database = await LevelDatabase.open(data, { durability: 'relaxed' });
   const settings = { data, url: undefined, files: undefined, signaling: { host: '127.0.0.1', port: 0 } };
@@ -32,6 +34,7 @@ async function serve(): Promise<{ readonly server: string; readonly stop: () => 
     log: () => undefined,
     ...defaultSettings,
     ...settings,
+    maxGroups,
   });
   let closing: Promise<void> | null = null;
   const stop = (): Promise<void> => (closing ??= running.close());
@@ -71,6 +74,20 @@ test('members of a room connect only to the server, and report no problem', asyn
     (await first.diagnose()).peers.map(({ state, failures }) => `${state} ${failures}`).sort();
   await expect.poll(peers).toEqual(['connected 0', 'no-webrtc 0']);
   expect(first.status().cause).toBeUndefined();
+});
+
+test('a visitor reports an unreachable member of a room that the server does not host', async () => {
+  const room = { ...inMemory, name: 'choir', server: (await serve(0)).server };
+  closedLater(await openRoom(room));
+  const ending = new AbortController();
+  const entering = openRoom({
+    ...room,
+    signal: ending.signal,
+    waiting: (_, cause) => {
+      if (cause.kind === 'peers-unreachable') ending.abort();
+    },
+  });
+  await expect(entering).rejects.toMatchObject({ code: 'ABORTED' });
 });
 
 test('a host finds the server in the stored record', async () => {

@@ -66,15 +66,12 @@ const offerTimeoutMs = 10_000;
 /**
  * How much of a period counts while a peer responds to signals but is not connected. Such a peer has the room's group,
  * or is about to. An attempt to connect counts a sixth, because a peer that freezes meanwhile never completes it.
+ * Under any other problem, no time counts.
  */
 const countedMs: Readonly<Partial<Record<ConnectionProblem, number>>> = {
-  'peers-unreachable': 0,
   'peers-connecting': 1700,
   'permission-prompt': 1700,
 };
-
-/** The signaling states in which a room has only local tabs, so there is no server that could have restarted. */
-const localOnlyStates: ReadonlySet<SignalingState> = new Set(['none', 'no-webrtc'] as const);
 
 export class RoomDiscovery {
   readonly #init: RoomDiscoveryInit;
@@ -89,10 +86,11 @@ export class RoomDiscovery {
   #leave: (() => void) | null = null;
   signaling: SignalingState = 'connecting';
   problem: ConnectionProblem | undefined;
-  #hasToken = false;
+  /** The bootstrap token is `granted` at first, and `held` after `holdTokenMs` in the room. */
+  #token: 'none' | 'granted' | 'held' = 'none';
   /** Whether the server hosts this room's group. If so, we never create a group, even if the server's offer is late. */
   #isHosted = false;
-  /** The time that counts toward `offerTimeoutMs`, since the signaling state last changed. */
+  /** The time that counts toward `offerTimeoutMs`, since `#isInRoom` became true. */
   #waitedMs = 0;
   #stopHolding: () => void = () => undefined;
   #stopWaiting: () => void = () => undefined;
@@ -167,10 +165,7 @@ export class RoomDiscovery {
           this.#offers.set(link, theirs);
           changed();
         },
-        signalingChanged: (state, problem) => {
-          this.problem = problem;
-          this.#signalingChanged(state);
-        },
+        signalingChanged: (state, problem) => this.#signalingChanged(state, problem),
         tokenChanged: (isOurs, isHosted = false) => {
           // The wait starts over when the server releases the name.
           if (this.#isHosted) this.#waitedMs = 0;
@@ -199,37 +194,49 @@ export class RoomDiscovery {
     const { host } = this.#init.connector;
     if (this.#isHosted) return false;
     const rank = 1 + [...this.#offers.keys()].filter(({ peer }) => peer < host).length;
-    return this.#hasToken || this.#waitedMs >= rank * offerTimeoutMs;
+    return this.#token === 'held' || this.#waitedMs >= rank * offerTimeoutMs;
   }
 
-  #signalingChanged(state: SignalingState): void {
-    const { clock } = this.#init;
-    const changed = this.#changed;
-    const isInRoom = state === 'connected' || localOnlyStates.has(state);
-    if (state !== this.signaling) {
-      this.#stopWaiting();
-      this.#waitedMs = 0;
-      this.signaling = state;
-      if (isInRoom) {
-        this.#stopWaiting = clock.every(offerTimeoutMs, () => {
-          this.#waitedMs += (this.problem && countedMs[this.problem]) ?? offerTimeoutMs;
-          changed();
-        });
-      }
+  /** Whether this host would find the room's other hosts. Otherwise their silence does not mean that there are none. */
+  get #isInRoom(): boolean {
+    return this.signaling === 'none' || (this.signaling === 'connected' && this.problem !== 'transport-unavailable');
+  }
+
+  #signalingChanged(state: SignalingState, problem: ConnectionProblem | undefined): void {
+    const wasInRoom = this.#isInRoom;
+    this.signaling = state;
+    this.problem = problem;
+    if (this.#isInRoom === wasInRoom) {
+      this.#changed();
+      return;
     }
-    changed();
+    this.#restartWaiting();
+    this.#tokenChanged(this.#token !== 'none');
+  }
+
+  #restartWaiting(): void {
+    this.#stopWaiting();
+    this.#waitedMs = 0;
+    if (!this.#isInRoom) return;
+    this.#stopWaiting = this.#init.clock.every(offerTimeoutMs, () => {
+      this.#waitedMs += this.problem === undefined ? offerTimeoutMs : (countedMs[this.problem] ?? 0);
+      this.#changed();
+    });
   }
 
   #tokenChanged(isOurs: boolean): void {
-    const { clock } = this.#init;
-    const count = (): void => {
-      this.#stopHolding();
-      this.#hasToken = isOurs;
-      this.#changed();
-    };
     this.#stopHolding();
-    if (isOurs && !localOnlyStates.has(this.signaling)) this.#stopHolding = clock.every(holdTokenMs, count);
-    else count();
+    this.#token = isOurs ? 'granted' : 'none';
+    if (isOurs && this.signaling === 'none') {
+      // The room has only local tabs, so there is no server that could have restarted.
+      this.#token = 'held';
+    } else if (isOurs && this.#isInRoom) {
+      this.#stopHolding = this.#init.clock.after(holdTokenMs, () => {
+        this.#token = 'held';
+        this.#changed();
+      });
+    }
+    this.#changed();
   }
 
   #announceOffer(): void {
@@ -246,6 +253,8 @@ export class RoomDiscovery {
     this.#leave = null;
     this.#offers.clear();
     this.signaling = 'connecting';
-    this.#hasToken = this.#isHosted = false;
+    this.#token = 'none';
+    this.#isHosted = false;
+    this.#waitedMs = 0;
   }
 }

@@ -126,8 +126,10 @@ export class MeshPeer implements DialedPeer {
   problemIn(group: GroupId): ConnectionProblem | undefined {
     if (this.link?.shares(group) === true) return this.link.isStalled ? 'server-unreachable' : undefined;
     const path = this.paths.all.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
-    // Hosts without a common transport only meet in a group with a server, through which they communicate.
-    if (path === undefined || this.#selectTransport(path) === null) return undefined;
+    if (path === undefined) return undefined;
+    // Hosts without a common transport communicate through their group's server. In a room, the peer may have a group
+    // that the server does not host.
+    if (this.#selectTransport(path) === null) return path.discovery.isRoom ? 'peers-unreachable' : undefined;
     const attempt = this.#attempt;
     const failure = this.#failure?.reason;
     if (attempt?.awaitsUser === true) return 'permission-prompt';

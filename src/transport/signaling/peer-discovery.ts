@@ -122,6 +122,11 @@ export class PeerDiscovery {
     return this.#state;
   }
 
+  /** Whether the topic is that of a room, in which a host may create a group. */
+  get isRoom(): boolean {
+    return this.#init.founding !== null;
+  }
+
   /** Returns the signaling connection if it can carry a link to `host`. */
   sharedWith(host: HostId): SharedSocket | undefined {
     const shared = this.#init.channels.server?.shared;

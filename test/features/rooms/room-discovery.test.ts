@@ -76,6 +76,7 @@ class Link implements PeerLink {
 
 test('a host may create a group after holding the bootstrap token for one second, and not after losing it', async () => {
   const { discovery, listener, clock } = await enter('ws://h');
+  listener.signalingChanged('connected');
   listener.tokenChanged?.(true);
   clock.pass(999);
   expect(discovery.mayBootstrap).toBe(false);
@@ -131,6 +132,29 @@ test.each(['peers-connecting', 'permission-prompt'] as const)(
     expect(discovery.mayBootstrap).toBe(false);
     clock.pass(1);
     expect(discovery.mayBootstrap).toBe(true);
+  },
+);
+
+test.each([
+  ['no-webrtc', undefined],
+  ['not-loaded', undefined],
+  ['connecting', 'server-unreachable'],
+  ['connecting', 'transport-unavailable'],
+  ['connected', 'transport-unavailable'],
+] as const)(
+  'a host that cannot reach the room creates no group, even with the token: %s, %s',
+  async (state, problem) => {
+    const { discovery, listener, clock } = await enter('ws://h');
+    listener.signalingChanged(state, problem);
+    listener.tokenChanged?.(true);
+    clock.pass(600_000);
+    expect(discovery.mayBootstrap).toBe(false);
+    listener.signalingChanged('connected');
+    expect(discovery.mayBootstrap).toBe(false);
+    clock.pass(1000);
+    expect(discovery.mayBootstrap).toBe(true);
+    listener.signalingChanged(state, problem);
+    expect(discovery.mayBootstrap).toBe(false);
   },
 );
 
