@@ -177,10 +177,13 @@ export class ReplicaSwitch {
     if (this.isStopped()) return false;
     // An abandoned successor never starts, and the wait for it would block the transition below.
     if (!isSecondary) this.#endStartup?.();
+    const outbox = isSecondary ? null : this.#owner.proposals.memberOutbox;
+    void outbox?.release();
     this.#announce('store-abandoned');
     this.#markStale();
     this.transitions.run(async () => {
       if (!isSecondary) await this.change(() => platform.database.updateGroup(record.group, { isCopy: true }));
+      if (outbox !== null) await this.change(() => outbox.openAbandoned(platform.database, record));
       // If this tab has taken over meanwhile, only its former in-memory replica is stale, and the store is not.
       if (isSecondary && !this.networked.isSecondary) this.#replaceStaleWhenCurrent(false);
       else await this.resync();
@@ -245,6 +248,7 @@ export class ReplicaSwitch {
     if (this.isStopped() || this.networked !== current || this.visible === current) return;
     if (replacesStore && this.isPrimary()) {
       await this.change(async () => {
+        await this.#owner.proposals.memberOutbox?.release();
         for (const feature of this.#owner.features) await feature.replaceStaleStore?.(current.member);
       });
     }
@@ -259,6 +263,7 @@ export class ReplicaSwitch {
       return;
     }
     const { visible, networked } = this;
+    if (!stored.isSecondary) this.#owner.proposals.memberOutbox?.borrow(stored.storage);
     const successor = this.#newReplica(stored);
     this.#state = { kind: 'starting', visible, networked, successor };
     // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages. A
