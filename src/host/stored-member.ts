@@ -63,7 +63,8 @@ export async function loadMember(
   if (persistent !== null) {
     const retain = options.snapshots?.retain;
     if (retain !== undefined) persistent = await retainSnapshots(storage, persistent, retain);
-    const { openings: before = [] } = (await database.group(record.group)) ?? record;
+    const current = (await database.group(record.group)) ?? record;
+    const { openings: before = [] } = current;
     const [random = 0] = randomOf(platform)(1);
     const { hardState, entries } = persistent;
     // A server persists its commit index late, so pages may know that any entry of its log is committed (I2).
@@ -73,8 +74,13 @@ export async function loadMember(
     const openings = cloneRules.withOpening(before, reached, clock.wallTime(), random);
     const isRelaxed = (shared ?? storage).durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };
-    if (isOurs()) await database.updateGroup(record.group, change);
-    const replica = { record, isSecondary: false, storage, persistent, openings };
+    // No call waits for the state of a log-only member.
+    const startsDownload =
+      hardState.commit === 0 && persistent.start.configuration.voters.length === 0 && !isLogOnly(machine.version);
+    const download = startsDownload ? { isIncomplete: true } : {};
+    if (isOurs()) await database.updateGroup(record.group, { ...change, ...download });
+    const isIncomplete = startsDownload || current.isIncomplete === true;
+    const replica = { record: { ...record, isIncomplete }, isSecondary: false, storage, persistent, openings };
     return (machine as OpensStore).openStore?.(replica) ?? replica;
   }
   throw new RaftError('STORAGE_CORRUPT', 'the store of this member is missing: call forgetGroup, then rejoin');

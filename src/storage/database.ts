@@ -92,6 +92,11 @@ export interface GroupRecord {
    * @internal
    */
   readonly retainedLogs?: readonly RetainedLog[];
+  /**
+   * Whether the member started empty and may not have finished its first download. Earlier releases do not set it.
+   * @internal
+   */
+  readonly isIncomplete?: boolean;
   /** Whether the store's latest owner writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */

@@ -169,15 +169,46 @@ test.each(['before', 'during'])('a tab that opens %s the first catch-up of its b
   expect(await tabs.outcome(length)).toBe(total);
 });
 
-test('a waiting tab that takes over an incomplete first catch-up waits for the rest', async () => {
+test.each(['waiting', 'opening'])(
+  'a tab that takes over an incomplete first catch-up while %s waits for the rest',
+  async (phase) => {
+    const { tabs, open, primary, total, proceed, partlyStored } = await withSlowDownload();
+    const length = open(1).then(({ state }) => state.length);
+    await partlyStored();
+    if (phase === 'waiting') expect(await isWaiting(tabs, length)).toBe(true);
+    primary.close();
+    expect(await isWaiting(tabs, length)).toBe(true);
+    proceed();
+    expect(await tabs.outcome(length)).toBe(total);
+  },
+);
+
+test('a reload during the first catch-up waits for the rest', async () => {
   const { tabs, open, primary, total, proceed, partlyStored } = await withSlowDownload();
-  const length = open(1).then(({ state }) => state.length);
   await partlyStored();
-  expect(await isWaiting(tabs, length)).toBe(true);
   primary.close();
+  await tabs.pass(100);
+  const length = open(1).then(({ state }) => state.length);
   expect(await isWaiting(tabs, length)).toBe(true);
   proceed();
   expect(await tabs.outcome(length)).toBe(total);
+});
+
+test('an observer that closes as soon as it has loaded reopens offline', async () => {
+  const tabs = new Tabs();
+  const options = { autopilot: false, settings: { maxLearners: 1 } };
+  const created = await tabs.opened(tabs.open(0).create(list, signalingUrl, options));
+  const learner = await tabs.outcome(join(tabs.open(7), created.invite));
+  await tabs.outcome(created.propose('a'));
+  const host = tabs.open(1);
+  await tabs.outcome(join(host, created.invite).then(() => host.close()));
+  await tabs.until(
+    async () => (await tabs.databases[7]?.group(created.id))?.isIncomplete === false,
+    'the record of the learner',
+  );
+  created.close();
+  learner.close();
+  expect((await tabs.outcome(join(tabs.open(1), created.invite))).state).toEqual(['a']);
 });
 
 test('a tab that reopens the store of an incomplete first catch-up reports a cause', async () => {

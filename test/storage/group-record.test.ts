@@ -42,6 +42,7 @@ const full: Required<GroupRecord> = {
   ...record(group),
   account: 'auth0|zoë' as PersonId,
   staleLog: { member: record(group).member, recoveries: 1 },
+  isIncomplete: true,
   formerAddresses: [0, 2 ** 32 - 1],
   room: otherGroup,
   rooms: [{ id: otherGroup, access: fullAccess(new Uint8Array(32)), changes: 1 }],

@@ -37,8 +37,9 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push((record.retainedLogs ?? []).map(retainedLogFields));
   fields.push(record.formerAddresses ?? []);
   const { account = null, staleLog } = record;
-  if (staleLog !== undefined) fields.push(account, [staleLog.member, staleLog.recoveries]);
-  else if (account !== null) fields.push(account);
+  fields.push(account, staleLog === undefined ? null : [staleLog.member, staleLog.recoveries]);
+  fields.push(record.isIncomplete === true ? true : null);
+  while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
   return encodeRecord(fields);
@@ -78,6 +79,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const staleLog = isAbsent()
     ? undefined
     : fields.record((log) => ({ member: log.text(isMemberId), recoveries: log.integer() }));
+  const isIncomplete = !isAbsent() && fields.boolean();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -103,6 +105,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(formerAddresses.length > 0 && { formerAddresses }),
     ...(account !== undefined && { account }),
     ...(staleLog && { staleLog }),
+    ...(isIncomplete && { isIncomplete }),
   };
 }
 
