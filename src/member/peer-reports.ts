@@ -419,7 +419,8 @@ export class PeerReports {
    * The newest machine version that a majority of the voters supports (both majorities in a joint configuration); 0 if
    * no majority is connected. A disconnected voter supports no version. A log-only voter supports any version that
    * another voter or its backend has. If its release predates access control, it supports only versions without `may`,
-   * because those never enable access control (P15).
+   * because those never enable access control (P15). If only log-only members vote, they support the versions of the
+   * connected learners with write access.
    *
    * A server that may lead two voters alone (W6) does not count the other voter while that is disconnected. It does not
    * need that voter, and cannot demote it until a page has reported a `voterPolicy`, so its backend would be blocked.
@@ -445,11 +446,14 @@ export class PeerReports {
         this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWith.accessControl) < minorWith.accessControl;
       return predatesAccessControl ? this.#init.newestWithoutAccessControl : (this.machineVersionOf(id) ?? 0);
     };
-    const { voters, outgoing } = configuration;
+    const { voters, outgoing, learners, readers } = configuration;
     // A server's backend has no vote, but runs the machine while no page is online.
     const { id: self } = this.#init;
     const backends = this.isAlwaysOn(self) ? this.linked.filter((id) => haveSameHost(id, self)) : [];
-    const versions = [...voters, ...outgoing, ...backends].map(versionOf).filter((version) => !isLogOnly(version));
+    const deciding = [...voters, ...outgoing, ...backends];
+    // Under some voter policies, no page ever votes (V8).
+    if (deciding.every((id) => this.isAlwaysOn(id))) deciding.push(...learners.filter((id) => !readers.includes(id)));
+    const versions = deciding.map(versionOf).filter((version) => !isLogOnly(version));
     return Math.min(Math.max(0, ...versions), quorumIndex(configuration, versionOf));
   }
 

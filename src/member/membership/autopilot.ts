@@ -1,11 +1,18 @@
 /**
  * Manages the membership while this member is the leader. Promotes and demotes voters one change at a time, as
- * `voter-policy.ts` decides (rules V1 to V7), and adds new members through `learner-admission.ts`.
+ * `voter-policy.ts` decides (rules V1 to V8), and adds new members through `learner-admission.ts`.
  */
 import { isJoint, isOnlyVoter, isVoter, membersOf } from '../../core/configuration.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
-import { type Liveness, type DecideVoters, type KnownMember, explainDecision, votersToSpare } from './voter-policy.ts';
+import {
+  type Liveness,
+  type DecideVoters,
+  type KnownMember,
+  alwaysOnPromotion,
+  explainDecision,
+  votersToSpare,
+} from './voter-policy.ts';
 import type { Clock } from '../../clock.ts';
 import type { PageFacts } from '../../transport/messages.ts';
 import { type PeerDeps, visiblePage } from '../peer-reports.ts';
@@ -37,6 +44,8 @@ export class Autopilot {
   #decidedFor: { readonly version: Index; readonly departures: number } | null = null;
   /** The number of consecutive ticks for which `#isNextVoter` has been true. */
   #ticksAsNextVoter = 0;
+  /** The members that have voted while this member led without a policy. Only the application has demoted them. */
+  readonly #manualVoters = new Set<NodeId>();
   /** Whether a change of voters is waiting for time to pass, so that the autopilot needs regular ticks. */
   isWaiting = false;
   /** How many more voters can fail before the quorum is lost; null unless this member is a leader with a quorum. */
@@ -105,6 +114,7 @@ export class Autopilot {
     const policy = peers.voterPolicy;
     if (members === null || policy === null) {
       this.status = null;
+      if (members !== null) this.#promoteAlwaysOn(members);
       return;
     }
     if (isJoint(configuration)) return;
@@ -120,6 +130,14 @@ export class Autopilot {
       this.#decidedFor = null;
     }
     if (next !== this.status?.next || lastChange !== this.status.lastChange) this.status = { next, lastChange };
+  }
+
+  /** Applies V8, which also holds without a policy: a server that never votes could not host the group. */
+  #promoteAlwaysOn(members: readonly KnownMember[]): void {
+    for (const { id, isVoter: votes } of members) if (votes) this.#manualVoters.add(id);
+    const change = alwaysOnPromotion(members.filter((member) => member.isVoter || !this.#manualVoters.has(member.id)));
+    if (change === null) return;
+    this.#init.raft.proposeMembership([{ kind: 'add-voter', id: change.id }], { reason: explainDecision(change) });
   }
 
   /**

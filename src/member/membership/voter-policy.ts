@@ -1,5 +1,5 @@
 /**
- * Decides which members vote, one change at a time (rules V1 to V7). The leader's autopilot calls `nextVoterChange`
+ * Decides which members vote, one change at a time (rules V1 to V8). The leader's autopilot calls `nextVoterChange`
  * with its facts about each member, and proposes the result. The function is pure, and ignores the order of the
  * members.
  *
@@ -52,7 +52,7 @@ export interface KnownMember {
 }
 
 export type VoterChange =
-  | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' }
+  | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' | 'always-on' }
   | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' };
 
 export type VoterDecision =
@@ -66,6 +66,8 @@ export type VoterDecision =
         | 'awaiting-return'
         /** A member will be promoted once it has been online long enough and has caught up. */
         | 'awaiting-candidate'
+        /** The only vote is moving to an always-on member, which has yet to become the leader. */
+        | 'awaiting-handover'
         | 'settled';
     };
 
@@ -83,6 +85,10 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
     ordered.filter((member) => isExpected(member, policy)),
     policy,
   );
+  // V8: a single vote moves in three steps. The always-on member is promoted, requests leadership, and demotes the page.
+  const promotion = wanted === 1 ? alwaysOnPromotion(ordered) : null;
+  if (promotion !== null) return promotion;
+  if (wanted === 1 && isHandingOver(voters)) return { kind: 'none', reason: 'awaiting-handover' };
   const surplus = voters.length > wanted ? surplusVoter(voters, policy) : null;
   if (surplus !== null) return { kind: 'demote', id: surplus.id, reason: 'surplus' };
 
@@ -102,6 +108,18 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
   if (live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
   return { kind: 'none', reason: voters.length < wanted ? 'awaiting-candidate' : 'settled' };
 };
+
+/** Returns the promotion of an always-on member if a page is the only voter (V8); otherwise null. */
+export function alwaysOnPromotion(members: readonly KnownMember[]): VoterChange | null {
+  if (members.some(({ isVoter, isLeader, isAlwaysOn }) => isVoter && (isAlwaysOn || !isLeader))) return null;
+  const candidate = members.find((member) => member.isAlwaysOn && isCandidate(member, 0));
+  return candidate === undefined ? null : { kind: 'promote', id: candidate.id, reason: 'always-on' };
+}
+
+/** Returns whether the voters are a page that leads and an always-on member that can succeed it. */
+function isHandingOver(voters: readonly KnownMember[]): boolean {
+  return voters.length === 2 && voters.every((voter) => isLive(voter) && voter.isAlwaysOn !== voter.isLeader);
+}
 
 /** Returns how many more voters can fail while the rest can still commit (V6); negative if they already cannot. */
 export function votersToSpare(members: readonly KnownMember[]): number {
@@ -178,7 +196,7 @@ function cost(voters: readonly KnownMember[], { hiddenMs }: VoterPolicy): number
   const phones = voters.filter(({ isPhone }) => isPhone).length;
   // V1 (no change on a tie): pages are often hidden together, so a hidden candidate is penalized at once, and a voter
   // only after `hiddenMs`.
-  const hidden = voters.filter((member) => member.hiddenMs >= (member.isVoter ? hiddenMs : 1)).length;
+  const hidden = voters.filter((member) => member.hiddenMs >= (member.isVoter ? Math.max(1, hiddenMs) : 1)).length;
   const pages = voters.filter(({ isAlwaysOn }) => !isAlwaysOn).length;
   return shared * 1e9 + phones * 1e6 + hidden * 1e3 + pages;
 }
@@ -233,6 +251,7 @@ function best(members: readonly KnownMember[], costOf: (member: KnownMember) => 
 const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   'free-seat': 'promoted: the group needs more voters',
   better: 'promoted: replaces a less stable voter',
+  'always-on': 'promoted: keeps the group available without a page',
   left: 'demoted: its page was closed',
   // The simulator's check of rule V4 recognizes this reason by the word "away".
   vanished: 'demoted: away for too long',
@@ -240,6 +259,7 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   'no-majority': 'too few voters are reachable to change the voters',
   'awaiting-return': 'a voter is unreachable, but within its grace period',
   'awaiting-candidate': 'a member will be promoted once it is stable and has caught up',
+  'awaiting-handover': 'an always-on member is about to become the leader',
   settled: 'no change of voters is needed',
 };
 

@@ -108,7 +108,7 @@ const policies = fc.record({
   votersOfTwo: fc.constantFrom<1 | 2>(1, 2),
   stableMs: fc.constant(policy.stableMs),
   vanishedMs: fc.constant(policy.vanishedMs),
-  hiddenMs: fc.constant(policy.hiddenMs),
+  hiddenMs: fc.constantFrom(0, policy.hiddenMs),
 });
 
 test('V1 the order in which members are listed does not matter', () => {
@@ -247,6 +247,23 @@ test('V6 votersToSpare is the number of live voters beyond those needed to commi
   expect(votersToSpare([leader, voter('b')])).toBe(1);
   expect(votersToSpare([leader, voter('b'), voter('c')])).toBe(1);
   expect(votersToSpare([leader, voter('b', { liveness: left })])).toBe(0);
+});
+
+test.each([{ voters: 1 }, { votersOfTwo: 1 }] as const)(
+  'V8 the only vote moves to an always-on member: %o',
+  (given) => {
+    const server = member('s', { isAlwaysOn: true });
+    expect(decide([leader, { ...server, mayVote: false }], given)).toBe('settled');
+    expect(decide([leader, server], given)).toBe('promote s: always-on');
+    expect(decide([leader, { ...server, isVoter: true }], given)).toBe('awaiting-handover');
+    const leading = { ...server, isVoter: true, isLeader: true };
+    expect(decide([voter('a'), leading], given)).toBe('demote a: surplus');
+    expect(decide([member('t', { isAlwaysOn: true }), leading], given)).toBe('settled');
+  },
+);
+
+test('V1 a visible voter keeps its vote if hiddenMs is 0', () => {
+  expect(decide([leader, voter('b'), voter('c'), member('d')], { hiddenMs: 0 })).toBe('settled');
 });
 
 test('V7 always-on members hold a majority of the votes, so the group survives all pages closing at once', () => {
