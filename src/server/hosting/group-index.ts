@@ -42,6 +42,8 @@ export interface IndexEntry {
   readonly handedOverBytes?: number | undefined;
   /** Whether a recovery or restore may have started a generation that has no backup yet. */
   readonly isBackupDue?: true | undefined;
+  /** Identifies the manifest that this database has last written. Any other may be evidence of a rollback. */
+  readonly backedUp?: string;
   /** The registered change feeds; absent if there are none. */
   readonly feeds?: FeedRegistrations | undefined;
 }
@@ -198,6 +200,14 @@ export class GroupIndex {
       const before = await this.entry(group);
       if (record !== null) return this.#put(record, change, false);
       return before && this.#replace(group, { ...before, ...change });
+    });
+  }
+
+  /** Sets `backedUp`, unless the group has been deleted. */
+  markBackedUp(group: GroupId, backedUp: string): Promise<void> {
+    return this.#changes.run(async () => {
+      const before = await this.entry(group);
+      if (before !== null) await this.#replace(group, { ...before, backedUp });
     });
   }
 

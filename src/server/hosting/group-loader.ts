@@ -49,6 +49,7 @@ export class GroupLoader {
       if (access === undefined) return this.#failWithoutRecord(slot);
       const size = await sizeLimit.check(id, slot.entry);
       if (size?.mayLoad === false) return slot.fail(size.problem);
+      await backups?.evidence.prepareLoad(id, host);
       // A failing backup folder must not stop the group. The next backup pass reports it.
       if (slot.entry.isBackupDue) await backups?.exportGeneration(id).catch(() => undefined);
       const update = { usedAt: null, ...(size === null && { handedOverBytes: undefined }) };

@@ -165,6 +165,8 @@ export class HostedGroup {
     const people = tableOf(replica.member);
     const key = `${version} ${people?.changes}`;
     if (version === null || key === this.#checkpointed || this.isClone) return null;
+    // After a crash, a checkpoint beyond the stored log would look like a rollback.
+    if (replica.member.status().durable < index) return null;
     this.#checkpointed = key;
     return { index, version, people: people?.isEnabled === true ? people.encode() : null };
   }

@@ -20,6 +20,7 @@ import {
   openStoreFile,
 } from './backup-folder.ts';
 import { type RightsCheckpoint, latestOf } from './checkpoint.ts';
+import { FolderEvidence, markOf } from './folder-evidence.ts';
 import { type GroupIndex, type IndexEntry, isIncomplete } from '../group-index.ts';
 import { writeDurably } from './server-files.ts';
 import { backUpKeys } from '../server-keys.ts';
@@ -64,6 +65,7 @@ export function needsBackup(
 class EmptyStore extends Error {}
 
 export class Backups {
+  readonly evidence: FolderEvidence;
   readonly #init: BackupsInit;
   readonly #stopTimer: () => void;
   /** Serializes the exports. */
@@ -81,6 +83,7 @@ export class Backups {
 
   constructor(init: BackupsInit) {
     this.#init = init;
+    this.evidence = new FolderEvidence(init);
     this.#stopTimer = init.clock.every(backupCheckMs(init.everyMs), () => void this.runPass());
     void this.runPass();
   }
@@ -187,6 +190,7 @@ export class Backups {
   #updateManifest(group: GroupId, change = (manifest: Manifest) => manifest): Promise<Manifest | null> {
     const { database, index, folder, logProblem } = this.#init;
     return this.#manifests.run(async () => {
+      if (await this.evidence.showsRollback(group)) return null;
       const entry = await index.entry(group);
       const record = await database.group(group);
       if (entry === null || record === null || isIncomplete(entry)) return null;
@@ -210,6 +214,8 @@ export class Backups {
         await folder.files.makeFolder(folder.path);
         await folder.writeManifest(group, manifest);
       }
+      // A full database must not stop the backups. Without the mark, the next start compares the logs.
+      await index.markBackedUp(group, markOf(manifest)).catch(() => undefined);
       if (this.#unsaved.get(group) === unsaved) this.#unsaved.delete(group);
       return manifest;
     });
