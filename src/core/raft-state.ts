@@ -260,6 +260,16 @@ export class RaftState {
     return this.durableHardState.term === this.term;
   }
 
+  /**
+   * The commit index that the store has after a crash at any time. A sole voter writes its entries as committed before
+   * it knows that they are, so a later write can lower the stored index again, for example after it was deposed.
+   */
+  get durableCommit(): Index {
+    let lowest = Math.min(this.durableHardState.commit, this.log.commit);
+    for (const { write } of this.pendingWrites) lowest = Math.min(lowest, write.hardState?.commit ?? lowest);
+    return lowest;
+  }
+
   get leader(): NodeId | null {
     if (this.role.name === 'leader') return this.id;
     return this.role.name === 'follower' ? this.role.leader : null;
@@ -352,5 +362,9 @@ export class RaftState {
 
   #lowerPendingWrites(index: Index): void {
     for (const pending of this.pendingWrites) pending.durableTo = Math.min(pending.durableTo, index);
+    // D4: the next write no longer contains the later entries, so it must not release their acknowledgements.
+    this.outgoingWhenDurable = this.outgoingWhenDurable.filter(
+      (message) => message.kind !== 'AppendEntriesResponse' || message.conflict !== null || message.index <= index,
+    );
   }
 }

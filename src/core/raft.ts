@@ -475,7 +475,7 @@ export class Raft {
 
   /** The durable commit index. After a restart, the commit index is at least this value. */
   get durableCommit(): Index {
-    return this.#replica.durableHardState.commit;
+    return this.#replica.durableCommit;
   }
 
   /** Returns whether `ready` has effects to return. */

@@ -71,6 +71,8 @@ export function takeReady(replica: RaftState, peerProtocol: PeerProtocol | null)
  * Returns the commit index to persist with the next write. For a sole voter, persisting an entry commits it, so the
  * write may include its own entries, and a crash cannot leave them stored but uncommitted. This stops at the first
  * unapplied membership change, because later entries need the new configuration's quorum.
+ *
+ * No promise may rest on this: a change from an earlier term is not included. Promises use `durableCommit` (W8).
  */
 function commitToWrite({ role, configuration, id, log, term }: RaftState): Index {
   if (role.name !== 'leader' || !isOnlyVoter(configuration, id) || !log.hasUnwritten) return log.commit;
@@ -83,9 +85,9 @@ function commitToWrite({ role, configuration, id, log, term }: RaftState): Index
  * shutdown persists the commit index (D14). Returns null if that index is already durable.
  */
 export function hardStateWithCommit(replica: RaftState): HardState | null {
-  const { log, writtenHardState, durableHardState, snapshotToWrite } = replica;
+  const { log, writtenHardState, durableCommit, snapshotToWrite } = replica;
   const commit = log.hasUnwritten || snapshotToWrite !== null ? log.applicable : log.commit;
-  if (commit <= durableHardState.commit) return null;
+  if (commit <= durableCommit) return null;
   return { ...writtenHardState, commit: Math.max(commit, writtenHardState.commit) };
 }
 

@@ -232,11 +232,19 @@ export const standardRules = {
   },
 
   /**
-   * W5. Returns whether the leader of a two-voter group may grant its next vote in advance. It must not while its store
-   * records, or is about to record, that it may lead alone (`mayLeadAlone`): both voters could then be elected.
+   * W5, W8. Returns whether the leader of a two-voter group may grant its next vote in advance. That vote is not
+   * written, so the store must already keep this member from being elected alone after a restart.
    */
-  mayLeaveVote(of: { readonly mayLeadAlone: boolean }): boolean {
-    return !of.mayLeadAlone;
+  mayLeaveVote(of: {
+    /** W5: whether the store records, or is about to record, that this member may lead alone. */
+    readonly mayLeadAlone: boolean;
+    /**
+     * W8: whether the durable commit index covers the configuration. If not, a restart restores an earlier one, in
+     * which this member may be the sole voter. Default: true.
+     */
+    readonly isConfigurationDurable?: boolean;
+  }): boolean {
+    return !of.mayLeadAlone && of.isConfigurationDurable !== false;
   },
 
   /**

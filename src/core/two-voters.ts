@@ -1,5 +1,5 @@
 /**
- * Flexible quorums for groups of two voters (rules W1 to W7 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
+ * Flexible quorums for groups of two voters (rules W1 to W8 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
  * "Flexible Paxos", 2016).
  *
  * A majority of two is both, so with plain Raft, closing either browser would stop the group. Instead, an election
@@ -119,12 +119,10 @@ export function advanceVoteVersion(replica: RaftState, leader: Leader): Index | 
   const { log, term, configuration, rules } = replica;
   if (otherVoterOfPair(replica) === null || log.commit < leader.sealIndex) return null;
   if (!rules.knowsCommit({ commitTerm: log.termAt(log.commit), term })) return null;
-  // A restart restores the configuration at the durable commit index. In an earlier one, this replica could be elected
-  // without the other voter, which the advance vote would have made a leader too.
-  if (replica.durableHardState.commit < configuration.version) return null;
   const stored = [replica.durableHardState, ...replica.pendingWrites.map(({ write }) => write.hardState)];
   const mayLeadAlone = stored.some((hardState) => hardState?.mayLeadAlone === true);
-  return rules.mayLeaveVote({ mayLeadAlone }) ? configuration.version : null;
+  const isConfigurationDurable = replica.durableCommit >= configuration.version;
+  return rules.mayLeaveVote({ mayLeadAlone, isConfigurationDurable }) ? configuration.version : null;
 }
 
 /**

@@ -205,6 +205,16 @@ describe('a write completion', () => {
     b.flush();
     expect(b.status.durable).toBe(2);
   });
+
+  test('D4 does not acknowledge entries that are overwritten before the driver calls ready', () => {
+    const cluster = new Cluster({ disks: { b: { log: '1:x', term: 1 } } });
+    const { raft } = cluster.member('b');
+    const append = { kind: 'AppendEntries', to: node('b'), prevIndex: 1, prevTerm: 1, commit: 1 } as const;
+    raft.step({ ...append, from: node('a'), term: 1, entries: entries('1:y 1:z', 2) });
+    raft.step({ ...append, from: node('c'), term: 2, entries: entries('2:p', 2) });
+    cluster.work('b');
+    expect(cluster.take()).toMatchObject([{ kind: 'AppendEntriesResponse', to: 'c', index: 2 }]);
+  });
 });
 
 const founding: LogStart = { index: 0, term: 0, configuration: bootstrapConfiguration(['a', 'b'].map(node)) };

@@ -48,6 +48,10 @@ function run(seed: number, rules: Rules = standardRules): Exam {
     optionsOf: seed % 4 === 2 ? process : {},
   });
   const safety = new SafetyChecker(cluster);
+  // In every third schedule, drivers often pass in further events before they call `ready`.
+  const work = (name: string): void => {
+    if (seed % 3 > 0 || chance(500)) cluster.work(name);
+  };
   let proposed = 0;
   for (let i = 0; i < 1500; i++) {
     const leader = cluster.leader ?? 'a';
@@ -57,13 +61,13 @@ function run(seed: number, rules: Rules = standardRules): Exam {
       member.raft.tick();
     } else if (chance(60)) {
       cluster.member(leader).raft.propose(bytes(String(proposed++)));
-      cluster.work(leader);
+      work(leader);
     } else if (chance(20)) {
       changeVoters(cluster, leader, random);
-      cluster.work(leader);
+      work(leader);
     } else if (chance(13)) {
       cluster.member(leader).raft.transferLeadership(node(name), true);
-      cluster.work(leader);
+      work(leader);
     } else if (chance(12)) {
       member.raft.leave();
       cluster.work(name);
@@ -86,7 +90,7 @@ function run(seed: number, rules: Rules = standardRules): Exam {
       const [message] = cluster.wire.splice(random.below(Math.min(6, Math.max(1, cluster.wire.length))), 1);
       if (message !== undefined && !chance(30)) cluster.deliver(message);
     }
-    cluster.work(name);
+    work(name);
     safety.check();
   }
   return { commits: safety.commits, wonAlone: wonAlone(cluster) };

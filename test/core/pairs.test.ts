@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
-import { type Cluster, type ClusterInit, ledBy, node, ofKind, sent, steps } from './cluster.ts';
+import { type Cluster, type ClusterInit, ledBy, node, ofKind, sent, steps, bytes } from './cluster.ts';
 
 const options = { heartbeatTicks: 1, electionTicks: 10 };
 
@@ -433,7 +433,7 @@ describe('the follower of a two-voter group', () => {
     expect(cluster.member('a').raft.electsItself).toBe(false);
   });
 
-  test('W4 does not take over from a leader whose store still records it as the sole voter', () => {
+  test('W8 does not take over from a leader whose store still records it as the sole voter', () => {
     const cluster = ledBy('a', { members: ['a', 'b'], options, configuration: { voters: ['a'], learners: ['b'] } });
     const a = cluster.member('a');
     cluster.tick(3);
@@ -601,3 +601,21 @@ test('W4 after `leave`, a replica ignores messages, produces no output and rejec
   expect(cluster.member('b').log).toBe('1:');
   expect(cluster.member('b').raft.propose(new Uint8Array(1)).accepted).toBe(false);
 });
+
+test.each(['before', 'after'])(
+  'W8 a deposed sole voter reports no durable commit index that a write undoes, if it calls ready %s its disk responds',
+  (when) => {
+    const cluster = ledBy('a', { members: ['a', 'b'], options, configuration: { voters: ['a'], learners: ['b'] } });
+    const a = cluster.member('a');
+    a.slowDisk = true;
+    a.raft.propose(bytes('x'));
+    cluster.work('a');
+    a.raft.step(sent('b>a', 'RequestVote', 2, { transfer: true }));
+    if (when === 'before') cluster.work('a');
+    a.flushOne();
+    const reported = a.raft.durableCommit;
+    cluster.work('a');
+    a.flush();
+    expect(a.disk.state.hardState.commit).toBeGreaterThanOrEqual(reported);
+  },
+);

@@ -328,6 +328,33 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       return rivals(cluster);
     },
   ],
+  [
+    'W8 a leader that hands over its vote while its store shows it as the sole voter causes two leaders in one term',
+    { mayLeaveVote: ({ mayLeadAlone }) => !mayLeadAlone },
+    'two lead term 4',
+    (start) => {
+      const cluster = start({ members: ['a', 'b'], configuration: { voters: ['a'], learners: ['b'] } });
+      const a = cluster.member('a');
+      cluster.campaign('a');
+      cluster.tick(3);
+      // `a` is deposed before its driver calls `ready`, so it stores the promotion without the commit index.
+      const promotion = cluster.change('a', 'voter b');
+      a.raft.step(sent('b>a', 'RequestVote', 2, { transfer: true }));
+      cluster.work('a');
+      a.slowDisk = true;
+      a.raft.campaign();
+      cluster.work('a');
+      while (a.raft.configuration.version < promotion) {
+        a.flush();
+        cluster.work('a');
+      }
+      cluster.tick(3);
+      a.raft.leave();
+      cluster.settle();
+      cluster.isolate('a');
+      return rivals(cluster);
+    },
+  ],
 ];
 
 /**

@@ -199,7 +199,7 @@ const explainers: { readonly [Name in RuleName]: Explainer<Name> } = {
   },
   commitAlone: { source: 'Flexible Paxos', tell: (_, index) => `On my own, I can commit up to ${index}.` },
   mayLeaveVote: {
-    source: 'docs/internals/rules.md, W5',
+    source: 'docs/internals/rules.md, W5 and W8',
     tell: (_, isSo) =>
       isSo
         ? 'I am leaving, so I grant my vote to the other voter in advance.'
