@@ -57,6 +57,8 @@ export interface Plan {
   readonly keepsCommands?: boolean;
   /** Whether members keep their state in a simulated database, as a persistent machine does. Default: false. */
   readonly persistsState?: boolean;
+  /** The longest time by which drivers are late in calling `Raft.ready` until the faults end. Default: 0. */
+  readonly readyDelayMs?: number;
   /** The limits at which sessions expire. If omitted, the defaults apply, which no run is long enough to reach. */
   readonly sessions?: SessionLimits;
   /** The schedule of users joining and leaving. Only plans from `drawDay` have it. */
@@ -79,9 +81,11 @@ const hiddenStream = 7;
 /** The random stream for access control. It is separate, so that it changes no other choice of a seed. */
 const peopleStream = 21;
 const bandwidthStream = 22;
+const readyStream = 23;
 /** The rates of a station's uplink and downlink, in bytes per second: from 64 kbit/s to 100 Mbit/s. */
 const linkRates = [8_000, 16_000, 16_000, 64_000, 250_000, 12_500_000];
 const runsForHidden = 4;
+const runsForLateReady = 3;
 const runsForPeople = 8;
 const faultsOfAnyGroup = allFaultKinds.filter((kind) => !isOfPeople(kind));
 const runsForAPair = 6;
@@ -96,13 +100,19 @@ export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
   }
   if (given.mixedTiming === true) return withMixedTiming(drawPlan(seed, { ...given, mixedTiming: false }));
   if (given.slowLinks === true) return withSlowLinks(drawPlan(seed, { ...given, slowLinks: false }));
-  const drawn = drawAnyPlan(seed, given);
+  const drawn = given.faults === undefined ? withLateReady(drawAnyPlan(seed, given)) : drawAnyPlan(seed, given);
   const isHidden = given.faults === undefined && seededRandom(seed, hiddenStream).below(runsForHidden) === 0;
   const plan = isHidden ? { ...drawn, isHidden } : drawn;
   const isFree = given.members === undefined && given.faults === undefined && given.people === undefined;
   if (isFree && seededRandom(seed, pairStream).below(runsForAPair) === 0) return ofTwoVoters(plan);
   const hasPeople = given.people ?? (isFree && seededRandom(seed, peopleStream).below(runsForPeople) === 0);
   return hasPeople ? withPeople(plan) : plan;
+}
+
+/** Makes the drivers of some plans late in calling `Raft.ready`. */
+function withLateReady(plan: Plan): Plan {
+  const random = seededRandom(plan.seed, readyStream);
+  return random.below(runsForLateReady) === 0 ? { ...plan, readyDelayMs: 5 + random.below(60) } : plan;
 }
 
 function withOptions(plan: Plan, options: Partial<MemberOptions>): Plan {

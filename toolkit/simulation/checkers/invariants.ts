@@ -300,7 +300,17 @@ export class Invariants {
         if (message.conflict === null) this.#checkAcknowledgement(id, disk, message);
         break;
       case 'TimeoutNow':
-        if (message.vote !== null) this.#lastVotes.set(message.term + 1, { giver: id, candidate: message.to });
+        if (message.vote === null) break;
+        if (disk.hardState.commit < message.vote) {
+          this.#fail('S8', `${id} votes in advance before its disk shows the configuration of ${message.vote}`);
+        }
+        this.#lastVotes.set(message.term + 1, { giver: id, candidate: message.to });
+        break;
+      case 'AppendEntries':
+      case 'Heartbeat':
+      case 'InstallSnapshot':
+        if (disk.hardState.term < message.term)
+          this.#fail('S8', `${id} leads term ${message.term} before that is on disk`);
         break;
       case 'RequestPreVoteResponse':
       case 'HeartbeatResponse':

@@ -32,6 +32,7 @@ import type { SimDisk } from '../../world/sim-disk.ts';
 import { SimMember } from '../../world/sim-member.ts';
 import { simPeople } from '../../world/sim-people.ts';
 import { type DiskFaults, SimStorage } from '../../world/sim-storage.ts';
+import { delayReady } from './late-ready.ts';
 
 export interface ProcessInit<State, Command, Result> {
   readonly name: string;
@@ -49,6 +50,8 @@ export interface ProcessInit<State, Command, Result> {
   readonly asInThePaper: boolean;
   /** Whether the member's internal safety assertions are disabled. See `unguarded.ts`. */
   readonly isUnguarded: boolean;
+  /** See `Plan.readyDelayMs`. */
+  readonly readyDelayMs: number;
   readonly sessionLimits: SessionLimits;
   readonly diskFaults: DiskFaults;
   /** Returns a fresh random seed for each start of each process. */
@@ -97,6 +100,8 @@ export class SimProcess<State, Command, Result> implements Station {
   readonly #lastEffects: LastEffects = new LastEffects();
   /** The virtual time that each event takes, in milliseconds. */
   eventCost = 0;
+  /** The longest time by which the driver is late in calling `Raft.ready`, in milliseconds. */
+  #readyDelayMs: number;
   /** The error that stopped the member; null if none did. */
   stoppedBy: RaftError | null = null;
   crashes = 0;
@@ -113,6 +118,7 @@ export class SimProcess<State, Command, Result> implements Station {
   constructor(init: ProcessInit<State, Command, Result>) {
     this.#init = init;
     this.code = init.machine;
+    this.#readyDelayMs = init.readyDelayMs;
     this.name = init.name;
     this.id = init.id;
     this.disk = init.disk;
@@ -283,6 +289,14 @@ export class SimProcess<State, Command, Result> implements Station {
         const rules = { ...right, ...(asInThePaper && paperRules), ...mutant?.rules };
         const given = asInThePaper ? paperInit(init, this.crashes > 0) : init;
         const core = make({ ...given, rules, traceDetails: watcher.wantsDetails });
+        if (this.#readyDelayMs > 0) {
+          delayReady(core, {
+            loop: clock,
+            random: seededRandom(...nextSeed()),
+            maxDelayMs: () => this.#readyDelayMs,
+            wake: () => this.#member?.components.driver.workLater(),
+          });
+        }
         cores.push(core);
         return core;
       },
@@ -459,6 +473,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#lastEffects.spare();
     this.#clock.nextBlock = 0;
     this.eventCost = 0;
+    this.#readyDelayMs = 0;
   }
 
   /** Closes the page gracefully: the member sends its final messages before the process ends. */

@@ -54,6 +54,8 @@ export interface SimGroupInit<State, Command, Result> {
   readonly keepsCommands?: boolean | undefined;
   /** Whether members keep their state in a simulated database, as a persistent machine does. Default: false. */
   readonly persistsState?: boolean | undefined;
+  /** See `Plan.readyDelayMs`. */
+  readonly readyDelayMs?: number | undefined;
   /** The limits at which sessions expire. Default: the limits of real groups. */
   readonly sessions?: SessionLimits | undefined;
   readonly network: NetworkOptions;
@@ -200,6 +202,7 @@ export class SimGroup<State, Command, Result> {
       keepsCommands,
       asInThePaper,
       isUnguarded: goesOn,
+      readyDelayMs: this.#init.readyDelayMs ?? 0,
       sessionLimits: this.limits.sessions,
       diskFaults,
       nextSeed: () => [this.#init.seed, streams.members, ++this.#runs],

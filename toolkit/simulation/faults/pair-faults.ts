@@ -1,10 +1,10 @@
 /**
- * Faults that target the rules for two-voter groups (W1 to W6). Random faults rarely reach these cases: the two voters
+ * Faults that target the rules for two-voter groups (W1 to W8). Random faults rarely reach these cases: the two voters
  * must be partitioned, and the next event must follow within milliseconds.
  */
 import type { MembershipStep } from '../../../src/core/configuration.ts';
 import { isPair } from '../../../src/core/two-voters.ts';
-import type { NodeId } from '../../../src/core/types.ts';
+import type { Configuration, NodeId } from '../../../src/core/types.ts';
 import { restartLater } from './crashes.ts';
 import { type AnyProcess, type FaultActions, type FaultContext, when } from './fault-context.ts';
 import { change, cut } from './network-faults.ts';
@@ -122,6 +122,25 @@ function leaveAlone(context: FaultContext, leader: AnyProcess, other: AnyProcess
   });
 }
 
+/** Tests W8: the leader leaves as soon as it has applied a configuration, before its disk has the commit index. */
+function leaveAfterChange(
+  context: FaultContext,
+  leader: AnyProcess,
+  { version, banned }: Configuration,
+): AnyProcess | null {
+  const prefix = 'nobody';
+  propose(leader, { kind: banned.includes(prefix) ? 'unban' : 'ban', prefix });
+  return when(
+    context,
+    leader,
+    ({ raft }) => raft !== null && raft.configuration.version > version,
+    () => {
+      leader.leave({ reached: () => 0 });
+      restartLater(context, leader);
+    },
+  );
+}
+
 export const pairFaults: FaultActions = {
   'part-two': (context) => {
     const leader = context.pick('leader');
@@ -130,6 +149,7 @@ export const pairFaults: FaultActions = {
     const { voters } = configuration;
     if (voters.length === 3) return shrinkToTwo(context, leader, voters);
     const other = voters.find((id) => id !== leader.id);
-    return isPair(configuration) && other !== undefined ? partTwo(context, leader, other) : null;
+    if (!isPair(configuration) || other === undefined) return null;
+    return context.choose(6) === 0 ? leaveAfterChange(context, leader, configuration) : partTwo(context, leader, other);
   },
 };

@@ -80,7 +80,18 @@ export const mutantsOfRules: readonly Mutant[] = mutantsOf('rules', [
     { commitAlone: ({ match }) => match },
   ],
   ['last-vote-for-any-log', 'W4', 'the vote of a leader that has left counts in a log behind its', { maySucceed: yes }],
-  ['last-vote-and-own', 'W5', 'a leader of two leaves its vote, and may lead alone again', { mayLeaveVote: yes }],
+  [
+    'last-vote-and-own',
+    'W5',
+    'a leader of two leaves its vote, and may lead alone again',
+    { mayLeaveVote: ({ isConfigurationDurable }) => isConfigurationDurable === true },
+  ],
+  [
+    'last-vote-before-disk',
+    'W8',
+    'a leader of two leaves its vote before its disk shows the configuration',
+    { mayLeaveVote: ({ mayLeadAlone }) => !mayLeadAlone },
+  ],
   [
     'leads-alone-behind-change',
     'W6',

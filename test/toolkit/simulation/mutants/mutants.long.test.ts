@@ -89,6 +89,7 @@ const ofRules: readonly (readonly [title: string, name: string])[] = [
   ['R24 entries that are resent on a link that is still delivering them', 'slow-entries-resent'],
   ['W2 a leader of two that commits alone beyond a membership change', 'alone-behind-change'],
   ['W4 an advance vote that is used by a member that lacks committed entries', 'last-vote-for-any-log'],
+  ['W8 an advance vote for a configuration that is not on disk', 'last-vote-before-disk'],
   ['W5 a leader that grants its vote in advance and uses it again after a restart', 'last-vote-and-own'],
   ['W6 a leader of two that leads alone again after a third voter was added', 'leads-alone-behind-change'],
 ];
