@@ -42,7 +42,7 @@ const guides = [
   'testing',
 ].map((name) => `guides/${name}`);
 const backend = ['backend', 'accounts', 'change-feed', 'postgresql', 'edge'].map((name) => `guides/${name}`);
-const internals = ['decisions', 'rules', 'wire-format', 'server-storage', 'simulation'].map(
+const internals = ['decisions', 'rules', 'wire-format', 'server-storage', 'simulation', 'model-checking'].map(
   (name) => `internals/${name}`,
 );
 
