@@ -14,7 +14,7 @@ import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
 import type { Site, Visitor } from './site.ts';
-import { diskOf, receiptOf, writesOn } from './stored-writes.ts';
+import { diskOf, receiptOf, recoveriesOf, writesOn } from './stored-writes.ts';
 import { type CloseManner, Tab } from './tab.ts';
 import type { Dice } from '../world/dice.ts';
 import type { Scheduler, SimProcess } from '../world/scheduler.ts';
@@ -191,11 +191,14 @@ export class Page {
 
   /** Whether a conflict says that a recovery has left this browser out, and the model can explain why. */
   #isLeftOut(message: string): boolean {
-    const { plan, mayUpgradeTwice, ledger } = this.site;
-    if (ledger.rollbacks === 0 || this.isKept) return false;
-    // If both sides have enabled access control, the old side is either denied admission, or rejects the recovery.
-    if (plan.accessControlFrom === 2 && mayUpgradeTwice) return true;
-    return message.includes('force-recovered elsewhere') && this.#visitor.mayBeRemoved;
+    const { site, group } = this;
+    if (group === null || site.ledger.rollbacks === 0 || this.isKept) return false;
+    if (message.includes('force-recovered elsewhere') && this.#visitor.mayBeRemoved) return true;
+    // A known exception: this side has enabled access control, and has missed a recovery whose side has done so too.
+    const hasMissedRecovery = [...site.recoveries].some((recovery) => !recoveriesOf(group).includes(recovery));
+    const hasUpgraded =
+      site.plan.accessControlFrom === 2 && group.control.replica().member.components.machine.version === 2;
+    return hasMissedRecovery && hasUpgraded && site.mayUpgradeTwice;
   }
 
   #rejoin(): void {

@@ -15,8 +15,6 @@ const noticedWithinMs = 1000;
 export class RecoveryWatch {
   readonly #stage: Stage;
   readonly #site: Site;
-  /** The recoveries that the model has judged. */
-  readonly #known = new Set<string>();
   /** The pages that were connected when the server lost its data. They reconnect unless there is another fault. */
   #returning: { readonly pages: readonly Page[]; readonly since: number; readonly faults: number } | null = null;
   /** The reachable disks at the last look before a resumption. */
@@ -42,11 +40,6 @@ export class RecoveryWatch {
     const { id, visitors } = this.#site;
     if (fault === 'lost' || id === null) return;
     this.#atRollbacks.push(new Map([...visitors.keys()].map((browser) => [browser, diskOf(browser, id)])));
-  }
-
-  /** Call when a browser has forced a recovery, which the server then merely joins. */
-  expectRecovery(recovery: string): void {
-    this.#known.add(recovery);
   }
 
   #isConnected(page: Page): boolean {
@@ -81,7 +74,7 @@ export class RecoveryWatch {
   }
 
   async #look(): Promise<void> {
-    const { ledger, losses } = this.#site;
+    const { ledger, losses, recoveries } = this.#site;
     if (!ledger.needsMarker) return;
     const hosted = this.#hosted;
     const reachable = this.#reachable();
@@ -90,11 +83,11 @@ export class RecoveryWatch {
       return;
     }
     const recovery = recoveriesOf(hosted).at(-1);
-    if (recovery === undefined || this.#known.has(recovery)) {
+    if (recovery === undefined || recoveries.has(recovery)) {
       this.#disks = this.#disksOf(reachable);
       this.#onServer = writesOf(hosted, losses.receipts);
     } else if (hosted.control.replica().member.role === 'leader') {
-      this.#known.add(recovery);
+      recoveries.add(recovery);
       await this.#resume(writesOf(hosted, losses.receipts), recovery);
     }
   }

@@ -31,6 +31,8 @@ export class Site {
   readonly rights: Rights = new Rights();
   readonly accounts: Accounts | null;
   readonly visitors: Map<Browser, Visitor> = new Map();
+  /** The ids of the recoveries that `losses` has judged. */
+  readonly recoveries: Set<string> = new Set();
   id: GroupId | null = null;
   /** What a page loads now. */
   deployed: Version = 1;

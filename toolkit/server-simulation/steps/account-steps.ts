@@ -89,6 +89,8 @@ async function switchUser(stage: Stage, site: Site, accounts: Accounts, user: st
   if ((page.group?.pending.length ?? 0) > 0) report.count('user switched with pending commands');
   if (dice.chance(0.5)) stage.close(page);
   accounts.hasRestrictions = true;
+  // Without `--keep-vote`, the previous user's member may have the server's vote, and never returns.
+  site.mayNeedOperator ||= !stage.plan.server.keepsVote && !site.isIndependent;
   stage.signIn(browser, user);
   stage.open(site, browser, site.nameLink);
   return true;

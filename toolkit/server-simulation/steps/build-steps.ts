@@ -31,7 +31,7 @@ async function loadFailingMigration(stage: Stage, site: Site): Promise<boolean> 
 
 /**
  * A newcomer has another `apply` under the same version. All tabs must arrive at one state. If an earlier step is still
- * writing, a tab may instead halt after a second mismatch, and must then report that.
+ * writing, the newcomer may instead halt after a second mismatch, and must report that.
  */
 async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const { scheduler, report } = stage;
@@ -47,7 +47,7 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   // A newcomer that starts from a snapshot has the group's state, so its first mismatch proves that its code differs.
   const mayStartFromSnapshot = (stage.plan.server.compaction?.entries ?? Infinity) < 100;
   const hasHalted = (each: Page): boolean => {
-    const mayHalt = site.ledger.proposals > proposals || (each === page && mayStartFromSnapshot);
+    const mayHalt = each === page && (site.ledger.proposals > proposals || mayStartFromSnapshot);
     const outgrown = mayHalt ? each.group?.status().member.outgrown : null;
     return outgrown?.code === 'DIVERGED' && outgrown.message.includes('reload the page');
   };

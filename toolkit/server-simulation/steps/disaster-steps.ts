@@ -89,7 +89,7 @@ function recoverInBrowser(stage: Stage, site: Site): Promise<void> | null {
     const recovery = page.browser.stores.groups.get(id)?.generation?.at(-1)?.id ?? null;
     const kept = new Set([...logged, ...compacted]);
     losses.resume({ recovery, kept, reachable: new Map(), excuse: 'deliberate rollback' });
-    if (recovery !== null) stage.watches.get(site)?.expectRecovery(recovery);
+    if (recovery !== null) site.recoveries.add(recovery);
   };
   return server.whileDown(async () => {
     await scheduler.sleep(dice.between(2000, 6000));
