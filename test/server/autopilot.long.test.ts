@@ -24,7 +24,7 @@ const cases = values.flatMap((autopilot) => [true, false].map((keepVote) => [aut
 describe.each(cases)('autopilot %j, keepVote %s', (autopilot, keepVote) => {
   test('V8 a server accepts the writes of later visitors, also after a restart', async () => {
     const mounted = await mount({ keepVote });
-    const address = signalingOf(await mounted.flotilla.address('board'));
+    const address = signalingOf(mounted.flotilla.address('board'));
     const created = await (await visitor()).create(list, address, { autopilot });
     await created.propose('first');
     await until(created, ({ server }) => server?.isKept === true);

@@ -73,7 +73,8 @@ export class Autopilot {
   get #isNextVoter(): boolean {
     const { id, raft, peers } = this.#init;
     const { learners, readers } = raft.configuration;
-    const isPairWanted = peers.voterPolicy?.votersOfTwo === 2;
+    const policy = peers.voterPolicy;
+    const isPairWanted = policy?.votersOfTwo === 2 && policy.voters > 1;
     const isLed = raft.leader !== null && isOnlyVoter(raft.configuration, raft.leader);
     return isPairWanted && isLed && learners.includes(id) && !readers.includes(id);
   }

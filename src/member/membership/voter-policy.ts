@@ -85,7 +85,7 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
     ordered.filter((member) => isExpected(member, policy)),
     policy,
   );
-  // V8: a single vote moves in three steps. The always-on member is promoted, requests leadership, and demotes the page.
+  // V8: to move the only vote, the always-on member is promoted, requests leadership, and demotes the page.
   const promotion = wanted === 1 ? alwaysOnPromotion(ordered) : null;
   if (promotion !== null) return promotion;
   if (wanted === 1 && isHandingOver(voters)) return { kind: 'none', reason: 'awaiting-handover' };
