@@ -1,6 +1,7 @@
 /** A worker thread of the server simulation: runs one seed after the other, and posts each result. */
 import { parentPort } from 'node:worker_threads';
 import { accessScenarios } from '../../toolkit/server-simulation/access-scenarios.ts';
+import { accountScenarios } from '../../toolkit/server-simulation/account-scenarios.ts';
 import { expiryScenarios } from '../../toolkit/server-simulation/expiry-scenarios.ts';
 import { networkScenarios } from '../../toolkit/server-simulation/network-scenarios.ts';
 import { outboxScenarios } from '../../toolkit/server-simulation/outbox-scenarios.ts';
@@ -11,7 +12,14 @@ import type { YearPlan } from '../../toolkit/server-simulation/year/year.ts';
 
 export type Job = number | { readonly seed: number; readonly scenario: string } | YearPlan;
 
-const allScenarios = { ...scenarios, ...accessScenarios, ...networkScenarios, ...expiryScenarios, ...outboxScenarios };
+const allScenarios = {
+  ...scenarios,
+  ...accessScenarios,
+  ...accountScenarios,
+  ...networkScenarios,
+  ...expiryScenarios,
+  ...outboxScenarios,
+};
 
 function perform(job: Job): Promise<RunResult> {
   if (typeof job === 'number') return runSeed(job);

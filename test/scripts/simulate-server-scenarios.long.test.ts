@@ -1,6 +1,7 @@
 /** The scripted scenarios of the server simulation. They are in one file, so that they share a bundle and a worker. */
 import { afterAll, expect, test } from 'vitest';
 import { accessScenarios } from '../../toolkit/server-simulation/access-scenarios.ts';
+import { accountScenarios } from '../../toolkit/server-simulation/account-scenarios.ts';
 import { expiryScenarios } from '../../toolkit/server-simulation/expiry-scenarios.ts';
 import { networkScenarios } from '../../toolkit/server-simulation/network-scenarios.ts';
 import { outboxScenarios } from '../../toolkit/server-simulation/outbox-scenarios.ts';
@@ -29,6 +30,10 @@ test.each(Object.keys({ ...networkScenarios, ...accessScenarios }))('%s', slow, 
 
 // These seeds have access control by invite and by room name, and no access control.
 test.each(Object.keys(expiryScenarios))('%s', slow, (scenario) => expectNoViolation(scenario, [17, 32, 72]));
+
+test.each(Object.keys(accountScenarios))('%s', slow, (scenario) =>
+  expectNoViolation(scenario, [4_100_000_001, 4_100_000_002]),
+);
 
 test.each(Object.keys(outboxScenarios))('%s', slow, async (scenario) => {
   // The plan of this seed has one group, with access control and an outbox.

@@ -8,7 +8,7 @@ import type { Stage } from './stage.ts';
 /** Plays the part of a run after the groups were founded. */
 export type Scenario = (stage: Stage, site: Site) => Promise<void>;
 
-async function waitFor({ scheduler, report }: Stage, goal: string, holds: () => boolean): Promise<void> {
+export async function waitFor({ scheduler, report }: Stage, goal: string, holds: () => boolean): Promise<void> {
   if (!(await scheduler.until(holds, 200_000))) report.fail('liveness', `timed out until ${goal}`);
 }
 

@@ -54,7 +54,8 @@ export class ServerInvite {
   get isOutdated(): boolean {
     const { replica } = this.#init;
     if (this.#lacked === null || !replica.member.hasQuorum) return false;
-    return this.#lacked === 'data' ? replica.role !== null : replica.role === 'owner';
+    if (this.#lacked === 'data') return replica.role !== null;
+    return replica.role === 'owner' || this.#isServerConnected;
   }
 
   async #choose(): Promise<string | ServerStatus | null> {

@@ -11,6 +11,7 @@ import type { AnyGroup } from '../../host/feature.ts';
 import type { OpenRequest } from '../../host/group-opener.ts';
 import { type Host, openRequest, typed } from '../../host/host.ts';
 import { type AccountRoomOptions, otherUserError, type SearchHooks } from '../../host/named-room.ts';
+import { waitForState } from '../../host/public-api.ts';
 import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
@@ -24,6 +25,8 @@ import type { JoinAnswer } from './join-messages.ts';
 const storedTimeoutMs = 5000;
 const timeoutMs = 20_000;
 const lockRetryMs = 100;
+/** How often one call signs in. */
+const maxSignIns = 4;
 
 const newBackoff = (clock: Clock): Backoff => new Backoff(500, 30_000, () => clock.random());
 
@@ -88,12 +91,28 @@ interface AccountRoomInit {
 
 class AccountRoom {
   readonly #init: AccountRoomInit;
+  #wasAdmitted = false;
 
   constructor(init: AccountRoomInit) {
     this.#init = init;
   }
 
+  /** Signs in again if the group does not know this device: a rollback or a recovery has lost its admission. */
   async open(search: Search): Promise<AnyGroup> {
+    const { target, signal } = this.#init;
+    const backoff = newBackoff(target.clock);
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await this.#openOnce(search);
+      } catch (error) {
+        const isForgotten = this.#wasAdmitted && error instanceof RaftError && error.code === 'INVITE_ENDED';
+        if (!isForgotten || attempts === maxSignIns) throw error;
+      }
+      await unlessAborted(signal, pause(target.clock, backoff.next()));
+    }
+  }
+
+  async #openOnce(search: Search): Promise<AnyGroup> {
     const { host, request, room, call, signal } = this.#init;
     const records = await host.groups();
     // The backend may have deleted the name's group and created another one.
@@ -173,16 +192,18 @@ class AccountRoom {
   }
 
   async #join({ user, isMemberRemoved, ...grant }: JoinAnswer): Promise<AnyGroup> {
-    const { host, request, target, room, call } = this.#init;
+    const { host, request, target, room, call, signal } = this.#init;
     if ((call.id ?? grant.group) !== grant.group) {
       throw new RaftError('NO_SUCH_GROUP', `the group of the name "${target.name}" has another id than \`id\``);
     }
+    this.#wasAdmitted = true;
     const stored = await this.#storedFor(grant.group, user);
     // Replace a removed member like a stale store, which retains the user's outbox.
     const isStale = stored !== null && (isMemberRemoved || stored.keys?.isOut === true);
     const fields = { room, account: user, ...(isStale && { isCopy: true }) };
     const invite = { ...grant, signaling: target.signaling };
-    return this.#watch(await host.internals().opener.join(request, invite, fields), user, true);
+    const group = this.#watch(await host.internals().opener.join(request, invite, fields), user, true);
+    return waitForState(group, { signal, ...(call.waiting && { waiting: call.waiting }) });
   }
 
   /**

@@ -1,0 +1,32 @@
+/** Scripted runs in which a server with accounts loses data. They need a seed that has accounts. */
+import { type Scenario, waitFor } from './scenarios.ts';
+import { openAs } from './steps/account-steps.ts';
+import { restoreFile } from './steps/operator-steps.ts';
+
+/** The store is rolled back between a newcomer's sign-in and its first link. */
+const loseSignIn: Scenario = async (stage, site) => {
+  const { server, scheduler, report } = stage;
+  await scheduler.sleep(5000);
+  for (const page of stage.pagesOf(site)) stage.close(page, 'leaves');
+  await scheduler.sleep(5000);
+  server.copyStore();
+  const signIns = report.counts['sign-in'];
+  await openAs(stage, site, site.accounts?.register('editor') ?? '');
+  while (report.counts['sign-in'] === signIns) await scheduler.sleep(1);
+  await server.whileDown(() => Promise.resolve(server.storeCopy?.restore()));
+  await waitFor(stage, 'the newcomer has joined', () => stage.pagesOf(site).some(({ isKept }) => isKept));
+};
+
+/** The server continues under a new member id, which the editors' pages do not know to be a server's. */
+const rejoinAsEditors: Scenario = async (stage, site) => {
+  await stage.scheduler.sleep(10_000);
+  await restoreFile(stage, site, 'newest');
+  await stage.scheduler.sleep(10_000);
+  await waitFor(stage, 'every page reports `isKept`', () => stage.pagesOf(site).every(({ isKept }) => isKept));
+};
+
+/** By name. */
+export const accountScenarios: Readonly<Record<string, Scenario>> = {
+  'a newcomer signs in again if the server has lost its admission': loseSignIn,
+  "after a recovery, editors report that the server keeps the backend's group": rejoinAsEditors,
+};
