@@ -41,6 +41,12 @@ export interface RaftOptions {
    * other voter is online, and so resumes by itself after a crash (W6).
    */
   readonly leavesVote: boolean;
+  /**
+   * Whether a leader sends an entry only after its own write is durable (I8). Set on servers: an entry of theirs that
+   * only a follower has then proves a rollback, because a crash cannot cause it.
+   * @internal
+   */
+  readonly persistsFirst?: boolean;
   /** The maximum number of pending reads; further reads are refused. */
   readonly maxPendingReads: number;
   /** The maximum size of the entries in one AppendEntries message, in bytes. A single entry is always allowed. */
@@ -98,6 +104,7 @@ export const defaultRaftOptions: RaftOptions = {
   checkQuorum: true,
   firstEntry: true,
   leavesVote: true,
+  persistsFirst: false,
   maxPendingReads: 10_000,
   maxMessageBytes: 64 * 1024,
   maxInflightMessages: 64,

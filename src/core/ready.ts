@@ -174,6 +174,7 @@ export function persisted(replica: RaftState, write: Write): void {
     const own = role.progress.get(replica.id);
     if (own !== undefined && log.durable > own.match) {
       if (replica.tracing) replica.emit({ name: 'ReceiveSelfAppend', ackIndex: log.durable });
+      if (replica.options.persistsFirst === true) for (const progress of role.progress.values()) progress.dirty = true;
       acknowledge(replica, role, own, log.durable);
     }
   }

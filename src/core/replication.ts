@@ -53,7 +53,12 @@ function isDue(replica: RaftState, progress: Progress): boolean {
   if (log.termAt(progress.next - 1) === undefined) {
     return progress.recentlyActive && replica.snapshot !== null;
   }
-  return purposeOf(replica, progress) !== null || (progress.mayCarryEntries && progress.next <= log.lastIndex);
+  return purposeOf(replica, progress) !== null || (progress.mayCarryEntries && progress.next <= lastToSend(replica));
+}
+
+/** Returns the index of the last entry that the leader may send (I8). */
+function lastToSend({ log, options }: RaftState): Index {
+  return options.persistsFirst === true ? log.durable : log.lastIndex;
 }
 
 /**
@@ -108,9 +113,11 @@ interface Batch {
 }
 
 /** Returns the entries from `first` onward that fit in one message. Reuses `built` if it starts at the same index. */
-function batchFor({ log, options }: RaftState, first: Index, built: Batch | null): Batch {
+function batchFor(replica: RaftState, first: Index, built: Batch | null): Batch {
   if (built?.first === first) return built;
-  const entries = log.slice(first, log.lastIndex, options.maxMessageBytes);
+  const last = lastToSend(replica);
+  if (first > last) return noBatch;
+  const entries = replica.log.slice(first, last, replica.options.maxMessageBytes);
   let bytes = 0;
   for (const entry of entries) bytes += entryBytes(entry);
   return { first, entries, bytes };

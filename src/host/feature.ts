@@ -11,7 +11,7 @@ import type { DecodedInvite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import type { GroupMessage } from '../transport/messages.ts';
+import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
 import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice, TokenOptions } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { OpeningOptions } from './opening-options.ts';
@@ -69,6 +69,8 @@ export interface GroupFeature {
   onSignalingChanged?(): void;
   /** Returns false to ignore a peer, which is then never reported to Raft or to other features. */
   acceptPeer?(peer: AdmittedLink): boolean;
+  /** Returns false to drop a message before the member receives it. */
+  acceptMessage?(message: MemberMessage): boolean;
   onPeerConnected?(peer: AdmittedLink): void;
   onPeerDisconnected?(peer: AdmittedLink): void;
   onRefused?(notice: RefusalNotice): void;

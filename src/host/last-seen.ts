@@ -4,7 +4,7 @@
  * incarnation and its commit index, which are used to detect cloned stores (I2).
  */
 import type { Clock } from '../clock.ts';
-import type { Index, NodeId } from '../core/types.ts';
+import type { Index, NodeId, Term } from '../core/types.ts';
 import type { AbsentMember, PeersReview } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
 import { isLogOnly } from '../machine/log-command.ts';
@@ -59,6 +59,7 @@ export class LastSeen {
    * link opened; null if we had none.
    */
   readonly #sentWatermarks = new WeakMap<PeerLink, Point | null>();
+  readonly #ledTerms = new Map<NodeId, Term>();
   readonly #stopSaving: () => void;
   /** Whether a report has arrived since the last periodic save. */
   #hasNewReports = false;
@@ -90,8 +91,9 @@ export class LastSeen {
    * accepted only if we sent it our latest watermark while connecting, because a member checks that watermark against
    * its store's history before it reports. If two clones connect at once, the first to report wins, and the other
    * detects that it is a clone when it reconnects.
+   * @param ledTerm the current term, if the member leads it and persists its entries before it sends them (I8)
    */
-  reported(admitted: AdmittedLink, commit: Index): void {
+  reported(admitted: AdmittedLink, commit: Index, ledTerm: Term | null = null): void {
     this.#hasNewReports = true;
     const { member, point } = admitted.admission;
     if (!point) return;
@@ -99,7 +101,14 @@ export class LastSeen {
     if (known && known.mark !== point.mark && known.mark !== this.#sentWatermarks.get(admitted.link)?.mark) return;
     const isKnown = known?.mark === point.mark;
     this.#watermarks.set(member, { mark: point.mark, commit: Math.max((isKnown ? known : point).commit, commit) });
-    if (!isKnown) this.#save([admitted]);
+    const isNewTerm = ledTerm !== null && ledTerm !== this.termLedBy(member);
+    if (isNewTerm) this.#ledTerms.set(member, ledTerm);
+    if (!isKnown || isNewTerm) this.#save([admitted]);
+  }
+
+  /** Returns the last term that a server is known to have led, or null. */
+  termLedBy(member: NodeId): Term | null {
+    return this.#ledTerms.get(member) ?? this.#seen.get(member)?.ledTerm ?? null;
   }
 
   /** Returns a member's latest store watermark (incarnation id and commit index), or null if none is known. */
@@ -134,7 +143,9 @@ export class LastSeen {
       const kept = report?.isInMemory === true ? -1 : applied;
       const point = this.watermarkOf(member);
       const sighting = { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) };
-      this.#seen.set(member, isLogOnly(admission.machineVersion) ? { ...sighting, isServer: true } : sighting);
+      const ledTerm = this.termLedBy(member);
+      const ofServer = { isServer: true, ...(ledTerm !== null && { ledTerm }) } as const;
+      this.#seen.set(member, isLogOnly(admission.machineVersion) ? { ...sighting, ...ofServer } : sighting);
     }
     // A member that is joining meets the server before it has a configuration, and may crash before its next save.
     for (const [id, { isServer }] of this.#seen) {

@@ -154,8 +154,12 @@ export class ReplicaNetworking {
   #deliver(link: PeerLink, admission: Admission, message: GroupMessage): boolean {
     if (isJoiningMessage(message)) this.joining.received(link, admission, message);
     else if (isFeatureMessage(message)) return this.#toFeatures(message, { link, admission });
-    else this.#replica.receive(message);
+    else if (this.#isAccepted(message)) this.#replica.receive(message);
     return true;
+  }
+
+  #isAccepted(message: MemberMessage): boolean {
+    return this.#listener.features.every((feature) => feature.acceptMessage?.(message) !== false);
   }
 
   /** Refuses a `Fetch`, because other browsers do not accept committed entries from a read-only member (F4). */

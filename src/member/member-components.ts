@@ -112,6 +112,7 @@ export function createComponents<State, Command, Result>(
   const groupClock = new GroupClock(clock, machine);
   const raft = startCore(init, transport, {
     leavesVote: !isLogOnly(init.machine.version),
+    persistsFirst: isLogOnly(init.machine.version),
     ...logTailFor(snapshotOptions, init.machine),
     ...settings.raft,
   });

@@ -36,6 +36,11 @@ export interface Sighting {
    * 0.1.
    */
   readonly point?: Point;
+  /**
+   * The last term that the member has led as a server. It has stored every entry of that term that it has sent (I8).
+   * @internal
+   */
+  readonly ledTerm?: number;
 }
 
 /** The last sighting of each member, keyed by member id. */

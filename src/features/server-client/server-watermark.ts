@@ -27,8 +27,16 @@ export function trackServerWatermark(context: FeatureContext): GroupFeature {
         const { link, admission } = peer;
         // An older server starts an incarnation at its persisted commit index.
         const isOlder = (link.minor ?? minorWith.slowHeartbeats) < minorWith.slowHeartbeats;
-        if (admission.member === leader && isLogOnly(admission.machineVersion) && !isOlder)
-          lastSeen.reported(peer, stored);
+        if (!isLogOnly(admission.machineVersion) || isOlder) continue;
+        const { raft } = member.components;
+        const persistsFirst = (link.minor ?? minorWith.persistsFirst) >= minorWith.persistsFirst;
+        const match = raft.progressOf(admission.member)?.match ?? 0;
+        if (admission.member === leader) {
+          lastSeen.reported(peer, stored, persistsFirst && raft.leader === leader ? term : null);
+        } else if (persistsFirst && match > 0) {
+          // This page leads, and the server has acknowledged these entries.
+          lastSeen.reported(peer, Math.min(match, raft.commit));
+        }
       }
     },
   };

@@ -39,6 +39,8 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   const { account = null, staleLog } = record;
   fields.push(account, staleLog === undefined ? null : [staleLog.member, staleLog.recoveries]);
   fields.push(record.isIncomplete === true ? true : null);
+  const ledTerms = Object.values(seen).map(({ ledTerm = null }) => ledTerm);
+  fields.push(ledTerms.some((term) => term !== null) ? ledTerms : null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -80,11 +82,14 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ? undefined
     : fields.record((log) => ({ member: log.text(isMemberId), recoveries: log.integer() }));
   const isIncomplete = !isAbsent() && fields.boolean();
+  const ledTerms = isAbsent() ? [] : fields.list((list) => list.integerOrNull());
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
       const isServer = areServers[place];
-      return [id, { ...sighting, ...(kept !== undefined && { kept }), ...(isServer === true && { isServer }) }];
+      const ledTerm = ledTerms[place] ?? null;
+      const ofServer = { ...(isServer === true && { isServer }), ...(ledTerm !== null && { ledTerm }) };
+      return [id, { ...sighting, ...(kept !== undefined && { kept }), ...ofServer }];
     }),
   );
   return {
