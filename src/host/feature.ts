@@ -11,7 +11,7 @@ import type { DecodedInvite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
+import type { GroupMessage, MemberMessage, RecoveryMessage } from '../transport/messages.ts';
 import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice, TokenOptions } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { OpeningOptions } from './opening-options.ts';
@@ -35,7 +35,9 @@ export interface OpeningGroup {
 }
 
 /** The messages that the base authenticates and authorizes, but does not handle. */
-export type FeatureMessage = Extract<GroupMessage, { kind: 'Presence' | 'Rooms' | 'Secrets' | 'Compression' }>;
+export type FeatureMessage =
+  | Extract<GroupMessage, { kind: 'Presence' | 'Rooms' | 'Secrets' | 'Compression' }>
+  | RecoveryMessage;
 
 /** The steps of replacing a replica, in their order. Only a switch to a resynchronizing replica has the first. */
 export type SwitchStep = 'store-abandoned' | 'links-transferred' | 'visible';

@@ -64,13 +64,14 @@ type WriterOnlyKind =
   | 'SnapshotCopy'
   | 'GroupDigest'
   | 'RunJobs'
+  | 'LogRequest'
   | 'JoinRefused'
   | 'Rooms';
 
 /**
  * Returns whether a read-only member may send this message. It may send presence and what a correct learner sends, but
  * no proposals, votes or leader messages. It may not send committed entries either, because those are accepted only
- * from hosts with full access (F4).
+ * from hosts with full access (F4). A recovery decides by itself whose `LogPart` it accepts (P26).
  */
 export function mayReaderSend(message: GroupMessage): boolean {
   switch (message.kind) {
@@ -86,6 +87,8 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'FetchRefused':
     case 'StateDigest':
     case 'Secrets':
+    case 'LogPart':
+    case 'LostCommands':
       return true;
     case 'Compression':
       return message.step !== 'chunk';

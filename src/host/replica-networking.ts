@@ -183,6 +183,9 @@ function isFeatureMessage(message: GroupMessage): message is FeatureMessage {
     message.kind === 'Presence' ||
     message.kind === 'Rooms' ||
     message.kind === 'Secrets' ||
-    message.kind === 'Compression'
+    message.kind === 'Compression' ||
+    message.kind === 'LogRequest' ||
+    message.kind === 'LogPart' ||
+    message.kind === 'LostCommands'
   );
 }

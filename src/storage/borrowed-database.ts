@@ -77,6 +77,11 @@ function borrowStorage(storage: Storage): Storage {
   };
 }
 
+async function borrowLog(read: () => Promise<CommittedState | null> | undefined): Promise<CommittedState | null> {
+  const found = await inDatabase(read);
+  return found ? { state: found.state, read: (...range) => inDatabase(() => found.read(...range)) } : null;
+}
+
 export function borrowDatabase(database: Database & Partial<SharedDatabase>): Database & Partial<SharedDatabase> {
   const flush: Database['flush'] = (store) => inDatabase(() => database.flush?.(store)).catch(() => undefined);
   return {
@@ -95,10 +100,8 @@ export function borrowDatabase(database: Database & Partial<SharedDatabase>): Da
         throw asOwnError(cause);
       }
     },
-    committed: async (store): Promise<CommittedState | null> => {
-      const found = await inDatabase(() => database.committed?.(store));
-      return found ? { state: found.state, read: (...range) => inDatabase(() => found.read(...range)) } : null;
-    },
+    committed: (store) => borrowLog(() => database.committed?.(store)),
+    wholeLog: (store) => borrowLog(() => database.wholeLog?.(store)),
     flush,
     close: () => flush(),
   };

@@ -3,7 +3,7 @@
  * IndexedDB, on LevelDB and in memory.
  */
 import { validator, type Validator } from '../arguments.ts';
-import type { Index, NodeId } from '../core/types.ts';
+import type { Index, NodeId, PersistentState } from '../core/types.ts';
 import type { AccessSecret } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import type { GroupKeys } from '../identity/stored-keys.ts';
@@ -160,6 +160,13 @@ export interface Database extends HostIdentity {
    * @param store the store's name (see `storeOf`); if omitted, all stores are flushed
    */
   flush?(store?: GroupId): Promise<void>;
+  /**
+   * Reads a store with its uncommitted entries, without fencing off its member; null if the store is empty.
+   * @internal
+   */
+  wholeLog?(
+    store: GroupId,
+  ): Promise<{ state: PersistentState; read: (offset: number, length: number) => Promise<Uint8Array> } | null>;
   /** Closes the database and its stores. Once this resolves, another process or tab can open it. */
   close(): Promise<void>;
 }

@@ -28,7 +28,7 @@ import { StoredState } from './stored-state.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import type { HostKeys } from '../identity/host-keys.ts';
 import type { Database, GroupChange, GroupRecord } from './database.ts';
-import { committedIn, type CommittedState } from './cross-tab-database.ts';
+import { committedIn, storedIn, type CommittedState } from './cross-tab-database.ts';
 
 type Done = (error: RaftError | null) => void;
 
@@ -367,5 +367,11 @@ export abstract class RecordDatabase implements Database {
   async committed(store: GroupId): Promise<CommittedState | null> {
     await this.flush(store);
     return committedIn(this.records(store));
+  }
+
+  /** @internal */
+  async wholeLog(store: GroupId): Promise<CommittedState | null> {
+    await this.flush(store);
+    return storedIn(this.records(store));
   }
 }

@@ -342,4 +342,36 @@ export interface Compression {
   readonly data: Uint8Array;
 }
 
-export type GroupMessage = MemberMessage | PresenceMessage | JoiningMessage | Rooms | Secrets | Compression;
+/** Requests a part of the receiver's stored log, including its uncommitted entries, for a recovery (I10). */
+export interface LogRequest extends Route {
+  readonly kind: 'LogRequest';
+  readonly part: 'outline' | 'entries' | 'snapshot';
+  /** The index of the first entry, or the offset in the snapshot; 0 for the outline. */
+  readonly at: number;
+}
+
+/** The response to a `LogRequest`. An outline in place of another part restarts the transfer. */
+export interface LogPart extends Omit<LogRequest, 'kind'> {
+  readonly kind: 'LogPart';
+  readonly data: Uint8Array;
+}
+
+/** The maximum number of ids in one `LostCommands` message. */
+export const maxLostIds = 256;
+
+/** Lists commands that the sender has and the group has lost, for the server's log. */
+export interface LostCommands extends Route {
+  readonly kind: 'LostCommands';
+  readonly ids: readonly string[];
+}
+
+export type RecoveryMessage = LogRequest | LogPart | LostCommands;
+
+export type GroupMessage =
+  | MemberMessage
+  | PresenceMessage
+  | JoiningMessage
+  | Rooms
+  | Secrets
+  | Compression
+  | RecoveryMessage;

@@ -30,6 +30,7 @@ export function forRemovedPeer(message: GroupMessage, { removedAt, isVoter }: Re
 const withheld: ReadonlySet<GroupMessage['kind']> = new Set([
   'CommittedSnapshot',
   'SnapshotCopy',
+  'LogPart',
   'Propose',
   'Presence',
   'Rooms',

@@ -4,6 +4,7 @@ import type { SessionId } from '../../machine/log-command.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
+import { missingIds } from '../../machine/command-ids.ts';
 
 /** Returns how far a member has applied its log. */
 export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
@@ -35,6 +36,15 @@ function missingCommands<Command>(
     const { index, term } = entry;
     return { index, term, committed: index <= other.commit, command: machine.commandOf(entry) };
   });
+}
+
+/** Like `missingCommands`, but returns ids, and includes those of compacted commands. */
+export function lostIds(
+  { components: { machine } }: Member<unknown, never, unknown>,
+  { sessions }: LogProgress,
+  entries: readonly Entry[],
+): readonly string[] {
+  return missingIds({ sessions, entries }, (session) => machine.lastOf(session));
 }
 
 /** An object, so that a mutant of the simulated year can replace the comparison. */

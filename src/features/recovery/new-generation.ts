@@ -87,7 +87,7 @@ export function replaceMember(
 }
 
 /** Returns the generation in which the member's log was written, which for a stale store can precede the record's. */
-function generationOfLog({ generation = [], member, staleLog }: GroupRecord): Generation {
+export function generationOfLog({ generation = [], member, staleLog }: GroupRecord): Generation {
   return staleLog?.member === member ? generation.slice(0, staleLog.recoveries) : generation;
 }
 

@@ -8,9 +8,10 @@ import { randomOf } from '../../host/platform.ts';
 import { type Generation, isDroppedBy, type Recovery } from '../../identity/group-generation.ts';
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { logComparison, progressOf } from './log-comparison.ts';
+import { logComparison, lostIds, progressOf } from './log-comparison.ts';
 import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './new-generation.ts';
-import { cloneConflict, replaceRecoveredMember } from './retained-logs.ts';
+import { replaceRecoveredMember } from './retained-logs.ts';
+import type { LossReports } from './loss-reports.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
 export interface RecoveryPermissions {
@@ -64,7 +65,7 @@ export function stepDown(
     const moved = leavingStoreBehind((await database.group(record.group)) ?? record, generation);
     if (platform.shared === undefined) {
       // A process stores its outbox with its member, so move the outbox to the new member's store now.
-      await replaceRecoveredMember(context, { ...record, ...moved }, recovery, { log, progress });
+      await replaceRecoveredMember(context, { ...record, ...moved }, progress);
     } else {
       // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
       // (I4).
@@ -79,12 +80,14 @@ export function stepDown(
 export async function replaceStaleStore(
   context: FeatureContext,
   member: Member<unknown, never, unknown>,
+  losses: LossReports,
 ): Promise<void> {
-  const { record, platform, replicas, group } = context;
+  const { record, platform, replicas } = context;
   const { database } = platform;
   const stored = (await database.group(record.group)) ?? record;
   await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
-    const missing = logComparison.missingCommands(member, progressOf(replicas.visible.member), entries);
-    return missing && ((retained) => group.control.reportConflict(retained, cloneConflict(retained, missing)));
+    const progress = progressOf(replicas.visible.member);
+    const missing = logComparison.missingCommands(member, progress, entries);
+    return missing && ((retained) => losses.report(retained, missing, lostIds(member, progress, entries)));
   });
 }

@@ -13,10 +13,12 @@ import { nonceBytes } from '../../identity/handshake.ts';
 import { isGroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
 import { refusalReasons } from '../../identity/refusals.ts';
 import { isGroupId, isHostId, isMemberId } from '../../ids.ts';
+import { isCommandId } from '../../machine/command-ids.ts';
 import { isSessionId, maxVersion } from '../../machine/log-command.ts';
 import { maxMachineNameLength } from '../../machine/machine.ts';
 import {
   type GroupMessage,
+  maxLostIds,
   maxPresenceBytes,
   type MembershipRequestRefusal,
   presenceTtlMs,
@@ -137,6 +139,7 @@ const route = { from: nodeId, to: nodeId };
 const header = { ...route, term: integer };
 const candidacy = { ...header, lastIndex: integer, lastTerm: integer };
 const stateDigest = { ...route, index: integer, form: integerFrom(1, maxVersion) };
+const logPart = { ...route, part: oneOf(['outline', 'entries', 'snapshot'] as const), at: integer };
 const vote = { ...header, granted: boolean, removed: boolean, committed: committedEntry };
 
 /** The wire formats of group messages. */
@@ -267,6 +270,9 @@ export const groupFrames: FrameFormats<GroupMessage> = {
     number: 36,
     properties: { ...route, step: oneOf(['offer', 'accept', 'chunk'] as const), data: bytes },
   },
+  LogRequest: { number: 37, properties: logPart },
+  LogPart: { number: 38, properties: { ...logPart, data: bytes } },
+  LostCommands: { number: 39, properties: { ...route, ids: arrayUpTo(maxLostIds, textOf(isCommandId)) } },
 };
 
 const group = textOf(isGroupId);

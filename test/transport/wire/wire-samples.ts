@@ -145,6 +145,9 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
   },
   Secrets: { kind: 'Secrets', secrets: ['S'.repeat(43) as GroupSecret] },
   Compression: { kind: 'Compression', from, to, step: 'offer', data: new Uint8Array(0) },
+  LogRequest: { kind: 'LogRequest', from, to, part: 'entries', at: 7 },
+  LogPart: { kind: 'LogPart', from, to, part: 'snapshot', at: 0, data: Uint8Array.of(1, 2, 3) },
+  LostCommands: { kind: 'LostCommands', from, to, ids: ['session@5#2-4'] },
 };
 
 const bytes = (length: number, value: number): Uint8Array => new Uint8Array(length).fill(value);
