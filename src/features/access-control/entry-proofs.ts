@@ -15,7 +15,7 @@ import {
 } from '../../machine/log-command.ts';
 import type { Proof } from '../../machine/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from './operations.ts';
-import { carriesRights, rightsEntryOffset } from '../../identity/rights-recovery.ts';
+import { carriesRights, isMerge, rightsEntryOffset } from '../../identity/rights-recovery.ts';
 import type { PeopleTable } from './people-table.ts';
 
 /** The part of `PeopleInit` that verification needs. */
@@ -55,7 +55,9 @@ export function authenticateEntry(
   const head = headOf(entry);
   if (head?.isSigned !== true) {
     // A log that a recovery has superseded can have a redundant `begin` operation at that position.
-    done(head !== null && head.session !== founding && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
+    if (head === null || head.session === founding) done('none');
+    else if (isRightsEntry(generationAt, index)) done('recovery');
+    else done(isMergedEntry(generationAt, index) ? 'device' : 'none');
     return;
   }
   const generation = generationAt(index);
@@ -90,7 +92,14 @@ export function authenticateEntry(
 function isRightsEntry(generationAt: (index: Index) => string, index: Index): boolean {
   const recovery = generationAt(index);
   const first = index - rightsEntryOffset + 1;
-  return carriesRights(recovery) && generationAt(first) === recovery && generationAt(first - 1) !== recovery;
+  const hasTable = carriesRights(recovery) || isMerge(recovery);
+  return hasTable && generationAt(first) === recovery && generationAt(first - 1) !== recovery;
+}
+
+/** Returns whether `index` lies between the two recoveries of a merge, where only the recovering server writes (I11). */
+function isMergedEntry(generationAt: (index: Index) => string, index: Index): boolean {
+  const recovery = generationAt(index);
+  return isMerge(recovery) && generationAt(Number.POSITIVE_INFINITY) !== recovery;
 }
 
 function verify(

@@ -12,6 +12,7 @@ import { logComparison, lostIds, progressOf } from './log-comparison.ts';
 import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './new-generation.ts';
 import { replaceRecoveredMember } from './retained-logs.ts';
 import type { LossReports } from './loss-reports.ts';
+import { isMerge } from '../../identity/rights-recovery.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
 export interface RecoveryPermissions {
@@ -40,9 +41,11 @@ export function stepDown(
   const [recovery] = generation.slice(current.length);
   // Entries not known to be committed count too: after a restart, a member does not know which of its last ones are.
   const log: readonly LogEntry<unknown>[] = networked.member.logTail(networked.member.status().lastIndex);
-  const lost = log.filter((entry) => recovery !== undefined && entry.command !== null && isDroppedBy(recovery, entry));
+  // After a merge, a position does not show what is lost. The comparison after reopening does.
+  const dropping = recovery !== undefined && !isMerge(recovery.id) ? recovery : null;
+  const lost = log.filter((entry) => dropping !== null && entry.command !== null && isDroppedBy(dropping, entry));
   const progress = progressOf(networked.member);
-  const losses = recovery === undefined ? [] : [...(policy?.lostBy(recovery) ?? [])];
+  const losses = dropping === null ? [] : [...(policy?.lostBy(dropping) ?? [])];
   if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
   const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
   const message = `the group was force-recovered or restored by another member${what}: open it again`;

@@ -12,7 +12,7 @@ import type { Point } from '../../identity/cloned-store.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
-import { carriesRights } from '../../identity/rights-recovery.ts';
+import { carriesRights, isMerge } from '../../identity/rights-recovery.ts';
 import type { Admission, GroupEntry } from '../transport.ts';
 import { minorWith } from '../wire-minors.ts';
 import type { LinkMessage } from '../wire/link-messages.ts';
@@ -208,8 +208,11 @@ export class GroupAdmissions {
           'the two hosts have different generations of the group after a forced recovery',
         );
       }
-      // Older code would skip the entry that carries permissions into this generation, and diverge (rule P18).
-      if (minor < minorWith.carriedPermissions && generation.some(({ id }) => carriesRights(id))) {
+      // Older code would skip the entries that carry permissions (P18) or unsigned commands (I11), and diverge.
+      const skipsRights = minor < minorWith.carriedPermissions && generation.some(({ id }) => carriesRights(id));
+      const skipsMerge =
+        minor < minorWith.wholeLogs && entry.generation?.some(({ id, proof }) => isMerge(id) && proof !== undefined);
+      if (skipsRights || skipsMerge === true) {
         throw new RefusalError(
           'version',
           'the group was restored by a newer version of Flotilla: update the refused host',
