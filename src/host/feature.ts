@@ -16,6 +16,7 @@ import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice, TokenOption
 import type { AdmittedLink } from './group-links.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
+import type { HostId } from '../ids.ts';
 
 /** The host treats states, commands and results as opaque. `OpenGroups` restores their types for the application. */
 export type AnyMachine = MachineDefinition<unknown, never, unknown>;
@@ -66,6 +67,13 @@ export interface GroupFeature {
 
   /** Returns this feature's part of the admission protocol, at each attach. No two features may set the same field. */
   admission?(): Omit<GroupEntry, 'credentials' | 'signalingUrl' | 'member' | 'findExclusion'>;
+  /** Called when a device asks for admission to a group without a quorum. A newcomer has no store. */
+  onAdmissionRequest?(device: HostId, hasStore: boolean): void;
+  /**
+   * Returns true to admit a device with write access, or false to make it wait, if the feature knows newer permissions
+   * than the replica.
+   */
+  admits?(device: HostId): boolean | undefined;
   onAttached?(): void;
   onDetached?(): void;
   onSignalingChanged?(): void;

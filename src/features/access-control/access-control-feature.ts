@@ -66,6 +66,7 @@ export class AccessControlFeature implements GroupFeature {
       connector,
       hasMay,
       generation,
+      features: () => context.features,
       replicas: () => context.replicas,
     });
     this.people = hasMay

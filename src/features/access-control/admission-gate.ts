@@ -7,8 +7,8 @@
  *   command is applied. Until then it receives no group data.
  * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
  *   that it knows our latest group secret (P13). `SignalGate` asks it for that proof.
- * - A member that a later generation does not know presents its invite again, because it may have joined the earlier
- *   generation after the recovery.
+ * - A member that a peer does not know presents its invite again, because a recovery or a rollback may have lost its
+ *   admission.
  * - A host of a superseded generation denies without stopping the peer, because its table is not the group's.
  */
 import type { Clock } from '../../clock.ts';
@@ -70,6 +70,10 @@ export interface AdmissionGateInit {
    * NOT_ALLOWED and a message for end users.
    */
   readonly act: (operation: Operation) => Promise<unknown>;
+  /** Whether this browser joins as an account, which the server admits without an invite. */
+  readonly hasAccount?: boolean;
+  /** Returns the decision of a recovering server, which can know newer permissions than its table (P26). */
+  readonly askFeatures?: (device: HostId, hasStore: boolean) => boolean | undefined;
   /** The group secrets that this browser holds. */
   readonly secrets: {
     readonly last: SecretName | null;
@@ -132,7 +136,7 @@ export class AdmissionGate implements Gate {
   readonly #trusted = new Set<HostId>();
   /** Whether a later generation is known to exist, whose invites we cannot verify. */
   #isSuperseded = false;
-  /** The number of denials by a later generation that were answered with our invite. */
+  /** The number of denials that were answered with our invite. */
   #retries = 0;
   readonly #signals = new SignalGate(this);
 
@@ -183,12 +187,17 @@ export class AdmissionGate implements Gate {
   }
 
   /**
-   * Returns whether to present our invite after a denial. That is the case if a later generation does not know this
-   * browser, and the invite grants the role that it has here, so that a demotion is not undone.
+   * Returns whether to ask again after a denial by a host that does not know this browser, as after a recovery or a
+   * rollback. We present our invite if it grants the role that we have, so that a demotion is not undone.
    */
   async retriesAfter({ reason, pass }: AdmissionDenial): Promise<boolean> {
     const theirs = (pass === undefined ? null : readToken(pass))?.recoveries.total ?? 0;
-    if (reason !== uninvited.reason || theirs <= this.#init.generation().length) return false;
+    if (reason !== uninvited.reason || theirs < this.#init.generation().length) return false;
+    if (this.#init.hasAccount === true && !this.#init.member().isEmpty) {
+      // The page signs in again at each connection, which may not have finished yet.
+      await this.#init.changes.pause(joinDelayMs);
+      return this.#retries++ < maxRetries;
+    }
     return (await this.#hasRoleOfInvite()) && this.#retries++ < maxRetries;
   }
 
@@ -312,6 +321,9 @@ export class AdmissionGate implements Gate {
   ): Promise<AdmissionDenial | null | 'not-yet'> {
     const { hasOldLinks, member } = this.#init;
     const { isEmpty, hasQuorum } = member();
+    const isAdmitted =
+      pass === null || hasQuorum ? undefined : this.#init.askFeatures?.(pass.browser, pass.join === null);
+    if (isAdmitted !== undefined) return isAdmitted ? null : 'not-yet';
     const people = this.#init.table();
     if (people?.isEnabled !== true) {
       const hasPeople = this.#expectsTable() !== false;

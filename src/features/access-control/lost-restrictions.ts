@@ -31,7 +31,7 @@ export function restrictionsIn(
 }
 
 /** Returns whether the current table still grants the access that `operation` takes away. */
-function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index): boolean {
+export function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index): boolean {
   if (operation.kind === 'revoke') {
     const invite = people.invite(operation.invite);
     return invite?.endedBy === null && invite.uses !== 0;

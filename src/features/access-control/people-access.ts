@@ -36,6 +36,7 @@ import { RoomInvites } from './room-invites.ts';
 import { ServerInvite } from './server-invite.ts';
 import { isOtherUser } from './signed-commands.ts';
 import { StandbyInvite } from './standby-invite.ts';
+import type { GroupFeature } from '../../host/feature.ts';
 
 export interface PeopleAccessInit {
   readonly record: GroupRecord;
@@ -54,6 +55,7 @@ export interface PeopleAccessInit {
   /** See `AdmissionGateInit.fallbackInvite`. */
   readonly fallbackInvite?: KeyPair | null;
   readonly generation: () => Generation;
+  readonly features: () => readonly GroupFeature[];
   readonly replicas: () => Replicas;
 }
 
@@ -120,6 +122,11 @@ export class PeopleAccess {
       isRejoining: () => this.#standby.isRejoining,
       secrets: this.#secrets,
       calendar: this.#calendar,
+      hasAccount: record.account !== undefined,
+      askFeatures: (device, hasStore) => {
+        for (const feature of init.features()) feature.onAdmissionRequest?.(device, hasStore);
+        return this.#isAdmittedByFeature(device);
+      },
     });
     this.#invites = new InviteLinks({
       record,
@@ -213,6 +220,13 @@ export class PeopleAccess {
     });
   }
 
+  #isAdmittedByFeature(device: HostId): boolean | undefined {
+    return this.#init
+      .features()
+      .find((feature) => feature.admits !== undefined)
+      ?.admits?.(device);
+  }
+
   get gate(): Gate | null {
     const { hasMay, record } = this.#init;
     return hasMay || record.keys !== undefined || this.#replica.table?.isEnabled === true ? this.#gate : null;
@@ -228,6 +242,8 @@ export class PeopleAccess {
    */
   accessOf(browser: HostId): AccessKind | null | undefined {
     const { table: people, stale, device } = this.#replica;
+    const isAdmitted = browser === device || this.gate === null ? undefined : this.#isAdmittedByFeature(browser);
+    if (isAdmitted !== undefined) return isAdmitted ? 'full' : null;
     // A stale store still restricts other browsers. It grants nothing, because the group may have revoked that since.
     const stored = stale === null || browser === device ? null : tableOf(stale.member);
     if (stored?.wasRemoved(browser) === true) return null;

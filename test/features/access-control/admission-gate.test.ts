@@ -429,14 +429,21 @@ async function admittedBeforeRecovery() {
 }
 
 test('P14 a member that a later generation does not know presents its invite again, a limited number of times', async () => {
-  const { earlier, later, outside, inside, denial } = await admittedBeforeRecovery();
-  expect(await outside.door.retriesAfter({ ...denial, pass: await earlier.inside.door.createToken() })).toBe(false);
+  const { later, outside, inside, denial } = await admittedBeforeRecovery();
   expect(await outside.door.retriesAfter({ ...denial, reason: 'removed-incarnation' })).toBe(false);
   expect(await requestAdmission(outside, inside)).not.toBeNull();
   for (const isRetried of [true, true, true, true, false])
     expect(await outside.door.retriesAfter(denial)).toBe(isRetried);
   expect(await requestAdmission(outside, inside)).toBeNull();
   expect(later.people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
+});
+
+test('P26 a member presents its invite again to a rolled-back host, but not to an earlier generation', async () => {
+  const { earlier, outside, denial } = await admittedBeforeRecovery();
+  const ofFirstGeneration = { ...denial, pass: await earlier.inside.door.createToken() };
+  expect(await outside.door.retriesAfter(ofFirstGeneration)).toBe(true);
+  const later = side(guest, earlier.member, { ...recovered, hasPeople: true, invite: () => inviteKeys(group, key) });
+  expect(await later.door.retriesAfter(ofFirstGeneration)).toBe(false);
 });
 
 test('P14 a demoted member does not present its invite to a later generation', async () => {

@@ -38,6 +38,7 @@ async function observe(browsers: Browsers, number: number) {
   const clock = new CountingClock();
   const replica = Object.create(real, { member: { value: member } }) as GroupReplica;
   const access = new PeopleAccess({
+    features: () => [],
     record,
     credentials: await deriveCredentials(record.group, record.access),
     platform: { database, clock, fillRandom: (bytes) => bytes.set(randomBytes(bytes.length)) },
