@@ -1,0 +1,29 @@
+/** Decides whose log a recovery accepts: by the newest known permissions, or by `authorize` (P26). */
+import type { PeopleTable } from '../../../features/access-control/people-table.ts';
+import type { HostId, PersonId } from '../../../ids.ts';
+import type { Role } from '../../../machine/author.ts';
+
+/** What `authorize` has returned for a device that the server could not sign in, because the group has no quorum. */
+export interface Authorization {
+  readonly user: PersonId;
+  readonly role: Role;
+}
+
+export type RecoveryAccess = 'writer' | 'reader' | 'removed' | 'unknown';
+
+const accessByRole = (role: Role): RecoveryAccess => (role === 'reader' ? 'reader' : 'writer');
+
+/** @param table null without access control; the device's invite then decides, unless it has an authorization */
+export function recoveryAccess(table: PeopleTable | null, device: HostId, authorized?: Authorization): RecoveryAccess {
+  if (authorized === undefined) {
+    if (table?.wasRemoved(device) === true) return 'removed';
+    const author = table?.authorOf(device) ?? null;
+    return author === null ? 'unknown' : accessByRole(author.role);
+  }
+  const account = table?.account(authorized.user) ?? null;
+  if (account === null) return accessByRole(authorized.role);
+  if (account.removedAt !== null) return 'removed';
+  // P22: a role that an owner has set stays until `authorize` returns another role than before.
+  const isChanged = account.authorizedRole !== null && account.authorizedRole !== authorized.role;
+  return accessByRole(isChanged ? authorized.role : (account.role ?? authorized.role));
+}

@@ -1,0 +1,132 @@
+/**
+ * The feature that a server adds to each of its groups for recoveries. While the server's own log is outdated, it
+ * applies the newest known permissions to the links (P26). It also logs the commands that pages report as lost.
+ */
+import { tableOf } from '../../../features/access-control/access-policy.ts';
+import type { PeopleTable } from '../../../features/access-control/people-table.ts';
+import type { FeatureContext } from '../../../host/feature-context.ts';
+import type { FeatureMessage, GroupFeature } from '../../../host/feature.ts';
+import type { AdmittedLink } from '../../../host/group-links.ts';
+import { type HostId, hostOf } from '../../../ids.ts';
+import type { LostCommands, MemberMessage } from '../../../transport/messages.ts';
+import type { HostingDeps } from '../hosting-context.ts';
+import { CarriedRights } from './carried-rights.ts';
+import { isAhead, type RightsCheckpoint } from './checkpoint.ts';
+import { LogCollection } from './log-collection.ts';
+import { logLostCommands } from './lost-commands.ts';
+import { type Authorization, type RecoveryAccess, recoveryAccess } from './recovery-access.ts';
+
+/** The most ids that one device can add to the server's log while the group is loaded. */
+const maxReportedIds = 16_384;
+/** The most devices that are remembered while they connect. */
+const maxVisitors = 4096;
+
+export interface RecoveryPeersInit {
+  readonly context: FeatureContext;
+  readonly deps: Pick<HostingDeps, 'clock' | 'database' | 'settings'>;
+  /** The newest permissions that the server has stored besides the group's log. */
+  readonly checkpoint: RightsCheckpoint | null;
+  /** Whether the server's log comes from a backup. */
+  readonly isImported: boolean;
+}
+
+export class RecoveryPeers implements GroupFeature {
+  readonly context: FeatureContext;
+  readonly #init: RecoveryPeersInit;
+  readonly #checkpointTable: PeopleTable | null;
+  readonly authorizations: Map<HostId, Authorization> = new Map();
+  /** The devices that have asked for admission since the group had a quorum, and whether each has stored the group. */
+  readonly visitors: Map<HostId, boolean> = new Map();
+  readonly #reported = new Map<HostId, Set<string>>();
+  #collection: LogCollection | null = null;
+  #isImported: boolean;
+
+  constructor(init: RecoveryPeersInit) {
+    const people = init.checkpoint?.people ?? null;
+    this.context = init.context;
+    this.#init = init;
+    this.#checkpointTable = people && new CarriedRights(people);
+    this.#isImported = init.isImported;
+  }
+
+  /** Returns the collection of the logs, which the first call starts. */
+  collect(): LogCollection {
+    return (this.#collection ??= new LogCollection(this, this.#init.deps));
+  }
+
+  /** See `LogCollection.unresponsive`. */
+  get unresponsive(): readonly HostId[] {
+    return this.#collection?.unresponsive ?? [];
+  }
+
+  /** Discards what was gathered for a recovery. Call it when the group has a quorum. */
+  reset(): void {
+    this.#collection = null;
+    this.#isImported = false;
+    this.authorizations.clear();
+    this.visitors.clear();
+  }
+
+  get #isOutdated(): boolean {
+    const { visible, networked } = this.context.replicas;
+    return (this.#isImported || visible.isCopy) && !networked.member.hasQuorum;
+  }
+
+  /** The newest permissions that the server knows by itself; null without access control. */
+  get table(): PeopleTable | null {
+    const { checkpoint } = this.#init;
+    const { member, record } = this.context.replicas.visible;
+    const applied = { generation: record.generation ?? [], index: member.appliedIndex };
+    const table = tableOf(member);
+    const own = table?.isEnabled === true ? table : null;
+    return checkpoint !== null && isAhead(checkpoint, applied) ? (this.#checkpointTable ?? own) : own;
+  }
+
+  accessOf(device: HostId): RecoveryAccess {
+    return recoveryAccess(this.table, device, this.authorizations.get(device));
+  }
+
+  /** Records the result of `authorize` for a device, and repeats the admission checks that wait for it. */
+  authorized(device: HostId, authorization: Authorization, hasStore: boolean): void {
+    if (this.authorizations.size >= maxVisitors) return;
+    this.authorizations.set(device, authorization);
+    if (hasStore) this.onAdmissionRequest(device, true);
+    if (this.#isOutdated) for (const feature of this.context.features) feature.onMemberChanged?.();
+  }
+
+  onAdmissionRequest(device: HostId, hasStore: boolean): void {
+    if (this.visitors.size < maxVisitors) this.visitors.set(device, hasStore || this.visitors.get(device) === true);
+  }
+
+  admits(device: HostId): boolean | undefined {
+    const access = this.#isOutdated ? this.accessOf(device) : 'unknown';
+    if (access === 'removed') return false;
+    return access === 'writer' ? true : undefined;
+  }
+
+  /** Drops pulled data of a device without known write access, because the recovery would continue from it. */
+  acceptMessage({ kind, from }: MemberMessage): boolean {
+    const hasData = kind === 'CommittedEntries' || kind === 'CommittedSnapshot' || kind === 'SnapshotCopy';
+    if (!hasData || !this.#isOutdated) return true;
+    const access = this.accessOf(hostOf(from));
+    const isByInvite = access === 'unknown' && this.table === null;
+    return access === 'writer' || isByInvite;
+  }
+
+  onMessage(message: FeatureMessage, from: AdmittedLink): boolean {
+    if (message.kind === 'LogPart') this.#collection?.receive(message, from);
+    else if (message.kind === 'LostCommands') this.#logLoss(message);
+    return true;
+  }
+
+  #logLoss({ from, ids }: LostCommands): void {
+    const device = hostOf(from);
+    const reported = this.#reported.get(device) ?? new Set<string>();
+    if (reported.size >= maxReportedIds) return;
+    const added = ids.filter((id) => !reported.has(id));
+    for (const id of added) reported.add(id);
+    this.#reported.set(device, reported);
+    const summary = `device ${device} reports commands that the group lacks, and keeps them as a local group`;
+    logLostCommands(this.#init.deps.settings, this.context.record.group, summary, added);
+  }
+}
