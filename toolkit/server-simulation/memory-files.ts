@@ -40,6 +40,14 @@ export class MemoryFiles {
     return matching.map(([path, { createdAt }]) => ({ path, createdAt }));
   }
 
+  /** Deletes the files whose names match, durably. */
+  delete(pattern: RegExp): void {
+    for (const { path } of this.find(pattern)) {
+      this.#names.delete(path);
+      this.#syncedNames.delete(path);
+    }
+  }
+
   /** Each name that was not synced may have its old or its new file, and each such file may be empty. */
   losePower(): void {
     for (const name of new Set([...this.#names.keys(), ...this.#syncedNames.keys()])) {

@@ -17,7 +17,7 @@ interface Disturbances {
   readonly afterStart?: (stage: Stage, page: Page) => Promise<void>;
   /** Called when `--recover` starts. */
   readonly duringRecovery?: (stage: Stage, page: Page) => Promise<void>;
-  /** Whether the rolled-back server accepts a write. That one must survive, and the page must report its own. */
+  /** Whether the rolled-back server accepts a write. Both that one and the page's must survive. */
   readonly isForked?: boolean;
   /** Whether the directory is copied while the server runs, and restored before the server has reported the write. */
   readonly isRecent?: boolean;
@@ -62,7 +62,11 @@ function rollBackVolume(disturbances: Disturbances): Scenario {
     if (!isRushed) await scheduler.sleep(isRecent ? 100 : 1000);
 
     report.tell('the data directory is rolled back');
-    await restart(() => (server.disk = volume));
+    await restart(() => {
+      server.disk = volume;
+      // A manifest would reveal the rollback before the page does.
+      server.files.delete(/\.manifest$/);
+    });
     if (isForked) site.rollBack(copiedAt, () => false);
     await afterStart?.(stage, page);
     const isAdvised = (): boolean => [...server.advice.values()].some((advice) => advice.includes('--recover'));
@@ -73,17 +77,10 @@ function rollBackVolume(disturbances: Disturbances): Scenario {
     const current = (): Page | undefined => stage.pagesOf(site).find(({ isKept }) => isKept);
     await waitFor(stage, 'the page has rejoined the group', () => current() !== undefined);
     const ids = await current()?.read(true);
-    if (!Array.isArray(ids) || !ids.includes(isForked ? write.id + 1 : write.id)) {
+    if (!Array.isArray(ids) || !ids.includes(write.id) || (isForked && !ids.includes(write.id + 1))) {
       report.fail('durability', `the recovered group lacks a write: ${String(ids)}`);
     } else await awaitReports(stage, site, page.browser, ids);
   };
-}
-
-/** Resolves when `--recover` has replaced the server's member, and is about to fetch from the page. */
-async function untilMemberReplaced({ server, scheduler }: Stage): Promise<void> {
-  const memberId = (): string | undefined => server.serving?.core?.groups[0]?.memberId;
-  const before = memberId();
-  while ((memberId() ?? before) === before) await scheduler.sleep(2);
 }
 
 /** The page's visit loads the group, and the server leads alone until the page connects. */
@@ -102,15 +99,14 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   'it lacks only the first write after a restart': rollBackVolume({ isRushed: true }),
   'it lacks only the first write after the group was loaded': rollBackVolume({ isRushed: true, isRecent: true }),
   'the page stalls during the recovery': rollBackVolume({
-    async duringRecovery(stage, page) {
-      await untilMemberReplaced(stage);
+    async duringRecovery({ scheduler }, page) {
+      await scheduler.sleep(100);
       page.process.stall(15_000);
     },
   }),
   'the server stalls during the recovery': rollBackVolume({
     async duringRecovery(stage) {
-      await untilMemberReplaced(stage);
-      await stage.scheduler.sleep(5);
+      await stage.scheduler.sleep(505);
       stage.server.run?.process.stall(15_000);
     },
   }),

@@ -6,7 +6,7 @@
  */
 import { decodeConfiguration, bootstrapConfiguration } from '../../core/configuration.ts';
 import { emptyState } from '../../core/initial-state.ts';
-import type { Configuration, Entry, PersistentState } from '../../core/types.ts';
+import type { Configuration, Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
 import { copiedFrom, type Generation, type Recovery } from '../../identity/group-generation.ts';
@@ -25,12 +25,21 @@ export interface Backup extends CommittedState {
   readonly generation: Generation;
 }
 
+/** A recovery, and the commands to append after it. A null command becomes a no-op entry. */
+export interface RecoveryStep {
+  readonly id: GroupId;
+  /** @param last the last index of the log before these commands */
+  commands?(member: GroupRecord['member'], last: Index): readonly (Uint8Array | null)[];
+}
+
 /** The data from which a server starts a new generation. */
 export interface GenerationSource extends Backup {
   /** The newest known generation of the group, which the new generation succeeds. Defaults to the local generation. */
   readonly follows?: Generation;
-  /** The id of the recovery, and the commands to append after the old log. A null command becomes a no-op entry. */
-  readonly start?: { readonly id: GroupId; commands(member: GroupRecord['member']): readonly (Uint8Array | null)[] };
+  /** The bans that stay in force. Defaults to those of the member's store. */
+  readonly banned?: readonly string[];
+  /** The recoveries to add, in order. By default, one without commands. */
+  readonly steps?: readonly RecoveryStep[];
 }
 
 /**
@@ -51,23 +60,27 @@ export async function forceNewGeneration(
   await replace(database, latest, random, async (stored, member) => {
     const { state, read } = backup ?? { state: stored };
     const { index, term } = state.entries.at(-1) ?? state.start;
-    const only = { ...bootstrapConfiguration([member]), banned: configurationIn(stored).banned };
-    const before = backup
-      ? recoveriesBefore({ index, term }, backup.follows ?? generation, backup.generation)
-      : generation;
-    const recovery = { id: backup?.start?.id ?? newGroupId(random), index, term };
-    const added = (backup?.start?.commands(member) ?? []).map((data, i): Entry => ({
-      index: index + 1 + i,
-      term,
-      kind: data ? 'command' : 'empty',
-      data: data ?? new Uint8Array(0),
-    }));
+    const only = { ...bootstrapConfiguration([member]), banned: backup?.banned ?? configurationIn(stored).banned };
+    let next = backup ? recoveriesBefore({ index, term }, backup.follows ?? generation, backup.generation) : generation;
+    const added: Entry[] = [];
+    for (const step of backup?.steps ?? [{ id: newGroupId(random) }]) {
+      const recovery = { id: step.id, index: index + added.length, term };
+      next = keys
+        ? await signGeneration(await hostSigner(database), record.group, next, recovery)
+        : [...next, recovery];
+      for (const data of step.commands?.(member, recovery.index) ?? []) {
+        added.push({
+          index: index + added.length + 1,
+          term,
+          kind: data ? 'command' : 'empty',
+          data: data ?? new Uint8Array(0),
+        });
+      }
+    }
     return {
       ...(read && { read }),
       state: withAllCommitted({ ...state, entries: [...state.entries, ...added] }, only),
-      generation: keys
-        ? await signGeneration(await hostSigner(database), record.group, before, recovery)
-        : [...before, recovery],
+      generation: next,
     };
   });
 }

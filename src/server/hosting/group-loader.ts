@@ -11,6 +11,7 @@ import { type GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { type GroupProblem, HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
 import { messageOf } from './server-settings.ts';
+import { RecoveryPeers } from './backup/recovery-peers.ts';
 
 /** The secret of a group, and the key of the invite that admits the server. */
 export type GroupInvite = Pick<DecodedInvite, 'access' | 'key'>;
@@ -56,8 +57,14 @@ export class GroupLoader {
       slot.entry = (await index.update(id, update)) ?? slot.entry;
       const feeds = this.#feedsOf(slot);
       const signaling = this.#context.deps.url();
+      const checkpoint = await index.checkpoint(id);
       const group = await this.#join({ group: id, access, signaling, ...(key && { key }) }, feeds);
-      const hosted = new HostedGroup(group, () => host.replicaOf(id), clock, feeds);
+      const context = host.internals().groups.get(id);
+      if (context === undefined) throw group.status().stopped ?? new RaftError('CLOSED', 'the group was closed');
+      const isImported = slot.entry.restore === 'imported' && !context.replicas.visible.member.isEmpty;
+      const recovery = new RecoveryPeers({ context, deps: this.#context.deps, checkpoint, isImported });
+      context.features.push(recovery);
+      const hosted = new HostedGroup(group, () => host.replicaOf(id), clock, feeds, recovery);
       slot.state = { kind: 'loaded', hosted };
       hosted.isLeaving = size !== null;
       if (size !== null) slot.report(size.problem);

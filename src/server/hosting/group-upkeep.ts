@@ -70,7 +70,7 @@ export class GroupUpkeep {
     const graceFrom = slot.hasPages ? this.#startedAt : requestedAt;
     if (graceFrom === null || !hosted.awaitsLostMember(status, slot.entry)) return;
     const isDue = now >= Math.max(slot.recoverAt, graceFrom + reconnectMs);
-    if (hosted.catchUp(slot.clients) && isDue) {
+    if (hosted.recovery.collect().poll(slot.clients) && isDue) {
       slot.recoverAt = now + retryMs;
       this.#context.inBackground(recoverLost(slot.id));
     }

@@ -3,11 +3,11 @@
  * large, reports why it cannot commit, and detects that the server has lost its own copy.
  */
 import type { Clock } from '../../clock.ts';
-import type { NodeId } from '../../core/types.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import { haveSameHost, hostOf } from '../../ids.ts';
 import { type LogOnlyGroup, handOver, shouldLead } from './leadership.ts';
-import { type AnyReplica, RecoveryCatchUp, writersOf } from './backup/catch-up.ts';
+import type { GroupReplica } from '../../host/group-replica.ts';
+import type { RecoveryPeers } from './backup/recovery-peers.ts';
 import type { RightsCheckpoint } from './backup/checkpoint.ts';
 import type { FeedRetention } from './feeds/feed-retention.ts';
 import type { IndexEntry } from './group-index.ts';
@@ -36,11 +36,11 @@ export const stuckMs = 30_000;
 export class HostedGroup {
   readonly group: LogOnlyGroup;
   readonly feeds: FeedRetention;
-  readonly #replica: () => AnyReplica | null;
+  readonly recovery: RecoveryPeers;
+  readonly #replica: () => GroupReplica | null;
   readonly #clock: Clock;
   #requestedAt = Number.NEGATIVE_INFINITY;
   #noQuorumSince: number | null;
-  #catchUp: RecoveryCatchUp | null = null;
   /** Identifies the last checkpoint that `newCheckpoint` has returned. */
   #checkpointed = '';
   #reportedDamage: Error | null = null;
@@ -48,7 +48,14 @@ export class HostedGroup {
   /** Whether the group is too large or the server is shutting down. The member then does not request leadership. */
   isLeaving = false;
 
-  constructor(group: LogOnlyGroup, replica: () => AnyReplica | null, clock: Clock, feeds: FeedRetention) {
+  constructor(
+    group: LogOnlyGroup,
+    replica: () => GroupReplica | null,
+    clock: Clock,
+    feeds: FeedRetention,
+    recovery: RecoveryPeers,
+  ) {
+    this.recovery = recovery;
     this.group = group;
     this.feeds = feeds;
     this.#replica = replica;
@@ -81,7 +88,7 @@ export class HostedGroup {
   /** Tracks the quorum and requests leadership if that is due. Call it about once per second. */
   tick(status: GroupStatus): void {
     this.#noQuorumSince = status.quorum.reached ? null : (this.#noQuorumSince ?? this.#clock.now());
-    if (status.quorum.reached) this.#catchUp = null;
+    if (status.quorum.reached) this.recovery.reset();
     this.#leadIfDue(status);
   }
 
@@ -98,12 +105,6 @@ export class HostedGroup {
   /** Whether any page is connected, whether or not it is a member. */
   get hasPeers(): boolean {
     return this.#replica()?.connections.links[Symbol.iterator]().next().done === false;
-  }
-
-  /** The connected replicas with write access. */
-  get writers(): readonly NodeId[] {
-    const replica = this.#replica();
-    return replica === null ? [] : writersOf(replica);
   }
 
   /** Whether the server's member has no log entries yet. */
@@ -138,21 +139,13 @@ export class HostedGroup {
    */
   awaitsLostMember({ quorum, member: { id, members } }: GroupStatus, { restore }: IndexEntry): boolean {
     const replica = this.#replica();
-    if (quorum.reached || replica === null || replica.member.isEmpty || this.isClone) return false;
+    if (quorum.reached || replica === null) return false;
+    // An imported log that conflicts with a browser's is a branch to merge. Any other may be a running server's clone.
+    if (this.isClone) return restore === 'imported' && (this.recovery.table?.mayRecover(hostOf(id)) ?? true);
+    if (replica.member.isEmpty) return false;
     if (!this.mayRecover) return false;
     if (restore === 'awaited' || members.some(({ isSelf, kind }) => isSelf && kind === 'voter')) return false;
     return restore === 'imported' || members.some((peer) => peer.kind === 'voter' && haveSameHost(peer.id, id));
-  }
-
-  /**
-   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See
-   * `RecoveryCatchUp.poll`.
-   * @param expected replicas that were connected before the group was loaded again
-   */
-  catchUp(clients: number, expected: Iterable<NodeId> = []): boolean {
-    const replica = this.#replica();
-    (this.#catchUp ??= new RecoveryCatchUp()).expect(expected);
-    return replica !== null && this.#catchUp.poll(replica, clients, this.#clock.now());
   }
 
   /**
@@ -196,6 +189,11 @@ export class HostedGroup {
     }
     if (this.#clock.now() - this.#noQuorumSince < stuckMs) return null;
     const recover = `run: ${suggestCommand(settings, 'recover', this.group.id)}`;
+    const { unresponsive } = this.recovery;
+    if (unresponsive.length > 0) {
+      const waiting = `its recovery waits for the logs of these connected devices: ${unresponsive.join(', ')}`;
+      return { cause: 'no-majority', advice: `${waiting}. To continue without them, ${recover}` };
+    }
     if (this.isClone) {
       const advice = `its store was cloned or rolled back. If no other server hosts the group, ${recover}`;
       return { cause: 'no-majority', advice };

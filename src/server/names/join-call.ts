@@ -79,6 +79,8 @@ async function admit(
   { user, role, name = '' }: Account & { readonly user: PersonId },
   { device, member, openAs, seal }: OpenedJoinRequest,
 ): Promise<PageResponse> {
+  // Without a quorum, the steps below time out. The recovery still needs this device's log (P26).
+  (await deps.groups.load(id))?.recovery.authorized(device, { user, role }, member !== null || openAs !== null);
   const current = await load(deps, id);
   const { group, replica, table } = current;
   const { access } = replica.record;
@@ -90,12 +92,14 @@ async function admit(
     const isRemoved = (): boolean => (table.account(user)?.removedAt ?? null) !== null;
     if (isRemoved()) return refusal(403, 'removed', 'this user was removed from the group');
     const shortName = name.slice(0, peopleLimits.text).replaceAll(/\p{Cs}/gu, '');
+    // An open page keeps its device as it is, unless a rollback or recovery has lost its admission.
+    const isUnknown = table.device(device) === null && !table.wasRemoved(device);
     const signIn = {
       kind: 'sign-in',
       person: user,
       role,
       name: shortName,
-      device: openAs === null ? device : null,
+      device: openAs === null || isUnknown ? device : null,
     } as const;
     if (table.checkSignIn(signIn)) await act(group, signIn);
     // The secret only locates the members. The table admits the device, so the page needs no valid invite.

@@ -9,9 +9,12 @@ import type { HostId, PersonId } from '../../../ids.ts';
 import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
 import { PeopleTable } from '../../../features/access-control/people-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
+import type { Author } from '../../../machine/author.ts';
 
 /** The maximum size of the encoded table. It leaves space in a frame for the enclosing message. */
 const maxTableBytes = maxFrameBytes - 512 * 1024;
+
+const unknownPerson = { name: '', invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, demotedAt: null };
 
 /** A copy of a `PeopleTable` that can be edited outside the apply loop. */
 export class CarriedRights extends PeopleTable {
@@ -52,9 +55,15 @@ export class CarriedRights extends PeopleTable {
   /** Adds a server device, to replace a server whose host key was lost. */
   addServer(device: HostId, index: Index): void {
     const id = device as string as PersonId;
-    const unknown = { invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, demotedAt: null };
-    this.persons.set(id, { id, role: 'server', name: '', ...unknown });
+    this.persons.set(id, { ...unknownPerson, id, role: 'server' });
     this.setDevice(device, { person: id, since: index });
+  }
+
+  /** Makes all sessions of a device valid, with this user and role as their author. */
+  setAuthor(device: HostId, { id, role }: Author): void {
+    this.persons.set(id, { ...(this.person(id) ?? unknownPerson), id, role });
+    this.setDevice(device, { person: id, since: 0 });
+    this.removedDevices.delete(device);
   }
 
   /** Clamps all log indexes in the table to `last`, because later entries do not exist in the new generation. */

@@ -1,60 +1,68 @@
 /**
- * Forced recovery on a server: starts a new generation of a group with the server as its only voter, from the server's
- * own store or from a backup. Whatever the data, the group continues with the newest rights that the server knows.
+ * Forced recovery on a server: starts a new generation of a group with the server as its only voter. There is one
+ * procedure for every store and caller: collect the whole logs (I10), merge them (I11), continue with the newest known
+ * permissions (P18), and log what is lost. A rollback continues from a backup in place of the merged log.
  */
 import { pause } from '../../../clock.ts';
-import type { NodeId } from '../../../core/types.ts';
+import type { Entry } from '../../../core/types.ts';
+import { isUnapplied } from '../../../machine/replicated-machine.ts';
 import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';
 import { type GroupId, isGroupId } from '../../../ids.ts';
-import { rightsRecoveryId } from '../../../identity/rights-recovery.ts';
-import { type Backup, forceNewGeneration, replaceMember } from '../../../features/recovery/new-generation.ts';
+import { mergeRecoveryId, rightsRecoveryId } from '../../../identity/rights-recovery.ts';
+import {
+  type Backup,
+  configurationIn,
+  forceNewGeneration,
+  type RecoveryStep,
+} from '../../../features/recovery/new-generation.ts';
 import { newGroupId } from '../../../storage/new-member.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type RightsCheckpoint, latestOf } from './checkpoint.ts';
 import type { HostedGroup } from '../hosted-group.ts';
-import { payloadKindOf, withoutIdleTerms } from './rolled-back-log.ts';
+import { missingIds } from '../../../machine/command-ids.ts';
+import type { SessionId } from '../../../machine/log-command.ts';
+import { findBranches } from './branches.ts';
+import type { CollectedLog } from './log-collection.ts';
+import { logLostCommands } from './lost-commands.ts';
+import { encodeMerge, type Merge, planMerge } from './merge-logs.ts';
 import type { ServerDeps } from '../server-deps.ts';
 import { messageOf } from '../server-settings.ts';
-import { lastIndexOf, readStore, replay, type Replayed } from './store-replay.ts';
+import { lastIndexOf, payloadKindOf, readStore, replay, type Replayed } from './store-replay.ts';
 
 /** How long a quorum gets to form before a group is considered to have lost it. */
 const majorityMs = 10_000;
-const pollMs = 250;
+const pollMs = 500;
 
 export const reopenNote =
   'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
-const divergedNote =
-  "A browser's log conflicts with it, because the group was changed after the rollback: its newer commands were dropped";
+const mergedNote = 'Its history had forked: the commands of one side were appended to the other, and run again';
 const rightsKept =
   'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
-/** Implements `--recover`: catches up from the connected browsers, force-recovers the group and returns a report. */
+/** Implements `--recover`: collects the logs of the connected browsers, force-recovers the group and returns a report. */
 export async function recoverGroup(deps: ServerDeps, id: string): Promise<string> {
   if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not a valid group id`);
-  const { groups, index, database } = deps;
+  const { groups, index } = deps;
   const entry = await index.entry(id);
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
-  const writers = new Set<NodeId>();
-  const warnings: string[] = [];
+  let logs: readonly CollectedLog[] = [];
   await groups.whileLoaded(id, 'recovery', async () => {
-    const { isClone } = await awaitCatchUp(deps, id, writers);
-    if (!isClone && (await database.group(id))?.isCopy !== true) return;
-    // A cloned store cannot catch up, so replace its member first.
-    await groups.whileUnloaded(id, () => abandonClone(deps, id));
-    if ((await awaitCatchUp(deps, id, writers)).isClone) warnings.push(divergedNote);
+    logs = await collectLogs(deps, id);
   });
-  const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, null, entry.restore === 'imported'));
+  const mayReplaceServer = entry.restore === 'imported';
+  const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, { logs, mayReplaceServer }));
   const summary = `the group ${id} was recovered from this server's copy`;
-  return [summary, ...warnings, ...notes, reopenNote].join('. ');
+  return [summary, ...notes, reopenNote].join('. ');
 }
 
-/** Recovers a group that waits for a member whose store this server has lost. The caller has caught up already. */
+/** Recovers a group that waits for a member whose store this server has lost. The caller has collected the logs. */
 export async function recoverLostGroup(deps: ServerDeps, id: GroupId): Promise<void> {
   const { groups, settings } = deps;
   try {
-    const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, null, false));
+    const logs = groups.loaded(id)?.recovery.collect().logs ?? [];
+    const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, { logs }));
     const summary = 'the server had lost its copy, and has recovered the group from the newest backup or browser';
     settings.logProblem(`group ${id}`, [summary, ...notes, reopenNote].join('. '));
   } catch (error) {
@@ -69,38 +77,35 @@ async function load({ groups }: ServerDeps, id: GroupId): Promise<HostedGroup> {
 }
 
 /**
- * Waits until the catch-up from the connected browsers has ended (see `RecoveryCatchUp.poll`), and the group has had
- * `majorityMs` to form a quorum. A clone skips the catch-up. Returns at once if no page is present or expected, and the
- * server is not a voter. Rejects with NOT_RECOVERABLE if the group has a quorum.
- * @param writers the replicas with write access that were connected during this recovery; new ones are added
+ * Waits until the logs of the connected browsers have arrived, and the group has had `majorityMs` to form a quorum.
+ * Returns at once if no page is present, and the server is not a voter.
+ * @throws RaftError NOT_RECOVERABLE if the group has a quorum, or a browser does not respond. The next call then
+ *   continues without that browser.
  */
-async function awaitCatchUp(deps: ServerDeps, id: GroupId, writers: Set<NodeId>): Promise<HostedGroup> {
+async function collectLogs(deps: ServerDeps, id: GroupId): Promise<readonly CollectedLog[]> {
   const { clock, groups } = deps;
   const startedAt = clock.now();
-  for (;;) {
+  for (let isFirst = true; ; isFirst = false) {
     const hosted = await load(deps, id);
     const { quorum, member } = hosted.group.status();
     if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it needs no recovery');
-    for (const writer of hosted.writers) writers.add(writer);
+    const collection = hosted.recovery.collect();
     const clients = groups.clientsOf(id);
     const isVoter = member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
-    if (clients === 0 && writers.size === 0 && !isVoter) return hosted;
-    const isCaughtUp = hosted.isClone || hosted.catchUp(clients, writers);
-    if (isCaughtUp && clock.now() - startedAt >= majorityMs) return hosted;
+    if (isFirst && clients === 0 && !hosted.hasPeers && !isVoter) return collection.logs;
+    if (isFirst) for (const device of collection.reported) collection.skipped.add(device);
+    if (collection.poll(clients) && clock.now() - startedAt >= majorityMs) return collection.logs;
+    const { unresponsive } = collection;
+    if (unresponsive.length > 0) {
+      for (const device of unresponsive) collection.reported.add(device);
+      const remedy = 'Reload their pages, or run the command again to recover without their commands';
+      throw new RaftError(
+        'NOT_RECOVERABLE',
+        `these devices have not sent their logs: ${unresponsive.join(', ')}. ${remedy}`,
+      );
+    }
     await pause(clock, pollMs);
   }
-}
-
-/** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Its commands are kept. */
-async function abandonClone({ host, database, index }: ServerDeps, id: GroupId): Promise<void> {
-  await host.restore(async (stores, random) => {
-    const record = await stores.group(id);
-    const stored = record && (await readStore(database, record));
-    if (record === null || stored === null) throw noData(id);
-    await replaceMember(stores, record, random, await withoutIdleTerms(database, id, stored));
-    return record;
-  });
-  await index.update(id, { restore: 'imported' });
 }
 
 const noData = (id: GroupId): RaftError =>
@@ -109,11 +114,19 @@ const noData = (id: GroupId): RaftError =>
     `this server has only the invite of group ${id}: open the group in a browser that has its data, or restore a backup`,
   );
 
+interface GenerationOptions {
+  /** The logs of the browsers, which are merged with the server's. */
+  readonly logs?: readonly CollectedLog[];
+  /** The log to roll back to. */
+  readonly backup?: Backup;
+  /** Whether this server may replace one whose host key was lost with its disk. */
+  readonly mayReplaceServer?: boolean;
+  /** A generation that browsers are in, which the new one must succeed. */
+  readonly announced?: Generation;
+}
+
 /**
  * Starts a new generation with this server as the only voter. The group must be unloaded.
- * @param backup replaces the server's log; null to continue from that log
- * @param mayReplaceServer whether this server may replace one whose host key was lost with its disk
- * @param announced a generation that browsers are in, which the new one must succeed
  * @returns notes for the operator about what was dropped and kept
  * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED or TOO_LARGE, which leave the group's log unchanged; STORAGE_FAILED,
  *   STORAGE_CORRUPT, QUOTA_EXCEEDED
@@ -121,20 +134,22 @@ const noData = (id: GroupId): RaftError =>
 export async function startGeneration(
   deps: ServerDeps,
   id: GroupId,
-  backup: Backup | null,
-  mayReplaceServer: boolean,
-  announced: Generation = [],
+  { logs = [], backup, mayReplaceServer = false, announced = [] }: GenerationOptions,
 ): Promise<readonly string[]> {
   const { host, database, index, clock, backups } = deps;
   const record = await database.group(id);
   const stored = record && (await readStore(database, record));
   if (record === null || stored === null) throw noData(id);
-  const source = backup ?? stored;
-  const current = await replay(database, id, stored);
-  const base = backup === null ? current : await replay(database, id, backup);
-  const known = latestOf(current.checkpoint, await index.checkpoint(id)) ?? current.checkpoint;
-  const notes = backup === null ? [] : [describeLoss(stored, backup, base)];
-  const rights = known.people && new CarriedRights(known.people);
+  const checkpoint = await index.checkpoint(id);
+  const own = { identity: database, group: id, log: stored, isRolledBack: record.isCopy === true, checkpoint };
+  const { all: branches, rights } = await findBranches(own, logs);
+  const merge = planMerge(backup === undefined ? branches : [await replay(database, id, backup)]);
+  const { base, appended, version } = merge;
+  const source = base.log;
+  const known = latestOf(...branches.map((branch) => branch.checkpoint), checkpoint) ?? base.checkpoint;
+  const isMerged = appended.length > 0;
+  const notes = backup === undefined ? [] : [describeLoss(stored, base)];
+  if (isMerged) notes.push(mergedNote);
   if (rights !== null && !rights.mayRecover(host.id)) {
     if (!mayReplaceServer || rights.wasRemoved(host.id) || rights.device(host.id) !== null) {
       throw new RaftError(
@@ -147,24 +162,44 @@ export async function startGeneration(
       'The backup had no host key, so this server is a new device: browsers that have the group must rejoin it',
     );
   }
-  const { people, version } = base.checkpoint;
-  const isCarried = rights !== null && (people === null || !rights.hasSamePermissions(new CarriedRights(people)));
+  const { people } = base.checkpoint;
+  const isCarried =
+    rights !== null && (people === null || isMerged || !rights.hasSamePermissions(new CarriedRights(people)));
   if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
   if (backups !== null) await index.update(id, { isBackupDue: true });
+  const lost = lostBy(merge, branches);
+  // Keep what is dropped, also in case the operator has picked the wrong file.
+  if (backup !== undefined || lost.length > 0) notes.push(...(await keepAside(deps, id)));
   await host.restore(async (stores, random) => {
-    const start = { last: lastIndexOf(source), wallTime: clock.wallTime(), ...versionAfter(version, people, known) };
-    await forceNewGeneration(stores, record, random, {
-      ...source,
-      follows: announced.length > known.generation.length ? announced : known.generation,
+    const wallTime = clock.wallTime();
+    const start = { wallTime, ...versionAfter(version, people, known) };
+    const steps: RecoveryStep[] = [];
+    if (isMerged) {
+      steps.push({
+        id: mergeRecoveryId(newGroupId(random)),
+        commands: (member) => encodeMerge(merge, member, wallTime),
+      });
+    }
+    steps.push({
+      id: newGroupId(random),
       ...(isCarried && {
-        start: {
-          id: rightsRecoveryId(newGroupId(random)),
-          commands: (member) => rights.toEntries({ ...start, member }),
-        },
+        id: rightsRecoveryId(newGroupId(random)),
+        commands: (member, last) => rights.toEntries({ ...start, member, last }),
       }),
     });
+    const follows = announced.length > known.generation.length ? announced : known.generation;
+    const banned = [...new Set(branches.flatMap(({ log }) => configurationIn(log.state).banned))];
+    // Log first, so that a crash cannot leave a loss unreported.
+    logLostCommands(
+      deps.settings,
+      id,
+      `the ${backup === undefined ? 'recovery' : 'rollback'} drops these commands`,
+      lost,
+    );
+    await forceNewGeneration(stores, record, random, { ...source, follows, banned, steps });
     return record;
   });
+  if (lost.length > 0) notes.push("The server's log lists the dropped commands");
   await index.update(id, { restore: undefined });
   await index.markComplete(id);
   // Back up immediately, so that a later restore of the whole server cannot return to the previous generation.
@@ -188,8 +223,26 @@ function versionAfter(
   return people === null && newest > version ? { version: newest, isUpgrade: true } : { version, isUpgrade: false };
 }
 
-function describeLoss(stored: Backup, backup: Backup, restored: Replayed): string {
-  const dropped = stored.state.entries.filter((entry) => restored.lacks(entry) && payloadKindOf(entry) === 'command');
+/** Returns the ids of the commands that some branch has, and the merged log lacks. */
+function lostBy({ base, appended }: Merge, branches: readonly Replayed[]): readonly string[] {
+  const reached = new Map(appended.map(({ head }) => [head.session, head.sequence]));
+  const lastOf = (session: SessionId): number => reached.get(session) ?? base.machine.lastOf(session);
+  const others = branches.filter((branch) => branch !== base);
+  const ids = others.flatMap(({ machine, log }) =>
+    missingIds({ sessions: machine.sessionProgress, entries: log.state.entries }, lastOf),
+  );
+  return [...new Set(ids)];
+}
+
+/** Backs up the server's store before commands are dropped from it, and returns notes for the operator. */
+async function keepAside({ backups }: ServerDeps, id: GroupId): Promise<readonly string[]> {
+  const saved = (await backups?.exportNow(id)) ?? null;
+  return saved === null ? [] : [`The previous state is in ${saved}`];
+}
+
+function describeLoss(stored: Backup, { log: backup, machine }: Replayed): string {
+  const isMissing = (entry: Entry): boolean => isUnapplied(entry, (session) => machine.lastOf(session));
+  const dropped = stored.state.entries.filter((entry) => isMissing(entry) && payloadKindOf(entry) === 'command');
   // Compacted entries cannot be counted.
   const count = `${stored.state.start.index > lastIndexOf(backup) ? 'at least ' : ''}${dropped.length}`;
   return `Dropped commands: ${count} (the log ended at index ${lastIndexOf(stored)}, the file at ${lastIndexOf(backup)})`;

@@ -207,12 +207,7 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
       const remedy = 'To roll the group back to this file, run the command again';
       return `nothing was changed: browsers have already brought the group ${id} back to this server. ${remedy}`;
     }
-    const notes = await groups.whileUnloaded(id, async () => {
-      // Back up the current state first, in case the operator has picked the wrong file.
-      const saved = (await backups?.exportNow(id)) ?? null;
-      const dropped = await startGeneration(deps, id, backup, false);
-      return saved === null ? dropped : [...dropped, `The previous state is in ${saved}`];
-    });
+    const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, { backup }));
     return [`the group ${id} was rolled back to the file`, ...notes, reopenNote].join('. ');
   }
   // Newer files next to this one, or in the server's backup folder, may contain later permission changes.
@@ -232,7 +227,7 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
       // The next backup pass repeats this, and reports a failure.
       await backups?.saveTombstones().catch(() => undefined);
     }
-    return later && startGeneration(deps, id, null, true, later);
+    return later && startGeneration(deps, id, { mayReplaceServer: true, announced: later });
   });
   if (notes !== null) {
     const summary = `the group ${id} continues from the file, because no browser has supplied a later generation's data`;

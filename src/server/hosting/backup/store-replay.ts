@@ -2,12 +2,15 @@
  * Replays a store or a backup without the application's code, to learn its rights, its machine version and its
  * sessions. No member runs, and nothing is written.
  */
-import type { Entry } from '../../../core/types.ts';
+import type { Entry, Index } from '../../../core/types.ts';
 import { WebCryptoKeys } from '../../../features/access-control/device-keys.ts';
 import { type Generation, recoveryBefore, signedGroup } from '../../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../../identity/host-keys.ts';
 import type { GroupId } from '../../../ids.ts';
-import { isUnapplied, ReplicatedMachine } from '../../../machine/replicated-machine.ts';
+import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
+import type { Author } from '../../../machine/author.ts';
+import { proposalIn } from '../../../machine/command-ids.ts';
+import { type DecodedPayload, decodePayload, type LogCommand } from '../../../machine/log-command.ts';
 import { SectionReader } from '../../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../../features/access-control/entry-proofs.ts';
@@ -22,10 +25,22 @@ import { recordBytes } from '../../../storage/record-format.ts';
 import { verifiedStateIn } from '../../../storage/restore-backup.ts';
 import type { RightsCheckpoint } from './checkpoint.ts';
 
+/** A proposal that has taken its sequence number in a replayed log. */
+export interface ReplayedProposal {
+  readonly index: Index;
+  readonly head: LogCommand;
+  readonly payload: DecodedPayload;
+  readonly author: Author | undefined;
+  /** Without the application's reducer, only Flotilla's own checks reject. Unknown if the snapshot includes it. */
+  readonly outcome: 'applied' | 'rejected' | 'unknown';
+}
+
 export interface Replayed {
+  readonly log: Backup;
   readonly checkpoint: RightsCheckpoint;
-  /** Returns whether an entry of another log holds a command that did not take effect in the replayed log. */
-  lacks(entry: Entry): boolean;
+  readonly table: PeopleTable;
+  readonly machine: Pick<ReplicatedMachine<null, never, null>, 'lastOf' | 'isForgotten' | 'sessionProgress' | 'time'>;
+  readonly proposals: readonly ReplayedProposal[];
 }
 
 /** The number of leading snapshot sections that are independent of the machine: the header and the sessions. */
@@ -75,7 +90,21 @@ export async function proofsOf(
   });
 }
 
-export async function replay(identity: HostIdentity, group: GroupId, backup: Backup): Promise<Replayed> {
+function decodeProposal(entry: Entry): Pick<ReplayedProposal, 'index' | 'head' | 'payload'> | null {
+  const head = proposalIn(entry);
+  try {
+    return head && { index: entry.index, head, payload: decodePayload(head.payload) };
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the kind of an entry's payload, or null if it has none. */
+export const payloadKindOf = (entry: Entry): DecodedPayload['kind'] | null =>
+  decodeProposal(entry)?.payload.kind ?? null;
+
+/** @param from the index after which `proposals` starts; by default, that of the snapshot */
+export async function replay(identity: HostIdentity, group: GroupId, backup: Backup, from?: Index): Promise<Replayed> {
   const { state, read, generation } = backup;
   const { snapshot = null } = state;
   const table = new PeopleTable();
@@ -87,16 +116,33 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
     }
     machine.restore(reader.sections.slice(0, sharedSections));
   }
-  const entries = state.entries.filter(({ index }) => index > (snapshot?.index ?? 0));
+  const restored = snapshot?.index ?? 0;
+  const proposals: ReplayedProposal[] = [];
+  const apply = (entry: Entry, proof: Proof | undefined): void => {
+    const proposal = decodeProposal(entry);
+    const author = proposal === null ? undefined : table.authorIn(proposal.head.session);
+    const effect = entry.index > restored ? machine.apply(entry, proof) : null;
+    if (proposal === null) return;
+    const outcome = effect?.kind === 'effect' ? effect.verdict.kind : null;
+    if (outcome === 'applied' || outcome === 'rejected') proposals.push({ ...proposal, author, outcome });
+    const { session, sequence } = proposal.head;
+    const isInSnapshot = entry.index <= restored && sequence <= machine.lastOf(session);
+    if (isInSnapshot && (proof !== 'none' || !table.isEnabled))
+      proposals.push({ ...proposal, author, outcome: 'unknown' });
+  };
+  const entries = state.entries.filter(({ index }) => index > (from ?? restored));
   for (let first = 0; first < entries.length; first += batchSize) {
     const batch = entries.slice(first, first + batchSize);
     const proofs = await proofsOf(identity, group, generation, batch);
-    for (const [i, entry] of batch.entries()) machine.apply(entry, proofs[i]);
+    for (const [i, entry] of batch.entries()) apply(entry, proofs[i]);
   }
   const people = table.isEnabled ? table.encode() : null;
   return {
     checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, people },
-    lacks: (entry) => isUnapplied(entry, (session) => machine.lastOf(session)),
+    log: backup,
+    table,
+    machine,
+    proposals,
   };
 }
 

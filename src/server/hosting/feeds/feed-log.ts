@@ -2,14 +2,14 @@
 import { type Entry, entryBytes, type Index, type Snapshot } from '../../../core/types.ts';
 import { type Generation, recoveryBefore } from '../../../identity/group-generation.ts';
 import { resultOf } from '../../../storage/storage.ts';
-import type { AnyReplica } from '../backup/catch-up.ts';
+import type { GroupReplica } from '../../../host/group-replica.ts';
 import { checksumOf, type FeedPosition, origin, positionOf } from './feed-position.ts';
 
 export class FeedLog {
   readonly generation: Generation;
-  readonly #log: AnyReplica['member']['components'];
+  readonly #log: GroupReplica['member']['components'];
 
-  constructor({ member }: AnyReplica, generation: Generation) {
+  constructor({ member }: GroupReplica, generation: Generation) {
     this.generation = generation;
     this.#log = member.components;
   }

@@ -7,8 +7,7 @@ import type { Backup } from '../../../../src/features/recovery/new-generation.ts
 import type { GroupId } from '../../../../src/ids.ts';
 import { importStore } from '../../../../src/node/index.ts';
 import { nameOfStore } from '../../../../src/server/hosting/backup/backup-folder.ts';
-import { payloadKindOf, withoutIdleTerms } from '../../../../src/server/hosting/backup/rolled-back-log.ts';
-import { lastIndexOf, readStore } from '../../../../src/server/hosting/backup/store-replay.ts';
+import { lastIndexOf, payloadKindOf, readStore } from '../../../../src/server/hosting/backup/store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from '../../../../src/server/hosting/backup/uncommitted-tail.ts';
 import { PeopleTable } from '../../../../src/features/access-control/people-table.ts';
 import { writeStore } from '../../../../src/cli/store-export.ts';
@@ -74,13 +73,6 @@ test('a file imported as a member keeps its tail uncommitted', async () => {
   const imported = await storeIn(database, group);
   expect(commandsOf(imported)).toEqual([command]);
   expect(imported.state.hardState).toEqual({ term: command.term, vote: null, commit: command.index - 1 });
-});
-
-test('the member that replaces a rolled-back one keeps the commands in its tail', async () => {
-  const { database, group, command, stored } = await afterPowerLoss();
-  const kept = await withoutIdleTerms(database, group, stored);
-  expect(commandsOf(kept)).toEqual([command]);
-  expect(kept.state.hardState).toEqual({ term: command.term, vote: null, commit: command.index - 1 });
 });
 
 test('a log that ends in a later term is more up to date than a longer one', async () => {

@@ -1,0 +1,93 @@
+/**
+ * Joins the branches of a group's history into one log (I11). One branch is the base, and the commands that only the
+ * others have are appended to it. Sessions make each take effect once, and in its proposer's order.
+ */
+import type { NodeId } from '../../../core/types.ts';
+import { deviceOf } from '../../../features/access-control/operations.ts';
+import { isReservedVersion } from '../../../machine/compatibility.ts';
+import { encodeLogCommand, type SessionId } from '../../../machine/log-command.ts';
+import { placeholder } from '../../../member/commands/command-versions.ts';
+import { CarriedRights } from './carried-rights.ts';
+import type { Replayed, ReplayedProposal } from './store-replay.ts';
+
+export interface Merge {
+  readonly base: Replayed;
+  /** The proposals to append. Empty if the base lacks no command. */
+  readonly appended: readonly ReplayedProposal[];
+  /** The machine version after those proposals. */
+  readonly version: number | null;
+  /** The number of commands that cannot be appended, counting every compacted proposal as one. */
+  readonly lost: number;
+}
+
+/** Returns whether a proposal changes the application's state or version. `mergeRights` handles the permissions. */
+const isRepeated = ({ payload, outcome }: ReplayedProposal): boolean =>
+  payload.kind !== 'people' && outcome !== 'rejected';
+
+/** Chooses the base that loses the fewest commands: one that needs no other branch, or else the first. */
+export function planMerge(branches: readonly [Replayed, ...Replayed[]]): Merge {
+  const isBetter = (one: Merge, best: Merge): boolean =>
+    one.lost === best.lost ? one.appended.length === 0 && best.appended.length > 0 : one.lost < best.lost;
+  return branches.map((base) => mergeInto(base, branches)).reduce((best, one) => (isBetter(one, best) ? one : best));
+}
+
+function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
+  const reached = new Map<SessionId, number>();
+  const lastOf = (session: SessionId): number => reached.get(session) ?? base.machine.lastOf(session);
+  const users = new Map<string, string | undefined>();
+  const appended: ReplayedProposal[] = [];
+  let { version } = base.checkpoint;
+  let lost = 0;
+  for (const branch of branches.filter((other) => other !== base)) {
+    for (const proposal of branch.proposals) {
+      const { head, payload, author } = proposal;
+      const { session, sequence } = head;
+      if (sequence !== lastOf(session) + 1 || base.machine.isForgotten(session)) continue;
+      if ((author !== undefined) !== base.table.isEnabled) continue;
+      // The appended commands share one table, in which a device has one user.
+      if ((users.get(deviceOf(session)) ?? author?.id) !== author?.id) continue;
+      const running = version ?? head.versionLimit;
+      // A reducer receives only commands of its own version.
+      if (isRepeated(proposal) && payload.kind === 'command' && payload.version !== running) continue;
+      const isUpgrade = isRepeated(proposal) && payload.kind === 'upgrade' && !isReservedVersion(payload.version);
+      version = isUpgrade ? Math.max(running, payload.version) : running;
+      users.set(deviceOf(session), author?.id);
+      reached.set(session, sequence);
+      appended.push(proposal);
+    }
+    lost += countLost(branch, (session) => (base.machine.isForgotten(session) ? Infinity : lastOf(session)));
+  }
+  if (appended.some(isRepeated)) return { base, appended, version, lost };
+  return { base, appended: [], version: base.checkpoint.version, lost };
+}
+
+function countLost({ machine, proposals }: Replayed, lastOf: (session: SessionId) => number): number {
+  const missing = machine.sessionProgress.reduce(
+    (sum, [session, last]) => sum + Math.max(0, last - lastOf(session)),
+    0,
+  );
+  return missing - proposals.filter((one) => one.head.sequence > lastOf(one.head.session) && !isRepeated(one)).length;
+}
+
+/**
+ * Encodes the entries that follow the base: a no-op (null), a table in which the authors have their former roles, and
+ * the proposals. These lose their signatures, which the server has verified and which are invalid in a new generation.
+ */
+export function encodeMerge(
+  { base, appended }: Merge,
+  member: NodeId,
+  wallTime: number,
+): readonly (Uint8Array | null)[] {
+  const commands = appended.map((proposal) => {
+    // The placeholder only takes the sequence number. The base has counted the time that has passed.
+    const payload = isRepeated(proposal) ? proposal.head.payload : placeholder;
+    return encodeLogCommand({ ...proposal.head, elapsedMs: 0, payload });
+  });
+  const { people, index: last, version } = base.checkpoint;
+  if (people === null) return [null, null, ...commands];
+  const rights = new CarriedRights(people);
+  for (const { head, author } of [...appended, ...appended.filter(isRepeated)]) {
+    if (author !== undefined) rights.setAuthor(deviceOf(head.session), author);
+  }
+  return [...rights.toEntries({ last, member, wallTime, version: version ?? 1, isUpgrade: false }), ...commands];
+}
