@@ -94,6 +94,16 @@ describe('an entry', () => {
     expect(a.status.commit).toBe(2);
   });
 
+  test('I8 of a server is sent only after the server has persisted it', () => {
+    const cluster = ledBy('a', { options: { persistsFirst: true } });
+    const a = cluster.withSlowDisk('a');
+    cluster.replicate('a', 'x');
+    expect(cluster.member('b').status.lastIndex).toBe(1);
+    a.flush();
+    cluster.settle();
+    expect(cluster.member('b').commands).toEqual(['x']);
+  });
+
   test('D3 of a single voter is not committed before it is persisted (etcd#14370)', () => {
     const cluster = ledBy('a', { members: ['a'] });
     const a = cluster.withSlowDisk('a');
