@@ -120,7 +120,7 @@ describe('checkMachine', () => {
     });
     const odd = checkMachine(machine, [1, (): number => 2, 3]);
     expect(odd.divergences).toMatchObject([
-      { kind: 'unwritable', at: 1, what: /command: .*function is not plain data/ },
+      { kind: 'unwritable', at: 1, what: expect.stringMatching(/command: .*function is not plain data/) as string },
     ]);
     const deep = checkMachine(
       machine,

@@ -186,7 +186,10 @@ test('refuses a database that is ahead of a rolled-back store, and leaves it int
   await host.add(group, 'b');
   host.crash();
   host.disk = old;
-  await expect(host.reopen()).rejects.toMatchObject({ code: 'STORAGE_CORRUPT', message: /log lacks/ });
+  await expect(host.reopen()).rejects.toMatchObject({
+    code: 'STORAGE_CORRUPT',
+    message: expect.stringMatching(/log lacks/) as string,
+  });
   expect([host.file.contents.items, host.file.connections]).toEqual([['a', 'b'], 0]);
 
   // With relaxed durability, a power failure explains it.

@@ -266,5 +266,8 @@ test('reports mistakes in the machine', async () => {
   await expect(host.add(await opening({ apply: () => 'text' }), 'a')).rejects.toThrow('must return a Uint8Array');
   await expect(opening({ checkpoint: () => null })).rejects.toThrow('differs from the last one');
   host.machine = ledgerOn(host.file, { open: () => Promise.reject(new Error('locked')) });
-  await expect(host.create()).rejects.toMatchObject({ code: 'STORAGE_FAILED', message: /locked/ });
+  await expect(host.create()).rejects.toMatchObject({
+    code: 'STORAGE_FAILED',
+    message: expect.stringMatching(/locked/) as string,
+  });
 });

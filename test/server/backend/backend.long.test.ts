@@ -23,7 +23,10 @@ test("only reads a page's group until an owner grants a role, and can still reco
   const page = await host.create(guarded, signalingOf(flotilla.address('board')));
   await until(page, ({ member }) => member.role === 'follower' && member.leader !== null);
   const group = await flotilla.open({ name: 'board', machine: guarded });
-  await expect(group.propose('a')).rejects.toMatchObject({ code: 'NOT_ALLOWED', message: /people\.setRole/ });
+  await expect(group.propose('a')).rejects.toMatchObject({
+    code: 'NOT_ALLOWED',
+    message: expect.stringMatching(/people\.setRole/) as string,
+  });
   const { id, device } = group.me ?? expect.fail();
   await page.people.setRole(id, 'editor');
   await group.barrier();
