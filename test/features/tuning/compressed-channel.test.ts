@@ -1,7 +1,7 @@
-/** The sending side of `CompressedChannel`, on a link whose capacity and progress the test controls. */
-import { expect, test } from 'vitest';
+/** `CompressedChannel`, on a link whose capacity and progress the test controls. */
+import { expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
-import { isCompressing } from '../../../src/encoding/gzip.ts';
+import { gzip, isCompressing, readAll } from '../../../src/encoding/gzip.ts';
 import { CompressedChannel } from '../../../src/features/tuning/compressed-channel.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
 import type { AdmittedLink } from '../../../src/host/group-links.ts';
@@ -21,6 +21,8 @@ async function start() {
     sentBytes: 0,
     pendingBytes: 0,
     encode: encodeFrame,
+    decode: decodeFrame,
+    refuse: vi.fn(),
     bufferedBytes: () => link.pendingBytes,
     progress: () => ({ sentBytes: link.sentBytes, pendingBytes: link.pendingBytes }),
     send(frame: Uint8Array): boolean {
@@ -31,19 +33,31 @@ async function start() {
       return true;
     },
   };
-  const replica = { record: { group: id }, member: { id: memberId }, traffic: { sent: () => undefined } };
+  const dispatch = vi.fn(() => true);
+  const replica = {
+    connections: { dispatch },
+    record: { group: id },
+    member: { id: memberId },
+    traffic: { sent: () => undefined },
+  };
   const context = { platform: { clock: tabs.clock }, replicas: { networked: replica } } as unknown as FeatureContext;
   const channel = new CompressedChannel(context, { link, admission: { member: memberId } } as unknown as AdmittedLink);
   const route = { from: memberId, to: memberId };
   const configuration = bootstrapConfiguration([memberId]);
   const snapshot = { index: 1, term: 1, configuration, id: 'a'.repeat(32), bytes: 60_000, checksum: 0 };
   const send = (message: GroupMessage): boolean => channel.send(encodeFrame(id, message), 'bulk', message);
+  const chunk: GroupMessage = { kind: 'SnapshotCopy', ...route, snapshot, offset: 0, data: new Uint8Array(60_000) };
+  const other: GroupMessage = { kind: 'CopySnapshot', ...route, after: 0, held: null };
+  const compressed = await readAll(gzip([encodeFrame(id, chunk)]));
   return {
+    dispatch,
+    receiveChunk: () => channel.expand(compressed),
+    receiveOther: (bytes: number) => channel.holdBack(other, { bytes, lane: 'bulk' }),
     tabs,
     link,
     channel,
-    sendChunk: () => send({ kind: 'SnapshotCopy', ...route, snapshot, offset: 0, data: new Uint8Array(60_000) }),
-    sendOther: () => send({ kind: 'CopySnapshot', ...route, after: 0, held: null }),
+    sendChunk: () => send(chunk),
+    sendOther: () => send(other),
   };
 }
 
@@ -72,4 +86,17 @@ test('a chunk counts as being delivered from `send` until its last compressed by
   expect(isDelivering()).toBe(true);
   link.pendingBytes--;
   expect(isDelivering()).toBe(false);
+});
+
+test('limits the bytes that wait behind a chunk, and does not count those that it has delivered', async () => {
+  const { tabs, link, dispatch, receiveChunk, receiveOther } = await start();
+  const limit = 8 * 1024 * 1024;
+  receiveChunk();
+  receiveOther(limit);
+  await tabs.until(() => dispatch.mock.calls.length === 2, 'the delivery');
+  receiveChunk();
+  receiveOther(limit);
+  expect(link.refuse).not.toHaveBeenCalled();
+  receiveOther(1);
+  expect(link.refuse).toHaveBeenCalledOnce();
 });

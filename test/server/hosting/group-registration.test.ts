@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { DecodedInvite } from '../../../src/identity/invite.ts';
 import type { EntryChange } from '../../../src/server/hosting/group-index.ts';
-import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex } from './fixture.ts';
+import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex, startDate } from './fixture.ts';
 
 const access = fullAccess();
 const inviteTo = (letter: string): DecodedInvite => ({ group: groupId(letter), access, signaling: null });
@@ -22,6 +22,16 @@ test('refuses a known group with another secret', async () => {
   await core.keep(inviteTo('A'), null);
   expect(await core.keep({ ...inviteTo('A'), access: fullAccess() }, null)).toMatchObject({ code: 'invalid' });
   expect(await database.group(groupId('A'))).toMatchObject({ access });
+});
+
+test('refuses another secret for a group that has been used', async () => {
+  const database = await openDatabase();
+  const group = await addGroup(database);
+  await (await openIndex(database)).update(group, { usedAt: startDate });
+  const core = await openCore(database);
+  const invite = await inviteOf(database, group);
+  expect(await core.keep({ ...invite, access: fullAccess() }, null)).toMatchObject({ code: 'invalid' });
+  expect(await core.keep(invite, null)).toBeNull();
 });
 
 test.each(['awaited', 'imported', 'deleted'] as const)('reports a group that is %s as recovering', async (state) => {

@@ -1,0 +1,56 @@
+/** The outcome of a request whose attempts at another process fail. */
+import { expect, onTestFinished, test } from 'vitest';
+import { OwnerRouter } from '../../../src/server/cluster/owner-router.ts';
+import type { FailedAttempt } from '../../../src/server/names/attempt.ts';
+import { NameRegistry } from '../../../src/server/names/name-registry.ts';
+import { diskFiles } from '../../../src/server/node/disk-files.ts';
+import { defaultSettings } from '../hosting/fixture.ts';
+import { SharedDatabase } from '../stores/leases/fixture.ts';
+
+const unused = (): never => expect.unreachable('another process owns the name');
+const ignore = (): void => undefined;
+
+/** Starts a request whose first attempt fails as `first`, and whose later attempts are refused. */
+async function deliver(first: FailedAttempt['kind'], isRepeatable: boolean) {
+  const database = new SharedDatabase();
+  const { clock } = database;
+  const owner = await database.start();
+  await owner.own('board');
+  owner.store.cluster.setAddress('http://127.0.0.1:1');
+  const { store } = await database.start();
+  const names = await NameRegistry.open({
+    store,
+    clock,
+    files: diskFiles,
+    settings: defaultSettings,
+    log: ignore,
+    url: unused,
+  });
+  onTestFinished(() => names.close());
+  const router = new OwnerRouter({ names, clock, transport: { post: unused }, warn: ignore });
+  let attempts = 0;
+  const remote = (): Promise<FailedAttempt> => Promise.resolve({ kind: ++attempts === 1 ? first : 'refused', why: '' });
+  const failure = router.deliver('board', { isRepeatable, remote, local: unused }).catch((error: unknown) => error);
+  await database.pass(1000);
+  return { database, router, failure, attempts };
+}
+
+test.each([
+  ['interrupted', 'TIMEOUT', 'unknown'],
+  ['interrupted', 'CLOSED', 'unknown'],
+  ['unreachable', 'TIMEOUT', 'not-done'],
+  ['refused', 'CLOSED', 'not-done'],
+] as const)('a request that is first %s, and ends with %s, has the outcome %s', async (first, code, outcome) => {
+  const { database, router, failure, attempts } = await deliver(first, true);
+  expect(attempts).toBeGreaterThan(1);
+  if (code === 'CLOSED') router.close();
+  await database.pass(8000);
+  expect(await failure).toMatchObject({ code, outcome });
+});
+
+test('a request that is not repeatable is retried only if it cannot have run', async () => {
+  const { failure, attempts } = await deliver('interrupted', false);
+  expect(attempts).toBe(1);
+  expect(await failure).toMatchObject({ code: 'CLOSED', outcome: 'unknown' });
+  expect((await deliver('unreachable', false)).attempts).toBeGreaterThan(1);
+});
