@@ -8,6 +8,7 @@ import {
   type AdmissionGateInit,
   type AdmissionMember,
 } from '../../../src/features/access-control/admission-gate.ts';
+import { readToken, writeToken } from '../../../src/features/access-control/admission-token.ts';
 import { ChangeSignal } from '../../../src/features/access-control/change-signal.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { InviteKey, GroupSecret } from '../../../src/identity/stored-keys.ts';
@@ -387,6 +388,103 @@ test.each<[string, boolean, Partial<Asked>]>([
   expect([changes.waiting, hasTimer(), people.device(guest.id)]).toEqual([0, false, null]);
 });
 
+test('valid old links admit a browser without a token, but none with a malformed or uninvited one', async () => {
+  const inside = side(owner, withOwner().member, { hasOldLinks: () => true });
+  const outside = side(guest, nobody);
+  expect(await inside.door.check(outside.links, undefined)).toBeNull();
+  expect(await inside.door.check(outside.links, 'malformed')).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
+});
+
+test('a joining browser admits its own other tab, and a group without access control any joining browser', async () => {
+  expect(await requestAdmission(withInvite(guest), withInvite(guest))).toBeNull();
+  expect(await requestAdmission(withInvite(guest), side(owner, { ...nobody, isEmpty: false }))).toBeNull();
+});
+
+test.each([
+  { isCreator: true, voters: ['nobody'], waits: true },
+  { isCreator: false, voters: ['nobody'], waits: false },
+  { isCreator: true, voters: ['nobody', 'other'], waits: false },
+])('only a creator that votes alone waits for a table that is not in its log: %o', async (given) => {
+  const configuration = bootstrapConfiguration(given.voters as NodeId[]);
+  const member = { ...nobody, configuration, isEmpty: false, people: new PeopleTable() };
+  const inside = side(owner, member, { hasPeople: true, isCreator: given.isCreator });
+  const outside = side(guest, nobody);
+  if (given.waits) expect(await answerAtLast(outside, inside, await outside.door.createToken())).not.toBeNull();
+  else expect(await requestAdmission(outside, inside)).toBeNull();
+});
+
+test.each<[string, Partial<AdmissionGateInit>, boolean]>([
+  ['is replaying its log', { hasPeople: true }, false],
+  ['rejoins after a removal', { hasPeople: true, isRejoining: () => true }, true],
+  ['was not listed when access control was enabled', { hasPeople: false }, true],
+])('a browser with stored data that %s presents its invite only if it needs one', async (_, init, isPresented) => {
+  const { member, inside } = withOwner();
+  const outside = side(guest, member, { invite: () => inviteKeys(group, key), ...init });
+  expect((await requestAdmission(outside, inside)) === null).toBe(isPresented);
+});
+
+test.each([
+  { kind: 'learners', hasQuorum: true, isAdmitted: false },
+  { kind: 'learners', hasQuorum: false, isAdmitted: true },
+  { kind: 'voters', hasQuorum: true, isAdmitted: true },
+])('P15 an unlisted member with an invalid invite is admitted only if it may be needed: %o', async (given) => {
+  const configuration = { ...bootstrapConfiguration([]), [given.kind]: [`${guest.id}.a`] };
+  const inside = side(owner, { ...withOwner().member, configuration, hasQuorum: given.hasQuorum });
+  expect(await requestAdmission(side(guest, nobody), inside)).toBeNull();
+  const denial = await requestAdmission(withInvite(guest, newInviteKey(randomBytes)), inside);
+  expect(denial === null).toBe(given.isAdmitted);
+});
+
+test("P9 the leader's wall clock expires an invite, and a follower's does not", async () => {
+  const { member, people } = withOwner();
+  people.invitesById.set(terms.id, { ...terms, by: null, endedBy: null, until: clock.wallTime() });
+  expect(await requestAdmission(withInvite(guest), side(owner, member))).toMatchObject({ reason: 'invite-ended' });
+  const { answer, ownClock } = await waitingCheck(withInvite(guest), { ...member, role: 'follower' });
+  ownClock.pass(2000);
+  expect(await answer).toBeNull();
+});
+
+test('a join that times out is retried after a delay and with a quorum, instead of denying the browser', async () => {
+  const { member } = withOwner();
+  const act = vi.fn(member.act).mockRejectedValueOnce(new RaftError('TIMEOUT', 'no leader'));
+  const read = vi.fn(readAtOnce);
+  const { answer, change, ownClock } = await waitingCheck(withInvite(guest), { ...member, act, read });
+  change({ hasQuorum: false });
+  ownClock.pass(2000);
+  await new Promise(setImmediate);
+  expect(act).toHaveBeenCalledOnce();
+  change({ hasQuorum: true });
+  await new Promise(setImmediate);
+  ownClock.pass(2000);
+  expect(await answer).toBeNull();
+  expect(read).not.toHaveBeenCalled();
+});
+
+test('at most 256 browsers wait for a join, and a repeated request shares the wait of the first', async () => {
+  const inside = side(owner, { ...withOwner().member, hasQuorum: false });
+  const keys = inviteKeys(group, key);
+  const request = (browser: HostSigner) => requestAdmission(side(browser, nobody, { invite: () => keys }), inside);
+  const newBrowser = async (): Promise<HostSigner> => hostSigner(await makeIdentity());
+  const others = await Promise.all(Array.from({ length: 255 }, newBrowser));
+  const answers = [guest, guest, ...others].map(request);
+  await expect.poll(() => inside.changes.waiting).toBeGreaterThanOrEqual(256);
+  expect(await request(await newBrowser())).toMatchObject({ reason: 'no-such-group' });
+  expect(inside.changes.waiting).toBe(256);
+  inside.changes.close();
+  await Promise.all(answers);
+});
+
+test('a member without a quorum admits a waiting browser once its table lists it, and proposes nothing', async () => {
+  const { member, inside } = withOwner();
+  const act = vi.fn(member.act);
+  const { answer, change } = await waitingCheck(withInvite(guest), { ...member, act, hasQuorum: false });
+  await requestAdmission(withInvite(guest), inside);
+  change({});
+  expect(await answer).toBeNull();
+  expect(act).not.toHaveBeenCalled();
+});
+
 const recovered = { generation: () => [{ id: group, index: 1, term: 1 }] };
 
 test('P14 a host of a superseded generation admits nobody extra, and gives no denial that stops the peer', async () => {
@@ -415,6 +513,24 @@ test('P14 only a denial by a writer of a later generation shows that this browse
   expect(await isLeftOut(inside, later, true)).toBe(true);
   expect(await requestAdmission(same, inside)).toMatchObject({ reason: 'no-such-group' });
   expect(await isLeftOut(side(owner, { ...member, hasQuorum: false }), later, true)).toBe(true);
+});
+
+test('P14 a removal by a later generation also shows it, but no other denial, and none without a token or table', async () => {
+  const { door } = withOwner().inside;
+  const pass = await side(guest, nobody, recovered).door.createToken();
+  const denial = { reason: 'removed-incarnation', detail: '', pass } as const;
+  const mayWrite = (): boolean => true;
+  expect(await door.isLeftOutBy({ ...denial, reason: 'no-such-group' }, mayWrite)).toBe(false);
+  expect(await door.isLeftOutBy({ ...denial, pass: 'malformed' }, mayWrite)).toBe(false);
+  expect(await side(owner, nobody).door.isLeftOutBy(denial, mayWrite)).toBe(false);
+  expect(await door.isLeftOutBy(denial, mayWrite)).toBe(true);
+});
+
+test.each([true, false])('P14 a signed recovery leaves out only a member with a quorum: %s', async (hasQuorum) => {
+  const { door } = side(owner, { ...withOwner().member, hasQuorum });
+  const fields = readToken(await side(guest, nobody).door.createToken()) ?? expect.fail();
+  const pass = writeToken({ ...fields, recoveries: { total: 1, unsigned: 0 } });
+  expect(await door.isLeftOutBy({ reason: 'invite-ended', detail: '', pass }, () => true)).toBe(hasQuorum);
 });
 
 /** A guest that was admitted only in the first generation, and a host of the second with the denial that it sends. */

@@ -61,11 +61,23 @@ test('forgets the refusal of a peer that has connected since', async () => {
 
 test.each<[string, Partial<RefusalNotice>]>([
   ['this host', { by: 'us' }],
+  ['a host that has another reason', { reason: 'malformed' }],
+  ['an unidentified host', { peer: null }],
   ['a host that is not admitted', { admission: null }],
   ['a reader', { admission: { ...admission, kind: 'read-only' } }],
   ['another tab of this browser', { admission: { ...admission, member: ours } }],
 ])('ignores a refusal by %s', async (_who, change) => {
   const { recheck, reconnects } = start(false);
   recheck.refused({ ...refusal, ...change });
+  expect(await reconnects()).toBe(0);
+});
+
+test.each([
+  ['is no removal', 'invite-ended', true],
+  ['has already stopped a member without a leader', 'removed-incarnation', false],
+] as const)('ignores a denial that %s', async (_, reason, hasQuorum) => {
+  const { recheck, reconnects, loseLeader } = start(hasQuorum);
+  recheck.denied({ reason, detail: '' });
+  loseLeader();
   expect(await reconnects()).toBe(0);
 });
