@@ -93,6 +93,8 @@ export default class GuardRunner extends TestRunner {
   }
 
   async runTask(test: RunnerTestCase): Promise<void> {
+    // Vitest would wait for the pending assertions of an earlier run that has timed out.
+    test.promises = [];
     const run = TestRunner.getTestFn(test);
     const startedAt = performance.now();
     await (trial.phase.kind === 'mutant' ? withTimeout(1500 + 3 * trial.baselineMs, run) : run());
