@@ -45,7 +45,7 @@ function start() {
   const disconnect = (ended: object): void => group.onPeerDisconnected({ link: ended } as AdmittedLink);
   const intercept = (message: object): boolean =>
     connection.intercept(message as Parameters<typeof connection.intercept>[0]);
-  const facts = { signalingControl, status, control, replica, signaling, link };
+  const facts = { attachment: context.attachment, signalingControl, status, control, replica, signaling, link };
   return { ...facts, clock, sent, group, connection, changePresence, disconnect, intercept };
 }
 
@@ -151,4 +151,14 @@ test.each([true, false])('the timeout of a wake-up (completed: %s) does not end 
   connection.received(fromServer.hibernating);
   clock.pass(3000);
   expect(group.isHibernating).toBe(true);
+});
+
+test('a detached group does not prevent hibernation', () => {
+  const { attachment, control, connection, group, sent } = start();
+  control.calls.size++;
+  attachment.isAttached = false;
+  group.onDetached();
+  group.onSignalingChanged();
+  connection.received(fromServer.idle);
+  expect(sent).toEqual([fromPage.canWake]);
 });

@@ -1,7 +1,8 @@
 /** How a feed's position is matched against the committed log. */
 import { expect, test } from 'vitest';
 import { isSamePosition, origin } from '../../../../src/server/hosting/feeds/feed-position.ts';
-import { at, commandBytes, feedLog } from './fixture.ts';
+import { ledBy } from '../../../core/cluster.ts';
+import { at, commandBytes, feedLog, logOf } from './fixture.ts';
 
 test.each([{ recovery: 'other' }, { index: 4 }, { term: 2 }, { checksum: 0 }])(
   'a position that differs only in %o belongs to another history',
@@ -36,4 +37,11 @@ test('a batch ends at the commit index, the count or the size, and skips no comp
   expect(log.entriesAfter(4, 1, Infinity)).toHaveLength(1);
   expect(log.entriesAfter(4, 10, commandBytes)).toHaveLength(1);
   expect(log.entriesAfter(3, 10, Infinity)).toEqual([]);
+});
+
+test('the head of a log that is compacted completely is its snapshot', () => {
+  const cluster = ledBy('a', { options: { trailingEntries: 0 } });
+  cluster.replicate('a', 'a');
+  cluster.compact('a');
+  expect(logOf(cluster).head).toEqual({ ...at(2), checksum: 0 });
 });

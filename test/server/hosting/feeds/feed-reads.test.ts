@@ -27,7 +27,7 @@ async function start(log = feedLog(2)) {
   const reads = new FeedReads(deps as unknown as ServerDeps);
   const read = (request: Partial<FeedRequest> = {}) =>
     reads.read({ group, feed: 'sql', applied: null, ...progressAt(5), ...request });
-  return { log, feeds, barrier, hosted, groups, reads, read };
+  return { clock: deps.clock, log, feeds, barrier, hosted, groups, reads, read };
 }
 
 test.each<[string, Partial<FeedRequest>, object]>([
@@ -116,4 +116,24 @@ test.each([true, false])('removes a feed once, if the group can be loaded: %s', 
   if (!isLoadable) groups.loaded.mockReturnValue(null);
   expect(await reads.remove({ group, feed: 'sql' })).toBe(true);
   expect(await reads.remove({ group, feed: 'sql' })).toBe(false);
+});
+
+test.each([
+  ['at the head', 20_000, at(6)],
+  ['behind the head', 1000, at(5)],
+  ['in another history', 1000, foreign],
+  ['without a machine', 1000, null],
+])('while and after a group is unloaded, a consumer %s waits for %i ms', async (_, waitMs, applied) => {
+  const { clock, reads, groups } = await start();
+  const ended = vi.fn();
+  for (const count of [0, 1]) {
+    const waiting = reads.wait({ group, applied }).then(ended);
+    await new Promise(setImmediate);
+    clock.pass(waitMs - 1);
+    await new Promise(setImmediate);
+    expect(ended).toHaveBeenCalledTimes(count);
+    clock.pass(1);
+    await waiting;
+    groups.loaded.mockReturnValue(null);
+  }
 });

@@ -10,7 +10,7 @@ import {
   positionOf,
 } from '../../../../src/server/hosting/feeds/feed-position.ts';
 import type { FeedRetentionInit } from '../../../../src/server/hosting/feeds/feed-retention.ts';
-import { entries, ledBy } from '../../../core/cluster.ts';
+import { type Cluster, entries, ledBy } from '../../../core/cluster.ts';
 import { defaultSettings, groupId, openDatabase, openIndex } from '../fixture.ts';
 
 export const group: GroupId = groupId('A');
@@ -32,6 +32,10 @@ export function feedLog(trailingEntries?: number): FeedLog {
   cluster.replicate('a', 'd', 'e');
   cluster.isolate('a');
   cluster.replicate('a', 'f');
+  return logOf(cluster);
+}
+
+export function logOf(cluster: Cluster): FeedLog {
   const replica = { member: { components: { raft: cluster.member('a').raft } } };
   return new FeedLog(replica as unknown as ConstructorParameters<typeof FeedLog>[0], []);
 }
