@@ -6,7 +6,7 @@ import type { RaftError } from '../errors.ts';
 import type { OwnerStatus } from '../group/group-init.ts';
 import type { Group } from '../group/group.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
-import type { Generation, Recovery } from '../identity/group-generation.ts';
+import type { Recovery } from '../identity/group-generation.ts';
 import type { DecodedInvite } from '../identity/invite.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { Member } from '../member/member.ts';
@@ -95,9 +95,9 @@ export interface GroupFeature {
   onSwitch?(step: SwitchStep): void;
   /**
    * Called when the group has been recovered elsewhere. Returns true if this feature replaces the replica, so that the
-   * group does not stop. It must then call `enter` while the group is detached.
+   * group does not stop.
    */
-  followRecoveries?(recoveries: readonly Recovery[], enter: (generation: Generation) => void): boolean;
+  followRecoveries?(recoveries: readonly Recovery[]): boolean;
   /** Called when another tab has taken the store. Returns true if the group continues without it. */
   onStoreLost?(): boolean;
   /**

@@ -112,7 +112,7 @@ export class ReplicaSwitch {
       changed: () => {
         if (replica === this.networked) for (const feature of features) feature.onMemberChanged?.();
         if (replica === this.visible) owner.group.control.changed();
-        else this.#makeVisibleIfCaughtUp();
+        else this.makeVisibleIfCaughtUp();
         this.#reviewHaltedResync();
       },
       started: () => this.#transferLinks(replica),
@@ -265,6 +265,7 @@ export class ReplicaSwitch {
     const { visible, networked } = this;
     if (!stored.isSecondary) this.#owner.proposals.memberOutbox?.borrow(stored.storage);
     const successor = this.#newReplica(stored);
+    successor.awaitsRecovery = visible.awaitsRecovery;
     this.#state = { kind: 'starting', visible, networked, successor };
     // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages. A
     // stale predecessor would pass a discarded history off as committed (I3).
@@ -292,12 +293,14 @@ export class ReplicaSwitch {
     if (before !== visible) before.replaced();
     if (before.isOpen) successor.open();
     this.#announce('links-transferred');
-    this.#makeVisibleIfCaughtUp();
+    this.makeVisibleIfCaughtUp();
   }
 
-  #makeVisibleIfCaughtUp(): void {
+  makeVisibleIfCaughtUp(): void {
     const { visible, networked } = this;
-    const isBehind = visible.isCopy || networked.member.appliedIndex < visible.member.appliedIndex;
+    // The recovered log may be shorter than the restored one.
+    const isRecovered = visible.awaitsRecovery && !networked.awaitsRecovery;
+    const isBehind = visible.isCopy || (!isRecovered && networked.member.appliedIndex < visible.member.appliedIndex);
     if (visible !== networked && !isBehind) this.#makeVisible();
   }
 

@@ -78,7 +78,9 @@ export class BackendReplica {
     const database = new ReplicaDatabase(await identityOf(hostKey), { clock, owner, name, group: found.record.group });
     const record = await database.initialize(found);
     const feature =
-      restoredIndex === undefined ? undefined : (context: FeatureContext) => new AwaitedRecovery(context, database);
+      restoredIndex === undefined
+        ? undefined
+        : (context: FeatureContext) => new AwaitedRecovery(context, database, found);
     const shared = { database, durability: 'strict', locks: lockedForever } as const;
     const host = await openBackendHost({ database, shared, clock, connect, feature, isGuest: !isOwned });
     try {
@@ -87,6 +89,12 @@ export class BackendReplica {
       host.close();
       throw error;
     }
+  }
+
+  /** Aborted, with RECOVERED, if a recovery replaces the entries that are visible now. Undefined if none can. */
+  get historyReplaced(): AbortSignal | undefined {
+    const features = this.#awaitsRecovery ? this.#host.internals().groups.get(this.group.id)?.features : undefined;
+    return features?.find((feature) => feature instanceof AwaitedRecovery)?.historyReplaced;
   }
 
   get #hasPeer(): boolean {
@@ -114,12 +122,15 @@ export class BackendReplica {
 
   /** Resolves once the group awaits recovery and the replica has the restored state. */
   async #untilRestored(signal: AbortSignal): Promise<void> {
-    if (!this.#awaitsRecovery) await this.#pause(signal);
-    for (; ; await this.#pause(signal)) {
+    for (let isDue = this.#awaitsRecovery; ; isDue = false) {
+      if (!isDue) await this.#pause(signal);
       const found = await this.#database.lookUp();
       if (found?.kind !== 'found' || found.restoredIndex === undefined) continue;
       if (!this.#awaitsRecovery) throw new RaftError('RECOVERED', 'the server has restored the group: open it again');
-      await this.group.waitFor(found.restoredIndex, { timeoutMs: Infinity, signal });
+      // A stopped member sends no further entries.
+      const { commit } = this.group.status().member;
+      const index = found.isRolledBack && commit > 0 ? commit : found.restoredIndex;
+      await this.group.waitFor(index, { timeoutMs: Infinity, signal });
       return;
     }
   }

@@ -203,11 +203,23 @@ export class Backend {
   async #openReplica(call: OpenCall, signal: AbortSignal): Promise<BackendReplica> {
     const { clock, owner, connect, address } = this.#init;
     const { name, machine, settings, scope } = call;
-    const found = await this.findOrCreate(call, signal, ({ message }) => this.#outages.set(signal, message));
+    const found = await this.#findWithState(call, signal);
     throwIfAborted(signal);
     const links = { connect: () => connect(name, scope?.name === name), address: () => address(name) };
     const options = { ...backendOpeningOptions.pick(call), settings };
     return BackendReplica.open({ ...links, clock, owner, name, machine, options }, found);
+  }
+
+  /** Finds or creates the group, and reads its state if the server's member cannot serve that. */
+  async #findWithState(call: OpenCall, signal: AbortSignal): Promise<FoundGroup> {
+    const { clock, owner } = this.#init;
+    for (;;) {
+      const found = await this.findOrCreate(call, signal, ({ message }) => this.#outages.set(signal, message));
+      if (!found.isRolledBack) return found;
+      const read = await owner.call(call.name, 'readRolledBack', found.record.group);
+      if (read.kind === 'found') return read;
+      await pause(clock, pollMs);
+    }
   }
 
   /**

@@ -101,12 +101,18 @@ class Subscriptions {
     return { getSnapshot, subscribe: (listener) => this.listen(subscribe, listener) };
   }
 
-  iterator<Value>(source: AsyncIterableIterator<Value>): AsyncIterableIterator<Value> {
+  /** @param invalidated makes the iterator throw the signal's reason */
+  iterator<Value>(
+    source: AsyncIterableIterator<Value>,
+    invalidated: AbortSignal | undefined,
+  ): AsyncIterableIterator<Value> {
     const end = this.track(() => void source.return?.());
     const ifDone = ({ done }: IteratorResult<Value>): void => (done === true ? end() : undefined);
     const iterator: AsyncIterableIterator<Value> = {
       next: () => {
-        const next = source.next();
+        const next = unlessAborted(invalidated, source.next()).catch((error: unknown) => {
+          throw invalidated?.aborted ? invalidated.reason : error;
+        });
         next.then(ifDone, end);
         return next;
       },
@@ -190,7 +196,7 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
     waitFor: whileOpen(group.waitFor.bind(group)),
     recover: () =>
       Promise.reject(new RaftError('NOT_SUPPORTED', 'a backend stores no copy: call `recover` on the server')),
-    commands: (options) => own.iterator(group.commands(options)),
+    commands: (options) => own.iterator(group.commands(options), replica.historyReplaced),
     on: (event, listener) =>
       event === 'stopped'
         ? onStopped(validateFunction(listener, 'listener') as Listener<RaftError>)

@@ -1,4 +1,5 @@
-/** The in-memory database of a backend's replica. The owner of the name supplies its record and stores its invite keys. */
+/** The in-memory database of a backend's replica. The name's owner supplies its record and stores its invite keys. */
+import { Buffer } from 'node:buffer';
 import { type Clock, pause } from '../../clock.ts';
 import { emptyState } from '../../core/initial-state.ts';
 import { throwIfAborted } from '../../group/calls.ts';
@@ -21,7 +22,7 @@ interface ReplicaDatabaseInit {
 
 /** Stands in for the server's address until that is known. The replica never dials an address. */
 const unknownAddress = `ws://localhost#${'0'.repeat(43)}`;
-const retryMs = 250;
+const retryMs = 500;
 
 export class ReplicaDatabase extends MemoryDatabase {
   readonly #init: ReplicaDatabaseInit;
@@ -37,19 +38,21 @@ export class ReplicaDatabase extends MemoryDatabase {
     return owner.call(name, 'findGroup', group).catch(() => null);
   }
 
-  /** Stores the group with an empty log, and returns its record. */
+  /** Stores the group with an empty log or that of a rolled-back store, and returns its record. */
   async initialize(found: FoundGroup): Promise<GroupRecord> {
     const record = { ...found.record, signaling: signalingOf(unknownAddress) };
-    await storeNewMember(this, record, emptyState(found.firstVoters));
+    const state = found.stored?.state ?? emptyState(found.firstVoters);
+    const snapshot = new Uint8Array(Buffer.concat(found.stored?.snapshot ?? []));
+    await storeNewMember(this, record, state, (at, length) => Promise.resolve(snapshot.slice(at, at + length)));
     return record;
   }
 
-  /** Replaces the store with an empty one of the server's current generation, and returns that generation. */
+  /** Waits until the server's member runs, empties the store for its generation, and returns that generation. */
   async renew(signal: AbortSignal): Promise<Generation> {
     for (;;) {
       const found = await this.lookUp();
       throwIfAborted(signal);
-      if (found?.kind === 'found') return (await this.initialize(found)).generation ?? [];
+      if (found?.kind === 'found' && !found.isRolledBack) return (await this.initialize(found)).generation ?? [];
       await pause(this.#init.clock, retryMs);
     }
   }

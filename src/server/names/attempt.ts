@@ -29,6 +29,7 @@ export const repeatableCalls: ReadonlySet<CallKind> = new Set([
   'readFeedSnapshot',
   'awaitFeed',
   'findGroup',
+  'readRolledBack',
   'createGroup',
   'storeInviteKeys',
   'requestRecovery',

@@ -6,6 +6,9 @@ import { type GroupId, hostOf } from '../../ids.ts';
 import { statelessName } from '../../machine/stateless-machine.ts';
 import { backendOwner, type InviteKeys } from '../hosting/group-index.ts';
 import type { ServerDeps } from '../hosting/server-deps.ts';
+import { lastIndexOf, readStore } from '../hosting/backup/store-replay.ts';
+import { committedPart } from '../../storage/cross-tab-database.ts';
+import { recordBytes } from '../../storage/record-format.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { storeNewMember } from '../../storage/new-member.ts';
 
@@ -20,6 +23,10 @@ export interface FoundGroup {
   readonly isOwned: boolean;
   /** The index of the restored state, if the group awaits recovery. */
   readonly restoredIndex?: Index;
+  /** Whether a rollback has stopped the server's member (I3), so that it serves no entries until the recovery. */
+  readonly isRolledBack?: true;
+  /** The committed content of a rolled-back store. Only `readRolledBack` returns it. */
+  readonly stored?: { readonly state: PersistentState; readonly snapshot: readonly Uint8Array[] };
 }
 
 export type GroupLookup =
@@ -63,7 +70,8 @@ export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<G
   const configuration = host.replicaOf(group)?.member.configuration;
   if (configuration === undefined || loaded === null) return { kind: 'pending' };
   const firstVoters = configuration.version === 0 ? configuration.voters : [];
-  const restoredIndex = groups.awaitsRecovery(group) ? hosted?.group.status().member.commit : undefined;
+  const isRolledBack = hosted?.isClone === true;
+  const restoredIndex = isRolledBack || groups.awaitsRecovery(group) ? hosted?.group.status().member.commit : undefined;
   const { member, access, machine, generation = [], rooms = [], keys } = loaded;
   const record: GroupRecord = {
     group,
@@ -82,7 +90,24 @@ export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<G
     firstVoters,
     isOwned,
     ...(restoredIndex !== undefined && { restoredIndex }),
+    ...(isRolledBack && { isRolledBack }),
   };
+}
+
+/** Like `findGroup`, and adds the content of a rolled-back store. */
+export async function readRolledBack(deps: ServerDeps, id: GroupId): Promise<GroupLookup> {
+  const found = await findGroup(deps, id);
+  if (found.kind !== 'found' || !found.isRolledBack) return found;
+  const record = await deps.database.group(id);
+  const log = record?.member === found.record.member ? await readStore(deps.database, record) : null;
+  if (log === null) return { kind: 'pending' };
+  // A server persists its commit index late.
+  const { hardState } = log.state;
+  const commit = Math.max(hardState.commit, Math.min(found.restoredIndex ?? 0, lastIndexOf(log)));
+  const state = committedPart({ ...log.state, hardState: { ...hardState, commit } });
+  const snapshot: Uint8Array[] = [];
+  for (let at = 0; at < (state.snapshot?.bytes ?? 0); at += recordBytes) snapshot.push(await log.read(at, recordBytes));
+  return { ...found, stored: { state, snapshot } };
 }
 
 /**

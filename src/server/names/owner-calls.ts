@@ -10,7 +10,14 @@ import type { ServerCore } from '../hosting/server-core.ts';
 import { locateBackupFolder } from './backup-layout.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import type { FeedChunkRequest, FeedRequest, FeedResponse, FeedWait } from '../hosting/feeds/feed-reads.ts';
-import { createGroup, findGroup, type GroupLookup, type NewGroup, storeInviteKeys } from './backend-calls.ts';
+import {
+  createGroup,
+  findGroup,
+  type GroupLookup,
+  type NewGroup,
+  readRolledBack,
+  storeInviteKeys,
+} from './backend-calls.ts';
 import { enableAccounts, join } from './join-call.ts';
 import { keep } from './keep-call.ts';
 import type { NamedServer } from './named-server.ts';
@@ -31,6 +38,8 @@ interface OwnerCalls {
   readonly removeFeed: [FeedRemoval, boolean];
   /** Looks up a group for a backend: the one with this id, or with null the name's only group. */
   readonly findGroup: [id: GroupId | null, GroupLookup];
+  /** Looks up a group together with the content of its rolled-back store. */
+  readonly readRolledBack: [GroupId, GroupLookup];
   /** Stores a backend's new group, unless the name has a group or another host key. */
   readonly createGroup: [NewGroup, isCreated: boolean];
   /** Persists the keys of a backend's new invites. */
@@ -69,6 +78,7 @@ const handlers: {
   awaitFeed: ({ core }, request) => core.feeds.wait(request),
   removeFeed: ({ core }, request) => removeFeed(core, request),
   findGroup: ({ core }, id) => findGroup(core.deps, id),
+  readRolledBack: ({ core }, id) => readRolledBack(core.deps, id),
   createGroup: ({ core }, group) => createGroup(core.deps, group),
   storeInviteKeys: ({ core }, { group, keys }) => storeInviteKeys(core.deps, group, keys),
   requestRecovery: ({ core }, group) => {

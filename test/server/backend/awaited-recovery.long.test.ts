@@ -1,4 +1,5 @@
 /** A backend's `open` while its group awaits recovery. */
+import { cpSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { hasPostgres } from '../../../scripts/shared/postgres.ts';
 import type { FlotillaServer, ServerOptions } from '../../../src/server/index.ts';
@@ -76,6 +77,32 @@ test('a removal starts the recovery, even if it has to enable accounts first', a
   await group.people.remove('ann');
   await expect(signIn(server, 'editor:ann')).rejects.toMatchObject({ code: 'REMOVED' });
 }, 60_000);
+
+test('opens a store whose rollback a page has revealed, and continues after the operator has recovered it', async () => {
+  const first = await mount({ ...withAccounts, keepVote: true });
+  await first.flotilla.open(board);
+  const page = await signIn(first, 'editor:ann');
+  await page.propose('before');
+  await first.flotilla.close();
+  const older = { directory: temporaryFolder() };
+  cpSync(first.directory, older.directory, { recursive: true });
+  const second = await first.restart();
+  await page.propose('in the page', { timeoutMs: 30_000 });
+  const { flotilla } = await second.restart({ ...withAccounts, store: older });
+
+  await expect.poll(async () => (await flotilla.open(board)).status().cause, { interval: 500 }).toEqual(stale);
+  const group = await flotilla.open(board);
+  expect(texts(group)).toEqual(['before']);
+  const iterated = group
+    .commands()
+    .next()
+    .catch((error: unknown) => error);
+  const proposed = group.propose('afterwards');
+  await flotilla.recover({ id: group.id });
+  await proposed;
+  expect(texts(group)).toEqual(['before', 'in the page', 'afterwards']);
+  expect(await iterated).toMatchObject({ code: 'RECOVERED' });
+}, 90_000);
 
 test.skipIf(!hasPostgres)(
   'a proposal that is forwarded to the owner recovers the group and succeeds',

@@ -55,6 +55,22 @@ test('loses no acknowledged command when workerd is killed under writes', async 
   expect(new Set(newcomer.state).size).toBe(newcomer.state.length);
 });
 
+test('a Worker renders a rolled-back group, and its write completes after the recovery', async () => {
+  const workerd = await Workerd.start();
+  const { id, invite } = await workerd.act<Rendered>('propose', 'board', 'before');
+  const page = await (await browser()).join(list, invite);
+  await page.barrier();
+  await workerd.restartWithCopy('data', 'older');
+  await page.propose('in the page', { timeoutMs: 30_000 });
+  await workerd.restartWithCopy('older', 'data');
+
+  await expect.poll(() => workerd.act('cause', 'board'), { interval: 1000 }).toEqual({ kind: 'awaits-recovery' });
+  expect(await workerd.act('open', 'board')).toMatchObject({ state: ['before'] });
+  const written = workerd.act('propose', 'board', 'afterwards');
+  await workerd.act('recover', 'board', id);
+  expect(await written).toMatchObject({ state: ['before', 'in the page', 'afterwards'] });
+}, 90_000);
+
 test('a Worker creates, renders, feeds from and deletes a group', async () => {
   const workerd = await Workerd.start();
   expect(await workerd.act('find', 'board')).toMatchObject({ code: 'NO_SUCH_GROUP' });

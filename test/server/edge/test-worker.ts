@@ -122,6 +122,7 @@ async function act(request: Request, env: Env): Promise<unknown> {
   const group = await backend.open({ name, machine, create: action !== 'find' });
   try {
     if (action === 'propose') await group.propose(argument);
+    if (action === 'cause') return group.status().cause ?? null;
     if (action === 'remove') await group.people.remove(argument);
     const state = group.state.map((item) => item.slice(0, 20));
     return { id: group.id, state, invite: group.invite, address: backend.address(name) };

@@ -1,7 +1,7 @@
 /** Runs a Worker in workerd, with the configuration of `examples/edge`. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFailed, onTestFinished } from 'vitest';
@@ -92,6 +92,14 @@ export class Workerd {
     const running = this.#process;
     this.#process = null;
     if (running?.kill('SIGKILL') === true) await once(running, 'exit');
+  }
+
+  /** Replaces one folder of the Worker with another, while the process is stopped. Its storage is in `data`. */
+  async restartWithCopy(from: string, to: string): Promise<void> {
+    await this.kill();
+    rmSync(join(this.#folder, to), { recursive: true, force: true });
+    cpSync(join(this.#folder, from), join(this.#folder, to), { recursive: true });
+    await this.run();
   }
 
   at(path: string): string {
