@@ -66,7 +66,7 @@ async function visitAlone(stage: Stage, site: Site, link: Link): Promise<void> {
   stage.report.count('newcomer served by the server alone');
 }
 
-/** A browser that is back in the group must be told the id of each write that it had acknowledged and that is lost. */
+/** A browser that is back in the group must be told each of its acknowledged writes that is lost, and so must the log. */
 export async function awaitReports(stage: Stage, site: Site, { name }: Browser, ids: readonly number[]): Promise<void> {
   const { scheduler, report } = stage;
   const { losses } = site;
@@ -75,6 +75,9 @@ export async function awaitReports(stage: Stage, site: Site, { name }: Browser, 
     if (await scheduler.until(() => losses.isReported(write), reportedWithinMs)) continue;
     report.fail('durability', `write ${write.id} to ${site.name} was dropped, and no report to ${name} lists it`);
   }
+  const unlogged = (): readonly number[] => losses.unlogged(ids, stage.server.journal);
+  if (await scheduler.until(() => unlogged().length === 0, reportedWithinMs)) return;
+  report.fail('durability', `the server's log does not name the lost writes ${unlogged().join(' ')} to ${site.name}`);
 }
 
 /**

@@ -14,7 +14,7 @@ import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
 import type { Site, Visitor } from './site.ts';
-import { diskOf, receiptOf, recoveriesOf, writesOn } from './stored-writes.ts';
+import { receiptOf, recoveriesOf } from './stored-writes.ts';
 import { type CloseManner, Tab } from './tab.ts';
 import type { Dice } from '../world/dice.ts';
 import type { Scheduler, SimProcess } from '../world/scheduler.ts';
@@ -182,7 +182,7 @@ export class Page {
     group.on('conflict', (conflict) => {
       const { code, message } = conflict;
       report.tell(`${this.name} reports ${code}: ${message}`);
-      if (code === 'COPIED') void this.#readReport(conflict);
+      if (code === 'COPIED') this.#readReport(conflict);
       else if (code === 'RECOVERED_TWICE' && this.#isLeftOut(message)) this.#rejoin();
       else report.fail('one-name', `${this.name} reports ${code} for ${site.name}`);
     });
@@ -207,15 +207,15 @@ export class Page {
     this.process.after(dice.duration(10, 1500), () => this.#stage.forgetAndRejoin(this));
   }
 
-  /** Records the writes that an error lists. Compacted ones can only be in the saved group that it names. */
-  async #readReport({ code, cause, message }: RaftError): Promise<void> {
-    const { browser, site } = this;
+  /** Records the writes that an error lists: as commands in its cause, or by their ids in its message. */
+  #readReport({ code, cause, message }: RaftError): void {
+    const { losses } = this.site;
     const entries = Array.isArray(cause) ? (cause as readonly LogEntry<Proposal>[]) : [];
-    const ids = entries.flatMap(({ command }) => (command === null ? [] : idOf(command)));
-    if (ids.length > 0) this.#stage.report.tell(`${this.name}: ${code} lists ${ids.join(' ')}`);
-    site.losses.reported(browser.name, ids);
-    const saved = [...browser.stores.groups.keys()].find((id) => id !== site.id && message.includes(id));
-    if (saved !== undefined) site.losses.reported(browser.name, (await writesOn(diskOf(browser, saved))).compacted);
+    const commands = entries.flatMap(({ command }) => (command === null ? [] : idOf(command)));
+    const ids = new Set([...commands, ...losses.namedIn(message)]);
+    if (ids.size > 0) this.#stage.report.tell(`${this.name}: ${code} lists ${[...ids].join(' ')}`);
+    losses.reported(this.browser.name, ids);
+    if (this.isWriter) losses.expectInLog(ids);
   }
 
   /** A member that was closed cleanly reopens with all that it had acknowledged, before it hears from any other. */
@@ -262,7 +262,7 @@ export class Page {
     this.waitsFor = `${code}: ${message}`;
     report.tell(`${this.name} stops with ${this.waitsFor}`);
     report.count(`page stopped with ${code}`);
-    if (error instanceof RaftError && code === 'RECOVERED') void this.#readReport(error);
+    if (error instanceof RaftError && code === 'RECOVERED') this.#readReport(error);
     const hasUser = this.browser.user !== null;
     const signsInAgain =
       hasUser && ((code === 'REMOVED' && wasOpen) || (code === 'NOT_ALLOWED' && this.#hasChangedHands));

@@ -130,6 +130,7 @@ export class RecoveryWatch {
       reachable,
       excuse: isDeliberate ? 'deliberate rollback' : 'no reachable disk',
     });
+    site.losses.expectInLog([...this.#onServer].filter((id) => !kept.has(id)));
     site.isRollbackIntended = site.isRestoring;
     this.#atRollbacks = [];
     this.#returning = null;

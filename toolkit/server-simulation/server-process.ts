@@ -59,6 +59,8 @@ export interface ServerProcessInit {
   readonly files: MemoryFiles;
   readonly plan: ServerPlan;
   readonly report: Report;
+  /** Receives the problems that it logs. */
+  readonly journal: string[];
   readonly onOpen: OnOpen | undefined;
   readonly accounts: AccountHooks | undefined;
 }
@@ -159,6 +161,7 @@ export class ServerProcess {
     const key = name === '' || subject.startsWith('group ') ? subject : `${name}: ${subject}`;
     if (problem === null) this.advice.delete(key);
     else this.advice.set(key, problem);
+    if (problem !== null) this.#init.journal.push(problem);
     this.#init.report.tell(`${this.#init.database === null ? 'server' : this.#init.name} log: ${describeEvent(event)}`);
   }
 

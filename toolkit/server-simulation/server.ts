@@ -31,6 +31,8 @@ export class SimServer {
   readonly database: SimDatabase | null;
   disk: LevelDisk;
   readonly files: MemoryFiles;
+  /** The problems that all of its processes have logged. */
+  readonly journal: string[] = [];
   /** What the server had stored at this time must be in a backup, since it has run for a whole interval afterwards. */
   backedUpUntil = -1;
   /** Whether it has run for long enough to copy its keys to the backup folder. */
@@ -204,6 +206,7 @@ export class SimServer {
       ...{ process, name, address, disk, database, files, onOpen, accounts },
       peers: new PeerNetwork(this.#network, process, find),
       plan: this.#plan,
+      journal: this.journal,
       report: this.#report,
     };
   }

@@ -74,5 +74,5 @@ export function receiptOf(group: AnyGroup, id: number, author: string): Receipt 
   const receipt = { id, author, recoveries: recoveriesOf(group) };
   if (entry === undefined) return { ...receipt, entry: null };
   const { session, sequence } = decodeHeader(entry.data);
-  return { ...receipt, entry: { index: entry.index, session, sequence } };
+  return { ...receipt, entry: { session, sequence } };
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { sessionId } from '../../../src/machine/log-command.ts';
 import { Losses, type Resumption } from '../../../toolkit/server-simulation/model/losses.ts';
 import { Report } from '../../../toolkit/server-simulation/report.ts';
 
@@ -61,4 +62,13 @@ test('accepts only a report that lists the write and goes to its author', () => 
   expect(states()).toEqual([false]);
   losses.reported('Ann', [2]);
   expect(states()).toEqual([true]);
+});
+
+test("requires the id of a lost write in the server's log", () => {
+  const { losses } = recovered();
+  losses.acknowledge({ id: 3, author: 'Bo', recoveries: [], entry: { session: sessionId('a', 1), sequence: 5 } });
+  losses.expectInLog([3]);
+  expect(losses.unlogged([1], ['the group was recovered', 'lost: a@1#4 a@1#6-9 b@1#5'])).toEqual([3]);
+  expect(losses.unlogged([1], ['lost: a@1#5'])).toEqual([]);
+  expect(losses.unlogged([1], ['lost: a@1#2-7'])).toEqual([]);
 });

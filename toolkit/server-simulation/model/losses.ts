@@ -7,7 +7,6 @@ import type { Report } from '../report.ts';
 
 /** Identifies the log entry of a write to a server, which cannot decode commands. */
 export interface EntryId {
-  readonly index: number;
   readonly session: SessionId;
   readonly sequence: number;
 }
@@ -48,6 +47,8 @@ export class Losses {
   /** The writes that were dropped although a reachable disk had them, each with the owner of that disk. */
   readonly #overlooked = new Map<number, string>();
   readonly #reported = new Set<number>();
+  /** The writes of whose loss the server can know, from its own store or from a browser with write access. */
+  readonly #knowable = new Set<number>();
   /** The last recovery, unless the server has lost it again. */
   recovery: string | null = null;
 
@@ -87,12 +88,37 @@ export class Losses {
       if (ids.includes(id)) {
         this.#excused.delete(id);
         this.#overlooked.delete(id);
+        this.#knowable.delete(id);
       } else if (!this.#excused.has(id)) {
         const holder = this.#overlooked.get(id);
         const why = holder === undefined ? 'no recovery explains it' : `${holder} had it on disk and was reachable`;
         this.#report.fail('durability', `write ${id} of ${author} to ${this.#group} is lost, although ${why}`);
       }
     }
+  }
+
+  /** Returns the writes that a text names as `SESSION#SEQUENCE` or `SESSION#FIRST-LAST`. */
+  namedIn(text: string): readonly number[] {
+    return [...text.matchAll(/(\S+)#(\d+)(?:-(\d+))?/g)].flatMap(([, session, first, last = first]) => {
+      const isNamed = ({ entry }: Receipt): boolean =>
+        entry !== null &&
+        entry.session === session &&
+        entry.sequence >= Number(first) &&
+        entry.sequence <= Number(last);
+      return this.receipts.filter(isNamed).map(({ id }) => id);
+    });
+  }
+
+  /** The server's log must name these writes if they are lost. */
+  expectInLog(ids: Iterable<number>): void {
+    for (const id of ids) this.#knowable.add(id);
+  }
+
+  /** Returns the writes that a state lacks, and that the server's log should name but does not. */
+  unlogged(ids: readonly number[], log: readonly string[]): readonly number[] {
+    const named = this.namedIn(log.join(' '));
+    const owed = this.receipts.filter(({ id, entry }) => entry !== null && this.#knowable.has(id));
+    return owed.map(({ id }) => id).filter((id) => !ids.includes(id) && !named.includes(id));
   }
 
   /** A browser has received a report that lists these writes. */

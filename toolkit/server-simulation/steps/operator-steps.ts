@@ -36,6 +36,7 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
   report.tell(
     `the operator restores ${site.name} from a file that is ${Math.round(scheduler.now - file.createdAt)} ms old`,
   );
+  const stored = site.ledger.needsMarker ? [] : site.ledger.stored;
   site.rollBack(file.createdAt, ({ storedAt }) => storedAt !== null);
   const restore = async (): Promise<void> => {
     site.isRollbackIntended = site.isRestoring = true;
@@ -44,7 +45,9 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
     );
     site.isRestoring = false;
     report.tell(`--restore ${outcomeOf(result)}`);
-    if (typeof result === 'string') report.count('group restored');
+    if (typeof result !== 'string') return;
+    report.count('group restored');
+    site.losses.expectInLog(stored);
   };
   return restore();
 }
