@@ -569,3 +569,22 @@ test('P14 a demoted member does not present its invite to a later generation', a
   expect(await outside.door.retriesAfter(denial)).toBe(false);
   expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
 });
+
+test("P26 a recovering server's decision overrides its table, but not with a quorum or without a token", async () => {
+  const { member, inside } = withOwner();
+  const outside = side(guest, nobody);
+  const deciding = (isAdmitted: boolean, hasQuorum: boolean): Side =>
+    side(owner, { ...member, hasQuorum }, { askFeatures: () => isAdmitted });
+  expect(await requestAdmission(outside, deciding(true, false))).toBeNull();
+  expect(await requestAdmission(outside, deciding(true, true))).toMatchObject({ reason: 'invite-ended' });
+  expect(await answerAtLast(outside, deciding(true, false), 'malformed')).not.toBeNull();
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
+  expect(await answerAtLast(outside, deciding(false, false), await outside.door.createToken())).not.toBeNull();
+});
+
+test.each([true, false])('a denied account asks again only if it has stored data: %s', async (hasData) => {
+  const { door } = side(guest, { ...nobody, isEmpty: !hasData }, { hasAccount: true });
+  const isRetried = door.retriesAfter({ reason: 'invite-ended', detail: '' });
+  clock.pass(2000);
+  expect(await isRetried).toBe(hasData);
+});
