@@ -1,0 +1,56 @@
+/** A learner that has stored a command without knowing it as committed, after the only voter is lost. */
+import { expect, test, vi } from 'vitest';
+import { overwritesSecondCopy } from '../../../src/features/recovery/second-copy.ts';
+import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
+
+async function afterLostVoter() {
+  const options = { autopilot: false };
+  const tabs = new Tabs();
+  const voter = await tabs.opened(tabs.open(0).create(list, signalingUrl, options));
+  const join = async (number: number) => {
+    const host = tabs.open(number);
+    const group = await tabs.opened(host.join(list, voter.invite, options));
+    await tabs.outcome(group.propose('old'));
+    return { group, replica: host.replicaOf(voter.id) ?? expect.fail() };
+  };
+  const holder = await join(1);
+  const other = await join(2);
+  const { member } = holder.replica;
+  const receive = member.receive.bind(member);
+  const cuts = [
+    vi.spyOn(other.replica.member, 'receive').mockImplementation(() => undefined),
+    vi.spyOn(member, 'receive').mockImplementation((message) => {
+      if (message.kind === 'AppendEntries') receive({ ...message, commit: 0 });
+    }),
+  ];
+  await tabs.outcome(voter.propose('tail'));
+  await tabs.until(() => member.logTail(1)[0]?.command === ('tail' as never), 'the second copy');
+  voter.close();
+  await tabs.until(
+    () => [holder, other].every(({ group }) => !group.status().quorum.reached),
+    'the loss of the quorum',
+  );
+  for (const cut of cuts) cut.mockRestore();
+  return { tabs, holder, other };
+}
+
+test('I10 a learner cannot recover while a connected learner has a longer uncommitted log', async () => {
+  const { tabs, holder, other } = await afterLostVoter();
+  const refusal = other.group.recover({ acceptDataLoss: true }).catch((error: unknown) => error);
+  const error = await tabs.outcome(refusal.then(String));
+  expect(error).toContain(`${holder.group.memberId} has more recent data`);
+});
+
+test('I9 pulled entries do not overwrite those that a server has sent as the leader', async () => {
+  const { replica } = (await afterLostVoter()).holder;
+  const { id, components } = replica.member;
+  const { lastIndex: index, lastTerm } = components.raft;
+  const overwrites = (term: number): boolean => {
+    const entries = [{ index, term, kind: 'empty', data: new Uint8Array(0) } as const];
+    const head = { from: id, to: id, term, question: 0, contact: null, prevIndex: index - 1, prevTerm: lastTerm };
+    return overwritesSecondCopy({ kind: 'CommittedEntries', ...head, entries }, replica);
+  };
+  expect(overwrites(lastTerm + 1)).toBe(false);
+  vi.spyOn(replica.lastSeen, 'termLedBy').mockReturnValue(lastTerm);
+  expect([overwrites(lastTerm), overwrites(lastTerm + 1)]).toEqual([false, true]);
+});
