@@ -1,5 +1,6 @@
 /** Scripted runs, for faults that need an exact order of events. A seed only varies their settings and latencies. */
 import { RaftError } from '../../src/errors.ts';
+import { LogSource } from '../../src/features/recovery/log-source.ts';
 import { awaitReports } from './checkpoint.ts';
 import type { Page } from './page.ts';
 import type { Site } from './site.ts';
@@ -118,6 +119,17 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       server.run?.process.exit();
       server.trouble(0);
       await server.untilServing();
+    },
+  }),
+  'the page stays connected and does not send its log for a while': rollBackVolume({
+    async afterStart({ server, scheduler, report }, { site }) {
+      const onMessage = Reflect.get(LogSource.prototype, 'onMessage');
+      LogSource.prototype.onMessage = () => true;
+      await scheduler.sleep(40_000);
+      const result = await server.serving?.command((operations) => operations.recover({ id: site.id ?? '' }));
+      LogSource.prototype.onMessage = onMessage;
+      if (!String(result).includes('have not sent their logs'))
+        report.fail('durability', `--recover: ${String(result)}`);
     },
   }),
   'a newcomer writes before the page connects': rollBackVolume({

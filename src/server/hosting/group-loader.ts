@@ -12,6 +12,7 @@ import { type GroupProblem, HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
 import { messageOf } from './server-settings.ts';
 import { RecoveryPeers } from './backup/recovery-peers.ts';
+import { SupersededLogs } from './backup/superseded-logs.ts';
 
 /** The secret of a group, and the key of the invite that admits the server. */
 export type GroupInvite = Pick<DecodedInvite, 'access' | 'key'>;
@@ -21,9 +22,11 @@ const quickRetryMs = 5000;
 
 export class GroupLoader {
   readonly #context: HostingContext;
+  readonly #superseded: SupersededLogs;
 
   constructor(context: HostingContext) {
     this.#context = context;
+    this.#superseded = new SupersededLogs(context.deps.settings);
   }
 
   /**
@@ -63,7 +66,7 @@ export class GroupLoader {
       if (context === undefined) throw group.status().stopped ?? new RaftError('CLOSED', 'the group was closed');
       const isImported = slot.entry.restore === 'imported' && !context.replicas.visible.member.isEmpty;
       const recovery = new RecoveryPeers({ context, deps: this.#context.deps, checkpoint, isImported });
-      context.features.push(recovery);
+      context.features.push(recovery, this.#superseded.watch(context));
       const hosted = new HostedGroup(group, () => host.replicaOf(id), clock, feeds, recovery);
       slot.state = { kind: 'loaded', hosted };
       hosted.isLeaving = size !== null;

@@ -30,6 +30,8 @@ import { encodeMerge, type Merge, planMerge } from './merge-logs.ts';
 import type { ServerDeps } from '../server-deps.ts';
 import { messageOf } from '../server-settings.ts';
 import { lastIndexOf, payloadKindOf, readStore, replay, type Replayed } from './store-replay.ts';
+import { exportGroup } from '../../../storage/write-backup.ts';
+import { writeDurably } from './server-files.ts';
 
 /** How long a quorum gets to form before a group is considered to have lost it. */
 const majorityMs = 10_000;
@@ -117,8 +119,8 @@ const noData = (id: GroupId): RaftError =>
 interface GenerationOptions {
   /** The logs of the browsers, which are merged with the server's. */
   readonly logs?: readonly CollectedLog[];
-  /** The log to roll back to. */
-  readonly backup?: Backup;
+  /** The file to roll back to. */
+  readonly backup?: Backup & { readonly path: string };
   /** Whether this server may replace one whose host key was lost with its disk. */
   readonly mayReplaceServer?: boolean;
   /** A generation that browsers are in, which the new one must succeed. */
@@ -169,7 +171,7 @@ export async function startGeneration(
   if (backups !== null) await index.update(id, { isBackupDue: true });
   const lost = lostBy(merge, branches);
   // Keep what is dropped, also in case the operator has picked the wrong file.
-  if (backup !== undefined || lost.length > 0) notes.push(...(await keepAside(deps, id)));
+  if (backup !== undefined || lost.length > 0) notes.push(...(await keepAside(deps, id, backup?.path)));
   await host.restore(async (stores, random) => {
     const wallTime = clock.wallTime();
     const start = { wallTime, ...versionAfter(version, people, known) };
@@ -188,7 +190,9 @@ export async function startGeneration(
       }),
     });
     const follows = announced.length > known.generation.length ? announced : known.generation;
-    const banned = [...new Set(branches.flatMap(({ log }) => configurationIn(log.state).banned))];
+    // A browser that is far behind can have a ban that was lifted since.
+    const recent = branches.filter(({ log }) => log === stored || lastIndexOf(log) >= source.state.start.index);
+    const banned = [...new Set(recent.flatMap(({ log }) => configurationIn(log.state).banned))];
     // Log first, so that a crash cannot leave a loss unreported.
     logLostCommands(
       deps.settings,
@@ -234,9 +238,25 @@ function lostBy({ base, appended }: Merge, branches: readonly Replayed[]): reado
   return [...new Set(ids)];
 }
 
-/** Backs up the server's store before commands are dropped from it, and returns notes for the operator. */
-async function keepAside({ backups }: ServerDeps, id: GroupId): Promise<readonly string[]> {
-  const saved = (await backups?.exportNow(id)) ?? null;
+/**
+ * Backs up the server's store before commands are dropped from it, and returns notes for the operator.
+ * @param beside the file of a rollback, next to which a server without a backup folder writes
+ */
+async function keepAside(
+  { backups, files, database, clock }: ServerDeps,
+  id: GroupId,
+  beside?: string,
+): Promise<readonly string[]> {
+  let saved = (await backups?.exportNow(id)) ?? null;
+  if (backups === null && beside !== undefined) {
+    saved = `${beside}.replaced-${Math.floor(clock.wallTime())}`;
+    try {
+      await writeDurably(files, saved, exportGroup(database, id));
+    } catch (error) {
+      // The file may be on a read-only volume.
+      return [`The previous state could not be saved: ${messageOf(error)}`];
+    }
+  }
   return saved === null ? [] : [`The previous state is in ${saved}`];
 }
 

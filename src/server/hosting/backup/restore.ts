@@ -207,7 +207,7 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
       const remedy = 'To roll the group back to this file, run the command again';
       return `nothing was changed: browsers have already brought the group ${id} back to this server. ${remedy}`;
     }
-    const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, { backup }));
+    const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, { backup: { ...backup, path } }));
     return [`the group ${id} was rolled back to the file`, ...notes, reopenNote].join('. ');
   }
   // Newer files next to this one, or in the server's backup folder, may contain later permission changes.

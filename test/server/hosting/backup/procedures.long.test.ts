@@ -146,6 +146,11 @@ async function withEarlyBackup(prepare: (group: Notes) => Promise<unknown> = () 
   return { server, path, loseDisk };
 }
 
+function newestFileIn(backups: string): string {
+  const folder = backupFolderOf(backups, board.name);
+  return join(folder, readdirSync(folder).findLast((name) => name.endsWith('.flotilla')) ?? expect.fail());
+}
+
 const conflictOf = (page: Notes): Promise<RaftError> => new Promise((resolve) => page.on('conflict', resolve));
 
 test('P26 a restore takes the log of an account that `authorize` lets write, and reports that of a reader', async () => {
@@ -182,13 +187,32 @@ test('P26 a restore takes the log of a browser that has joined by invite since t
   expect((await server.flotilla.open(board)).state).toMatchObject([{ text: 'kept' }]);
 });
 
+test('I4 a server that gives up its copy for a later generation logs the commands that it loses', async () => {
+  const { server: first, path } = await withEarlyBackup();
+  const ann = await visit(first, 'editor:ann', 'old');
+  await first.flotilla.close();
+  const volume = temporaryFolder();
+  cpSync(first.directory, volume, { recursive: true });
+  let server = await first.restart();
+  await server.flotilla.restore({ path: newestFileIn(path) });
+  await stopsWith(await signIn(server, 'editor:ann', ann), 'RECOVERED');
+  const page = await signIn(server, 'editor:ann', ann);
+  await page.propose('later generation');
+  page.close();
+
+  server = await server.restart({ ...withAccounts, store: { directory: volume } });
+  await (await server.flotilla.open(board)).propose('lost');
+  await signIn(server, 'editor:ann', ann);
+  await expect
+    .poll(() => lossesIn(server), { ...polling, timeout: 90_000 })
+    .toEqual([expect.stringMatching(/^\S+#1 \S+#1$/)]);
+});
+
 test("I4 a deliberate rollback reports the same ids to the page and in the server's log", async () => {
   const { server, path } = await withEarlyBackup();
   const ann = await visit(server, 'editor:ann', 'one', 'two');
   const page = await signIn(server, 'editor:ann', ann);
-  const folder = backupFolderOf(path, board.name);
-  const file = readdirSync(folder).findLast((name) => name.endsWith('.flotilla')) ?? expect.fail();
-  expect((await server.flotilla.restore({ path: join(folder, file) })).report).toContain('The previous state is in');
+  expect((await server.flotilla.restore({ path: newestFileIn(path) })).report).toContain('The previous state is in');
   const [ids] = lossesIn(server);
   expect(ids).toMatch(/^\S+#1-2$/);
   await stopsWith(page, 'RECOVERED');

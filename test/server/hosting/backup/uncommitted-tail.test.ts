@@ -44,6 +44,7 @@ test('a rollback keeps an acknowledged command beyond the commit index of the fi
   const { original, group, command, file } = await afterPowerLoss();
   const { report } = await (await openCore(original)).restore(file);
   expect(report).toContain('Dropped commands: 0');
+  expect(report).toContain(`The previous state is in ${file}.replaced-`);
   const restored = await storeIn(original, group);
   expect(commandsOf(restored)).toEqual([command]);
   expect(restored.state.hardState.commit).toBeGreaterThanOrEqual(command.index);

@@ -1,0 +1,96 @@
+/** The transfer, comparison and merge of logs without access control. */
+import { expect, test } from 'vitest';
+import { emptyState } from '../../../../src/core/initial-state.ts';
+import type { Entry, NodeId } from '../../../../src/core/types.ts';
+import { crc32c } from '../../../../src/encoding/crc32c.ts';
+import { LogDownload } from '../../../../src/features/recovery/log-download.ts';
+import { decodeOutline, encodeEntries, encodeOutline, outlineOf } from '../../../../src/features/recovery/log-parts.ts';
+import type { Backup } from '../../../../src/features/recovery/new-generation.ts';
+import { makeIdentity } from '../../../../src/identity/host-keys.ts';
+import type { GroupId } from '../../../../src/ids.ts';
+import { missingIds } from '../../../../src/machine/command-ids.ts';
+import { encodeLogCommand, encodePayload, type SessionId } from '../../../../src/machine/log-command.ts';
+import { findBranches } from '../../../../src/server/hosting/backup/branches.ts';
+import { planMerge } from '../../../../src/server/hosting/backup/merge-logs.ts';
+import { noSnapshot } from '../../../../src/storage/new-member.ts';
+
+const identity = await makeIdentity();
+const member = 'member' as NodeId;
+const nothing = new Uint8Array(0);
+
+/** Parses entries such as `3a2`: term 3, session a, sequence 2. `3` is a no-op, and session u upgrades to version 2. */
+function logOf(text: string): Backup {
+  let version = 1;
+  const entries = text.split(' ').map((word, i): Entry => {
+    const position = { index: i + 1, term: Number(word[0]) };
+    if (word.length === 1) return { ...position, kind: 'empty', data: nothing };
+    const session = word[1] as SessionId;
+    if (session === 'u') version = 2;
+    const payload = encodePayload(
+      session === 'u' ? { kind: 'upgrade', version } : { kind: 'command', version, body: nothing },
+    );
+    const head = { elapsedMs: 0, wallTime: 0, versionLimit: version, proposer: member, known: 0 };
+    return {
+      ...position,
+      kind: 'command',
+      data: encodeLogCommand({ ...head, session, sequence: Number(word[2]), payload }),
+    };
+  });
+  return { generation: [], read: noSnapshot, state: { ...emptyState([]), entries } };
+}
+
+test.each([
+  ['an uncommitted tail over a later no-op', '1a1 5', ['1a1 1a2'], '1a1 1a2', '', 0],
+  ["the original history, and appends the server's", '1a1 5 5b1', ['1a1 1a2'], '1a1 1a2', 'b1', 0],
+  ['a resent command once', '1a1 5a2 5b1', ['1a1 1a2 1a3'], '1a1 1a2 1a3', 'b1', 0],
+  ['the longest log of each branch', '1a1 5', ['1a1 1a2', '1a1 1a2 1a3', '1a1 5 5b1'], '1a1 1a2 1a3', 'b1', 0],
+  ['the commands of an older version first', '1a1 5b1', ['1a1 1u1 1a2'], '1a1 5b1', 'u1 a2', 0],
+  ['no command under another version', '1a1 5b1 5u1', ['1a1 1a2 1u1'], '1a1 1a2 1u1', '', 1],
+])('I11 a merge after a rollback keeps %s', async (_, server, pages, base, appended, lost) => {
+  const own = { identity, group: 'group' as GroupId, log: logOf(server), isRolledBack: true, checkpoint: null };
+  const writer = { device: identity.host, access: 'writer', authorization: undefined, isVerifiable: true } as const;
+  const { all } = await findBranches(
+    own,
+    pages.map((page) => ({ ...writer, log: logOf(page) })),
+  );
+  const merge = planMerge(all);
+  expect(merge.base.log.state).toEqual(logOf(base).state);
+  expect(merge.appended.map(({ head }) => `${head.session}${head.sequence}`).join(' ')).toBe(appended);
+  expect(merge.lost).toBe(lost);
+});
+
+test('I4 lists compacted and uncommitted commands by id, and no upgrades', () => {
+  const history = { sessions: [['a', 3]] as const, entries: logOf('1a4 1u1 1b1').state.entries };
+  expect(missingIds(history, (session) => (session === 'a' ? 1 : 0))).toEqual(['a#2-4', 'b#1']);
+});
+
+function download({ state }: Backup, known: Backup, snapshot: Uint8Array = nothing) {
+  const transfer = new LogDownload(decodeOutline(encodeOutline(outlineOf(state))), [known]);
+  const requests: string[] = [];
+  for (let { next } = transfer; next !== null; { next } = transfer) {
+    requests.push(`${next.part} ${next.at}`);
+    const data = next.part === 'entries' ? encodeEntries(state, next.at) : snapshot.subarray(next.at, next.at + 2);
+    transfer.add({ kind: 'LogPart', from: member, to: member, ...next, data });
+  }
+  return { requests, log: transfer.finish() };
+}
+
+test('I10 downloads only the entries after a fork', () => {
+  const page = logOf('1a1 1a2 1a3 2');
+  const { requests, log } = download(page, logOf('1a1 1a2 5'));
+  expect(requests).toEqual(['entries 3']);
+  expect(log.state.entries).toEqual(page.state.entries);
+});
+
+test('I10 downloads and verifies the snapshot of a log that was compacted after the fork', async () => {
+  const { state, ...rest } = logOf('1a1 1a2 1a3');
+  const bytes = Uint8Array.of(1, 2, 3);
+  const start = { ...state.start, index: 2, term: 1 };
+  const snapshot = { ...start, id: 'one', bytes: bytes.length, checksum: crc32c(bytes) };
+  const hardState = { term: 1, vote: null, commit: 2 };
+  const page = { ...rest, state: { start, snapshot, hardState, entries: state.entries.slice(2) } };
+  const { log } = download(page, logOf('1a1 5'), bytes);
+  expect(log.state).toEqual(page.state);
+  expect(await log.read(0, 3)).toEqual(bytes);
+  expect(() => download(page, logOf('1a1 5'), Uint8Array.of(1, 2, 4))).toThrow('damaged');
+});
