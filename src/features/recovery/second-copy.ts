@@ -45,11 +45,14 @@ export function lastStoredBy(server: NodeId, { member, lastSeen }: GroupReplica)
 export function overwritesSecondCopy(message: GroupMessage, replica: GroupReplica): boolean {
   if (message.kind !== 'CommittedEntries' && message.kind !== 'CommittedSnapshot') return false;
   const { raft } = replica.member.components;
+  const { voters } = raft.configuration;
+  if (message.kind === 'CommittedSnapshot') {
+    // A snapshot of a later term replaces even committed entries unchecked, so the stored member waits for the leader.
+    const isLater = (voter: NodeId): boolean => message.snapshot.term > (replica.lastSeen.termLedBy(voter) ?? Infinity);
+    return !replica.isSecondary && message.snapshot.term > raft.lastTerm && voters.some(isLater);
+  }
   if (raft.lastIndex === raft.commit) return false;
-  const last = Math.max(...raft.configuration.voters.map((voter) => lastStoredBy(voter, replica)));
-  if (last <= raft.commit) return false;
-  // A snapshot of a later term does not show which entries it contains, so the page waits for the leader.
-  if (message.kind === 'CommittedSnapshot') return message.snapshot.term > (raft.entryAt(last)?.term ?? 0);
+  const last = Math.max(...voters.map((voter) => lastStoredBy(voter, replica)));
   return message.entries.some(
     ({ index, term }) => index > raft.commit && index <= last && raft.entryAt(index)?.term !== term,
   );

@@ -41,6 +41,19 @@ test('I10 a learner cannot recover while a connected learner has a longer uncomm
   expect(error).toContain(`${holder.group.memberId} has more recent data`);
 });
 
+test('I9 a pulled snapshot of a later term does not replace committed entries of a server', async () => {
+  const { replica } = (await afterLostVoter()).other;
+  const { id, configuration, components } = replica.member;
+  const { lastTerm } = components.raft;
+  vi.spyOn(replica.lastSeen, 'termLedBy').mockReturnValue(lastTerm);
+  const overwrites = (term: number): boolean => {
+    const snapshot = { index: 100, term, configuration, id: 'one', bytes: 0, checksum: 0 };
+    const part = { snapshot, offset: 0, data: new Uint8Array(0) };
+    return overwritesSecondCopy({ kind: 'CommittedSnapshot', from: id, to: id, term, ...part }, replica);
+  };
+  expect([overwrites(lastTerm), overwrites(lastTerm + 1)]).toEqual([false, true]);
+});
+
 test('I9 pulled entries do not overwrite those that a server has sent as the leader', async () => {
   const { replica } = (await afterLostVoter()).holder;
   const { id, components } = replica.member;
