@@ -146,10 +146,16 @@ export class LogCollection {
     const waiting = [...this.#peers.visitors.keys()].filter((device) => !linked.has(device));
     const isUnidentified = links.length + waiting.length < clients;
     this.#unidentifiedSince = isUnidentified ? (this.#unidentifiedSince ?? this.#elapsedMs) : null;
-    if (this.#unidentifiedSince !== null && this.#elapsedMs - this.#unidentifiedSince < connectingMs) return false;
+    if (this.#unidentifiedSince !== null && this.#elapsedMs - this.#unidentifiedSince < this.#connectingMs)
+      return false;
     const isConnecting = links.length < clients;
     if ([...this.#sources.values()].some((source) => this.#isAwaited(source, isConnecting))) return false;
     return this.#elapsedMs >= (isConnecting ? reconnectMs : quietMs);
+  }
+
+  /** Browsers do not connect to a server that has lost its host key, so that server does not wait long for them. */
+  get #connectingMs(): number {
+    return this.#peers.table?.device(this.#deps.database.host) === null ? reconnectMs : connectingMs;
   }
 
   #updateSources(links: readonly AdmittedLink[]): void {
@@ -176,7 +182,7 @@ export class LogCollection {
     // The page of an account repeats its request to `authorize` until the group has a quorum.
     if (log !== null) return access === 'unknown' && this.#peers.table?.backend !== null && peer !== null && isRecent;
     if (peer !== null) return access === 'writer' || isRecent;
-    return this.#elapsedMs - linkedAt < (isConnecting ? connectingMs : reconnectMs);
+    return this.#elapsedMs - linkedAt < (isConnecting ? this.#connectingMs : reconnectMs);
   }
 
   async #readOwnLog(): Promise<void> {
