@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { runSeeds, seedsFrom } from '../../scripts/simulate-server/pool.ts';
 import { coverageGaps, seedsForCoverage, seedsForRareOutcomes } from '../../toolkit/server-simulation/coverage.ts';
-import { firstBackendSeed } from '../../toolkit/server-simulation/plan.ts';
+import { firstBackendSeed, firstMixedSeed } from '../../toolkit/server-simulation/plan.ts';
 import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 import { cases } from '../cases.ts';
 
 describe('the server simulation', () => {
   test('violates no invariant, and repeats a seed exactly after other runs', { timeout: 180_000 }, async () => {
-    const repeated = [1, firstBackendSeed];
+    const repeated = [1, firstBackendSeed, firstMixedSeed + 14];
     const seeds = [...repeated, ...seedsFrom(2, cases(8) - 1)];
     const results = await runSeeds([...seeds, ...repeated], { workers: 1 });
     expect(results.filter(({ violation }) => violation !== null)).toEqual([]);

@@ -2,6 +2,7 @@
 import { accountMutants } from './account-mutants.ts';
 import { clusterMutants } from './cluster/mutants.ts';
 import { hibernationMutants } from './hibernation-mutants.ts';
+import { lossMutants } from './loss-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import type { ServerMutant } from './server-mutant.ts';
 
@@ -284,5 +285,6 @@ export const serverMutants: readonly ServerMutant[] = [
   ...accountMutants,
   ...clusterMutants,
   ...hibernationMutants,
+  ...lossMutants,
   ...routingMutants,
 ];
