@@ -1,4 +1,5 @@
 /** Scripted runs in which a server with accounts loses data. They need a seed that has accounts. */
+import { RaftError } from '../../src/errors.ts';
 import { type Scenario, waitFor } from './scenarios.ts';
 import { openAs } from './steps/account-steps.ts';
 import { restoreFile } from './steps/operator-steps.ts';
@@ -25,8 +26,21 @@ const rejoinAsEditors: Scenario = async (stage, site) => {
   await waitFor(stage, 'every page reports `isKept`', () => stage.pagesOf(site).every(({ isKept }) => isKept));
 };
 
+/** Every other member would reject that recovery (P24), and the owner's browser would continue alone. */
+const recoverAsOwner: Scenario = async (stage, site) => {
+  const { server, scheduler, report } = stage;
+  const [owner] = stage.pagesOf(site);
+  await scheduler.sleep(10_000);
+  await server.whileDown(async () => {
+    await scheduler.sleep(10_000);
+    const result = await owner?.call((group) => group.recover({ acceptDataLoss: true }));
+    if (!(result instanceof RaftError) || result.code !== 'NOT_ALLOWED') report.fail('rights', 'an owner may recover');
+  });
+};
+
 /** By name. */
 export const accountScenarios: Readonly<Record<string, Scenario>> = {
   'a newcomer signs in again if the server has lost its admission': loseSignIn,
   "after a recovery, editors report that the server keeps the backend's group": rejoinAsEditors,
+  'P24 an owner cannot force a recovery of a group with accounts': recoverAsOwner,
 };

@@ -3,6 +3,7 @@
  * repeats the removals, demotions and revocations that it has lost (P19).
  */
 import type { Index } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
 import { type Generation, isDroppedBy, isLostBy, type Recovery } from '../../identity/group-generation.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
@@ -52,6 +53,9 @@ export class RecoveryPolicy {
     const { device } = this.#replica;
     const people = await this.#tableAtLogEnd(source);
     if (people?.isEnabled !== true || people.mayRecover(device)) return;
+    if (people.backend !== null) {
+      throw new RaftError('NOT_ALLOWED', 'only its server can recover a group with accounts: ask the operator');
+    }
     people.check(people.authorOf(device)?.role ?? null, 'manage');
   }
 
