@@ -220,6 +220,7 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
     }
     if (hasRestored || !(await needsBackup(stage, site))) return null;
     hasRestored = true;
+    stage.report.count('restore needed at a checkpoint');
     await restoreFile(stage, site, 'newest');
     if (!(await scheduler.until(() => stage.pagesOf(site).some(({ isKept }) => isKept), restoredWithinMs))) {
       stage.report.fail('liveness', `the server does not lead soon after --restore (${site.name})`);

@@ -40,7 +40,7 @@ const reasonsToReload: readonly RaftErrorCode[] = ['RECOVERED', 'UPGRADE_REQUIRE
 /** After this time on a healthy server, an entry that the server has replicated as the leader is on its disk. */
 const storedWithinMs = 500;
 /** After this time, a new group or a change of rights is in the backup folder as well. */
-const copiedWithinMs = 2500;
+export const copiedWithinMs = 2500;
 /** After this time, a proposed command is in the outbox. */
 const queuedWithinMs = 100;
 /** A removed browser may still receive entries until the members that it is linked to have applied the removal. */

@@ -3,10 +3,10 @@ import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
 import type { MemoryTables } from '../../src/storage/memory-records.ts';
 import type { Browser } from './browser.ts';
 import type { Disks } from './model/losses.ts';
-import type { Page } from './page.ts';
+import { copiedWithinMs, type Page } from './page.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
-import { diskOf, recoveriesOf, writesOf, writesOn } from './stored-writes.ts';
+import { diskOf, recoveriesOf, writesInLogOf, writesOf, writesOn } from './stored-writes.ts';
 
 const lookMs = 100;
 /** A page is connecting once its socket has been open for this long: a few round trips, to name its group. */
@@ -20,6 +20,9 @@ export class RecoveryWatch {
   /** The reachable disks at the last look before a resumption. */
   #disks = new Map<Page, MemoryTables>();
   #onServer: ReadonlySet<number> = new Set();
+  #inServerLog: readonly number[] = [];
+  /** Since when the server has led the generation that a browser has started. */
+  #followedSince = Infinity;
   /** The disks at each rollback of the store since the last resumption, before the server could overwrite them. */
   #atRollbacks: ReadonlyMap<Browser, MemoryTables>[] = [];
 
@@ -86,10 +89,19 @@ export class RecoveryWatch {
     if (recovery === undefined || recoveries.has(recovery)) {
       this.#disks = this.#disksOf(reachable);
       this.#onServer = writesOf(hosted, losses.receipts);
+      this.#inServerLog = writesInLogOf(hosted);
+      this.#followBrowser(recovery === losses.recovery && hosted.control.replica().member.role === 'leader');
     } else if (hosted.control.replica().member.role === 'leader') {
       recoveries.add(recovery);
       await this.#resume(writesOf(hosted, losses.receipts), recovery);
     }
+  }
+
+  #followBrowser(isLeading: boolean): void {
+    const { scheduler, server } = this.#stage;
+    this.#followedSince = isLeading ? Math.min(this.#followedSince, scheduler.now) : Infinity;
+    const since = Math.max(this.#followedSince, server.healthySince);
+    if (since + copiedWithinMs <= scheduler.now) this.#site.hasUnseenRecovery = false;
   }
 
   /** Judges the state in which the group has settled with all browsers online. */
@@ -102,6 +114,7 @@ export class RecoveryWatch {
     }
     site.losses.checkSettled(ids);
     site.isRollbackIntended = false;
+    site.hasUnseenRecovery = false;
     this.#onServer = new Set();
     this.#disks.clear();
   }
@@ -116,6 +129,15 @@ export class RecoveryWatch {
     return disks;
   }
 
+  /** Returns the writes that some reachable disk has only in its snapshot. After an upgrade, any write may be outdated. */
+  async #unrepeatable(): Promise<ReadonlySet<number>> {
+    const { deployed, ledger } = this.#site;
+    if (deployed === 2) return new Set(Array.from({ length: ledger.proposals }, (_, i) => i + 1));
+    const contents = await Promise.all([...this.#disks.values()].map(writesOn));
+    const onServer = [...this.#onServer].filter((id) => !this.#inServerLog.includes(id));
+    return new Set([...onServer, ...contents.flatMap(({ compacted }) => compacted)]);
+  }
+
   async #resume(kept: ReadonlySet<number>, recovery: string | null): Promise<void> {
     const site = this.#site;
     const { report } = this.#stage;
@@ -128,6 +150,7 @@ export class RecoveryWatch {
       recovery,
       kept,
       reachable,
+      ...(recovery !== null && this.#atRollbacks.length > 0 && { unrepeatable: await this.#unrepeatable() }),
       excuse: isDeliberate ? 'deliberate rollback' : 'no reachable disk',
     });
     site.losses.expectInLog([...this.#onServer].filter((id) => !kept.has(id)));

@@ -74,6 +74,8 @@ export class Site {
   isRestoring = false;
   /** Whether a voter's store may be gone or rolled back, after which the server's log can ask for `--recover`. */
   mayNeedOperator = false;
+  /** Whether a browser has forced a recovery that the server's backup folder may not have yet. */
+  hasUnseenRecovery = false;
 
   constructor(plan: GroupPlan, report: Report) {
     this.plan = plan;
@@ -151,6 +153,7 @@ export class Site {
   /** The group continues with the data and the rights that one browser has. */
   recoverInBrowser(): void {
     this.rollBack(-1, () => false);
+    this.hasUnseenRecovery = true;
     this.isIndependent = false;
   }
 

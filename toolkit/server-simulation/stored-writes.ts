@@ -54,11 +54,14 @@ function logOf(group: AnyGroup): readonly Entry[] {
   return Array.from({ length: raft.lastIndex }, (_, i) => raft.entryAt(i + 1) ?? []).flat();
 }
 
+export const writesInLogOf = (group: AnyGroup): readonly number[] =>
+  logOf(group).flatMap((entry) => writeIn(entry) ?? []);
+
 /** Returns the writes that a member has. A server's snapshot shows them only through their sessions. */
 export function writesOf(group: AnyGroup, receipts: readonly Receipt[]): ReadonlySet<number> {
   const { machine } = group.control.replica().member.components;
   const applied = receipts.filter(({ entry }) => entry !== null && machine.lastOf(entry.session) >= entry.sequence);
-  return new Set([...applied.map(({ id }) => id), ...logOf(group).flatMap((entry) => writeIn(entry) ?? [])]);
+  return new Set([...applied.map(({ id }) => id), ...writesInLogOf(group)]);
 }
 
 /** Returns the ids of the recoveries that have led to a member's generation. */

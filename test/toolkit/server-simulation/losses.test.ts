@@ -72,3 +72,14 @@ test("requires the id of a lost write in the server's log", () => {
   expect(losses.unlogged([1], ['lost: a@1#5'])).toEqual([]);
   expect(losses.unlogged([1], ['lost: a@1#2-7'])).toEqual([]);
 });
+
+test.each([
+  { unrepeatable: [2, 3], isExcused: true },
+  { unrepeatable: [1, 2], isExcused: false },
+  { unrepeatable: [3], isExcused: false },
+])('excuses a fork only if neither side can run again: $unrepeatable', ({ unrepeatable, isExcused }) => {
+  const reachable = new Map([['Bo', new Set([1, 2])]]);
+  const { losses, report } = recovered({ kept: new Set([1, 3]), reachable, unrepeatable: new Set(unrepeatable) });
+  losses.checkSettled([1, 3]);
+  expect(report.violation === null).toBe(isExcused);
+});

@@ -25,7 +25,7 @@ export interface Receipt {
 /** The ids of the writes on each disk, by the name of its owner. */
 export type Disks = ReadonlyMap<string, ReadonlySet<number>>;
 
-export const excuses = ['no reachable disk', 'deliberate rollback', 'abandoned history'] as const;
+export const excuses = ['no reachable disk', 'deliberate rollback', 'abandoned history', 'unmergeable fork'] as const;
 export type Excuse = (typeof excuses)[number];
 
 /** The moment from which the group continues with the data that it has. */
@@ -37,6 +37,8 @@ export interface Resumption {
   readonly reachable: Disks;
   /** Why it may drop the others. */
   readonly excuse: Excuse;
+  /** The writes that cannot run again in another history, because they are compacted or of an earlier version. */
+  readonly unrepeatable?: ReadonlySet<number>;
 }
 
 export class Losses {
@@ -71,13 +73,19 @@ export class Losses {
   }
 
   /** Decides which writes a resumption may drop. */
-  resume({ recovery, kept, reachable, excuse }: Resumption): void {
+  resume({ recovery, kept, reachable, excuse, unrepeatable }: Resumption): void {
     this.recovery = recovery ?? this.recovery;
     const earlier = this.receipts.filter(({ recoveries }) => recovery === null || !recoveries.includes(recovery));
     const dropped = earlier.filter(({ id }) => !kept.has(id) && !this.#excused.has(id) && !this.#overlooked.has(id));
     for (const { id } of dropped) {
-      const [holder] = [...reachable].find(([, ids]) => ids.has(id)) ?? [];
+      const holders = [...reachable].filter(([, ids]) => ids.has(id));
+      const [holder] = holders[0] ?? [];
+      // A known exception: continuing from such a disk would have dropped other writes that cannot run again.
+      const isConflict = holders.every(([, ids]) =>
+        [...kept].some((other) => unrepeatable?.has(other) === true && !ids.has(other)),
+      );
       if (holder === undefined) this.#excuse(id, excuse);
+      else if (isConflict && unrepeatable?.has(id) === true) this.#excuse(id, 'unmergeable fork');
       else this.#overlooked.set(id, holder);
     }
   }

@@ -1,5 +1,6 @@
 /** A rolled-back store on the server, a browser that loses its storage, and a recovery that a user forces. */
 import { writeInBackend } from '../backend-requests.ts';
+import { userPrefix } from '../model/accounts.ts';
 import type { Page, SimGroup } from '../page.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
@@ -55,7 +56,7 @@ async function clearBrowser(stage: Stage, site: Site): Promise<boolean> {
   const isDispensable = ({ browser }: Page): boolean =>
     sites.every((each) => {
       const mayBeOwner = each.plan.accessControlFrom !== null && each.ceilingOf(browser, 0) === 'owner';
-      const isSafe = each.kept?.isCopied === true && each.entrance !== null && !mayBeOwner;
+      const isSafe = each.kept?.isCopied === true && each.entrance !== null && !mayBeOwner && !each.hasUnseenRecovery;
       return !each.visitors.has(browser) || (isSafe && each === site);
     });
   const pages = stage.pagesOf(site).filter(isDispensable);
@@ -78,6 +79,9 @@ function recoverInBrowser(stage: Stage, site: Site): Promise<void> | null {
   const { id, ledger, losses } = site;
   const page = dice.pick(stage.pagesOf(site).filter(({ isKept, isWriter }) => isKept && isWriter));
   if (id === null || page === undefined || ledger.needsMarker || site.unsettledChanges.size > 0) return null;
+  // A page that has not learned of the accounts yet cannot know that the others will reject its recovery (P24).
+  if (site.accounts !== null && page.group?.people.list.some((person) => person.id.startsWith(userPrefix)) !== true)
+    return null;
   report.tell('the server crashes, and stays down');
   server.trouble(0);
   const recover = async (group: SimGroup): Promise<void> => {

@@ -5,10 +5,11 @@ import type { Stage } from '../stage.ts';
 import type { MemoryFiles } from '../memory-files.ts';
 import type { Step } from './step.ts';
 
-/** One procedure at a time. */
+/** One procedure at a time. None overlaps a browser's recovery, because only a person can choose between two. */
 export function procedure(start: (stage: Stage, site: Site) => Promise<void> | null): Step['take'] {
   return (stage, site) => {
     const { server } = stage;
+    if (stage.sites.some(({ hasUnseenRecovery }) => hasUnseenRecovery)) return false;
     const running = server.isBusy || server.serving === null ? null : start(stage, site);
     if (running === null) return false;
     server.isBusy = true;
@@ -26,7 +27,7 @@ export const backupsOf = ({ server }: Stage, site: Site): ReturnType<MemoryFiles
 
 /**
  * `--restore FILE` rolls one group back to one of its backups. Its rights stay as they are.
- * @param choice which of the group's backups to use
+ * @param choice which of the group's backups to use. The newest one is a remedy, which excuses no loss.
  */
 export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' = 'any'): Promise<void> | null {
   const { server, scheduler, dice, report } = stage;
@@ -39,7 +40,8 @@ export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' =
   const stored = site.ledger.needsMarker ? [] : site.ledger.stored;
   site.rollBack(file.createdAt, ({ storedAt }) => storedAt !== null);
   const restore = async (): Promise<void> => {
-    site.isRollbackIntended = site.isRestoring = true;
+    site.isRestoring = choice === 'any';
+    site.isRollbackIntended ||= site.isRestoring;
     const result = await server.serving?.command(
       async (operations) => (await operations.restore({ path: file.path })).report,
     );
