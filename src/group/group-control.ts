@@ -108,8 +108,14 @@ export class GroupControl<State, Command, Result> {
    * @throws RaftError the error that keeps this tab from loading the state
    */
   async whenLoaded(waiting: WaitingListener): Promise<void> {
+    const first = this.#replica;
+    const { savedCommit } = first.member;
+    const isDecided = (): boolean =>
+      first !== this.#replica || first.hasState || first.member.appliedIndex >= savedCommit;
+    // With access control, the stored log is applied only as its signatures are verified.
+    if (!this.#isLoaded && !isDecided()) await new Promise((resolve) => this.calls.when(isDecided, resolve));
     // Check `hasState` only here: a replica that takes over later may start from an incomplete store.
-    this.#isLoaded ||= this.#replica.hasState;
+    this.#isLoaded ||= first.hasState;
     if (this.#isLoaded) return;
     const newcomer = this.#replica.isUnannounced ? this.#replica.member : null;
     let previous: Cause | undefined;
