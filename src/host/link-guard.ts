@@ -14,6 +14,7 @@ import type { GroupMessage, JoiningMessage, MemberMessage } from '../transport/m
 import type { Admission, ExclusionReason, RefusalNotice, AdmissionDenial } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { LastSeen } from './last-seen.ts';
+import { unknownBrowserError } from './unknown-browser.ts';
 
 function refusalReasonOf(exclusion: CommittedExclusion): ExclusionReason {
   return exclusion === 'banned' ? 'banned-key' : 'removed-incarnation';
@@ -134,6 +135,8 @@ export interface NetworkedReplica {
     | 'role'
     | 'status'
     | 'policy'
+    | 'components'
+    | 'logTail'
     | 'isEmpty'
     | 'stopped'
     | 'configuration'
@@ -303,9 +306,9 @@ export class LinkGuard {
   admissionDenied({ reason, detail }: AdmissionDenial): void {
     const { hasQuorum, isEmpty } = this.#member;
     if (hasQuorum || (reason !== 'invite-ended' && reason !== 'removed-incarnation')) return;
-    this.#replica.exclude(
-      isEmpty ? new RaftError('INVITE_ENDED', detail) : new RaftError('REMOVED', browserRemovedMessage),
-    );
+    if (isEmpty) this.#replica.exclude(new RaftError('INVITE_ENDED', detail));
+    else if (reason === 'invite-ended') this.#replica.exclude(unknownBrowserError(this.#member, browserRemovedMessage));
+    else this.#replica.exclude(new RaftError('REMOVED', browserRemovedMessage));
   }
 
   close(): void {

@@ -183,8 +183,27 @@ test('P26 a restore takes the log of a browser that has joined by invite since t
   await before.propose('kept');
   before.close();
   const server = await loseDisk();
-  await stopsWith(await joinGroup(options), 'RECOVERED');
+  // With `waiting`, the call would reject with RECOVERED if it did not open the stored state.
+  await stopsWith(await joinGroup({ ...options, waiting: () => undefined }), 'RECOVERED');
   expect((await server.flotilla.open(board)).state).toMatchObject([{ text: 'kept' }]);
+});
+
+test('I4 a browser whose invite a rollback has lost reports its commands', async () => {
+  const { store, copy } = stores.directory();
+  let server = await mount({ store });
+  await server.flotilla.open(board);
+  await server.flotilla.close();
+  const earlier = await copy();
+  server = await server.restart();
+  const invite = await (await server.flotilla.open(board)).invites.create({ role: 'editor' });
+  const options = { machine: notes, invite, database: await newBrowser() };
+  const before = await joinGroup(options);
+  await before.propose('lost');
+  before.close();
+  await server.restart({ store: earlier });
+  const page = await joinGroup(options);
+  await stopsWith(page, 'REMOVED');
+  expect(page.status().stopped?.cause).toMatchObject([{ command: 'lost' }]);
 });
 
 test('I4 a server that gives up its copy for a later generation logs the commands that it loses', async () => {
