@@ -82,6 +82,7 @@ test('the tables of fuzzed calls cover every function of flotilla/node and every
     'onGroupUpdated',
     'replaceHostKey',
     'size',
+    'wholeLog',
     'writeNotes',
   ];
   expect(callsOf(database).map(([name]) => name)).toEqual([...Object.keys(ofDatabase), ...ends, ...internal].sort());

@@ -77,7 +77,8 @@ describe('E22 the cost of a group that a server leads', () => {
       const group = hosted(delayMs);
       const writes = vi.spyOn(group.process(server).storage, 'write');
       const commands = 120;
-      const sent = sentDuring(group, () => writeInTurn(group, commands, intervalMs));
+      // A command right after a heartbeat costs a probe, so the commands drift through all phases of the heartbeats.
+      const sent = sentDuring(group, () => writeInTurn(group, commands, intervalMs * (1 + 1 / commands)));
       expect(writes).toHaveBeenCalledTimes(commands);
       expect(sent.filter(ofServer).length).toBeLessThanOrEqual(frames * commands);
       expect(sent.filter(isElection)).toEqual([]);

@@ -25,7 +25,8 @@ const sighting: Required<Sighting> = {
   name: 'a',
   at: 1,
   isSameBrowser: true,
-  isServer: true, ledTerm: 77,
+  isServer: true,
+  ledTerm: 77,
   kept: 2,
   point: { mark: 3, commit: 4 },
 };

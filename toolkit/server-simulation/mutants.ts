@@ -114,7 +114,11 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['liveness'],
     focus: 'lost disk',
     edits: [
-      { file: 'src/server/hosting/group-upkeep.ts', right: 'this.#context.inBackground(recoverLost(id));', wrong: '' },
+      {
+        file: 'src/server/hosting/group-upkeep.ts',
+        right: 'this.#context.inBackground(recoverLost(slot.id));',
+        wrong: '',
+      },
     ],
   },
   {
