@@ -294,7 +294,9 @@ export function decodeCommand<Command>(
 ): { readonly command: Command } | null {
   try {
     const payload = decodePayload(bytes);
-    return payload.kind === 'command' ? { command: machine.decode(payload.body, payload.version) } : null;
+    // A placeholder has a version that no machine has. A byte machine would decode it as an empty command.
+    if (payload.kind !== 'command' || payload.version === maxVersion) return null;
+    return { command: machine.decode(payload.body, payload.version) };
   } catch {
     return null;
   }

@@ -8,6 +8,7 @@ import { decodeCommand, encodePayload, encodeUpgrade, versionOf } from '../../sr
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { encodeBounded } from '../../src/machine/plain-data.ts';
 import { defineMachine, type MachineOptions } from '../../src/machine/reducer.ts';
+import { placeholder } from '../../src/member/commands/command-versions.ts';
 
 type Machine = MachineDefinition<unknown, unknown, unknown>;
 
@@ -116,4 +117,8 @@ test('converts the commands of a byte machine', () => {
   expect(convert(machine, Uint8Array.of(9), 3, 2)).toEqual(Uint8Array.of(9, 2));
   const plain = defineByteMachine({ name: 'm', version: 3, create });
   expect(convert(plain, Uint8Array.of(9), 1, 3)).toBe('COMMAND_OUTDATED');
+});
+
+test('a placeholder is no command, even for a machine that decodes any bytes', () => {
+  expect(decodeCommand({ decode: (body) => body }, placeholder)).toBeNull();
 });
