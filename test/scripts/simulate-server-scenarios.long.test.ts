@@ -32,7 +32,7 @@ test.each(Object.keys({ ...networkScenarios, ...accessScenarios }))('%s', slow, 
 test.each(Object.keys(expiryScenarios))('%s', slow, (scenario) => expectNoViolation(scenario, [17, 32, 72]));
 
 test.each(Object.keys(accountScenarios))('%s', slow, (scenario) =>
-  expectNoViolation(scenario, [4_100_000_001, 4_100_000_002]),
+  expectNoViolation(scenario, [4_100_000_001, 4_280_000_620]),
 );
 
 test.each(Object.keys(outboxScenarios))('%s', slow, async (scenario) => {

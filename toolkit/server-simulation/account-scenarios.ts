@@ -2,7 +2,7 @@
 import { RaftError } from '../../src/errors.ts';
 import { type Scenario, waitFor } from './scenarios.ts';
 import { openAs } from './steps/account-steps.ts';
-import { restoreFile } from './steps/operator-steps.ts';
+import { loseDisk, restoreFile } from './steps/operator-steps.ts';
 
 /** The store is rolled back between a newcomer's sign-in and its first link. */
 const loseSignIn: Scenario = async (stage, site) => {
@@ -38,9 +38,24 @@ const recoverAsOwner: Scenario = async (stage, site) => {
   });
 };
 
+/** Nothing but the newcomer's requests keeps the restored group loaded, and the pauses between them grow. */
+const signInAfterLoss: Scenario = async (stage, site) => {
+  const { scheduler, report } = stage;
+  await scheduler.sleep(10_000);
+  for (const page of stage.pagesOf(site)) stage.close(page, 'leaves');
+  await loseDisk(stage);
+  await stage.server.whileDown(async () => {
+    await openAs(stage, site, site.accounts?.register('editor') ?? '');
+    await scheduler.sleep(60_000);
+  });
+  const hasJoined = await scheduler.until(() => stage.pagesOf(site).some(({ isKept }) => isKept), 120_000);
+  if (!hasJoined) report.fail('liveness', 'a sign-in does not start the recovery');
+};
+
 /** By name. */
 export const accountScenarios: Readonly<Record<string, Scenario>> = {
   'a newcomer signs in again if the server has lost its admission': loseSignIn,
   "after a recovery, editors report that the server keeps the backend's group": rejoinAsEditors,
+  "a newcomer's sign-in alone recovers a restored group": signInAfterLoss,
   'P24 an owner cannot force a recovery of a group with accounts': recoverAsOwner,
 };

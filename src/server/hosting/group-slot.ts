@@ -38,6 +38,8 @@ export class GroupSlot {
   recoverAt: number = Number.NEGATIVE_INFINITY;
   /** When a backend's write first waited for the group's recovery; null if none has. */
   writeRequestedAt: number | null = null;
+  /** Until when a page may repeat a sign-in that needs the group's recovery. */
+  signInExpectedUntil = 0;
   /** When a page first waited to sign in; null if none has. */
   firstSignInAt: number | null = null;
   /** The number of consecutive errors. The slot of a retry inherits it. */

@@ -8,6 +8,8 @@ import { type GroupSlot, retryMs } from './group-slot.ts';
 import type { HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
 
+/** Longer than a page's longest pause between two attempts to sign in. */
+const signInRetryMs = 60_000;
 const measureMs = 10_000;
 /** The browsers' grace period: how long after startup, a sign-in or a backend's write further tabs may connect. */
 const reconnectMs = 12_000;
@@ -30,7 +32,9 @@ export class GroupUpkeep {
   /** Maintains a loaded group. Call it about once per second. */
   tick(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, pin: Pin | null): void {
     const { clock, settings } = this.#context.deps;
-    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && pin === null;
+    // Unloading between a page's attempts to sign in would restart the grace period of the recovery each time.
+    const awaitsSignIn = clock.now() < slot.signInExpectedUntil;
+    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && pin === null && !awaitsSignIn;
     this.#context.inBackground(hosted.feeds.save());
     if (isIdle && !hosted.isDamaged) void this.#unloadIdle(slot, hosted, status);
     else this.#maintain(slot, hosted, status, pin);
@@ -69,6 +73,7 @@ export class GroupUpkeep {
     const requestedAt = isSigningIn ? (slot.firstSignInAt ??= now) : slot.writeRequestedAt;
     const graceFrom = slot.hasPages ? this.#startedAt : requestedAt;
     if (graceFrom === null || !hosted.awaitsLostMember(status, slot.entry)) return;
+    if (isSigningIn) slot.signInExpectedUntil = now + signInRetryMs;
     const isDue = now >= Math.max(slot.recoverAt, graceFrom + reconnectMs);
     if (hosted.recovery.collect().poll(slot.clients) && isDue) {
       slot.recoverAt = now + retryMs;
