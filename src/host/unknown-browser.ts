@@ -6,6 +6,7 @@ import { RaftError } from '../errors.ts';
 import { hostOf } from '../ids.ts';
 import { missingIds, proposalIn } from '../machine/command-ids.ts';
 import type { Member } from '../member/member.ts';
+import type { LogEntry } from '../member/member-status.ts';
 
 export function unknownBrowserError(
   member: Pick<Member<unknown, never, unknown>, 'id' | 'components' | 'logTail'>,
@@ -13,7 +14,7 @@ export function unknownBrowserError(
 ): RaftError {
   const { raft, machine } = member.components;
   const isOwn = (session = ''): boolean => session.startsWith(`${hostOf(member.id)}.`);
-  const log = member.logTail(raft.lastIndex);
+  const log: readonly LogEntry<unknown>[] = member.logTail(raft.lastIndex);
   const entries = log
     .flatMap(({ index }) => raft.entryAt(index) ?? [])
     .filter((entry) => isOwn(proposalIn(entry)?.session));

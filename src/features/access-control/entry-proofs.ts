@@ -96,7 +96,7 @@ function isRightsEntry(generationAt: (index: Index) => string, index: Index): bo
   return hasTable && generationAt(first) === recovery && generationAt(first - 1) !== recovery;
 }
 
-/** Returns whether `index` lies between the two recoveries of a merge, where only the recovering server writes (I11). */
+/** Returns whether `index` lies between the two recoveries of a merge, where only the server writes (I11). */
 function isMergedEntry(generationAt: (index: Index) => string, index: Index): boolean {
   const recovery = generationAt(index);
   return isMerge(recovery) && generationAt(Number.POSITIVE_INFINITY) !== recovery;

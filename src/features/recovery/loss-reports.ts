@@ -1,4 +1,4 @@
-/** Reports the commands that this host has and the group has lost: to the application, and to the group's server (I4). */
+/** Reports the commands that this host has and the group has lost: to the application, and to the server (I4). */
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';

@@ -8,7 +8,7 @@ import type { Configuration, Index, NodeId } from '../../core/types.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { GroupMessage } from '../../transport/messages.ts';
 
-/** Returns whether no leader can be elected without `server`, so that none overwrites the entries that it has stored. */
+/** Returns whether no leader can be elected without `server`, so that none overwrites what it has stored. */
 function needsVoteOf(server: NodeId, { voters, outgoing }: Configuration): boolean {
   return voters.length <= 2 && outgoing.length === 0 && voters.includes(server);
 }

@@ -2,6 +2,7 @@
  * Collects the whole logs of the connected browsers before a server recovers a group (I10). A connected browser with
  * write access is awaited until it has responded. Timers only end the wait for pages that do not connect.
  */
+import type { Clock } from '../../../clock.ts';
 import { tableOf } from '../../../features/access-control/access-policy.ts';
 import type { PeopleTable } from '../../../features/access-control/people-table.ts';
 import { LogDownload } from '../../../features/recovery/log-download.ts';
@@ -12,9 +13,10 @@ import type { AdmittedLink } from '../../../host/group-links.ts';
 import type { GroupReplica } from '../../../host/group-replica.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
 import type { CommittedState } from '../../../storage/cross-tab-database.ts';
+import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type { LogPart, MemberMessage } from '../../../transport/messages.ts';
 import { minorWith } from '../../../transport/wire-minors.ts';
-import type { HostingDeps } from '../hosting-context.ts';
+import type { ServerSettings } from '../server-settings.ts';
 import { CommittedPull } from './committed-pull.ts';
 import { type Authorization, type RecoveryAccess, recoveryAccess } from './recovery-access.ts';
 import { readStore } from './store-replay.ts';
@@ -28,6 +30,12 @@ const connectingMs = 60_000;
 const retryMs = 2000;
 /** The most time that one poll counts. A longer gap means that the server was stalled, and could receive nothing. */
 const maxStepMs = 1500;
+
+export interface CollectionDeps {
+  readonly clock: Clock;
+  readonly database: LevelDatabase;
+  readonly settings: ServerSettings;
+}
 
 /** The part of `RecoveryPeers` that a collection reads. */
 interface Peers {
@@ -63,7 +71,7 @@ const sendsWholeLog = ({ link }: AdmittedLink): boolean => (link.minor ?? Infini
 
 export class LogCollection {
   readonly #peers: Peers;
-  readonly #deps: Pick<HostingDeps, 'clock' | 'database' | 'settings'>;
+  readonly #deps: CollectionDeps;
   /** By device, because the tabs of a browser share a store. Backends share the server's key, and count by member. */
   readonly #sources = new Map<string, Source>();
   readonly #pull = new CommittedPull();
@@ -80,7 +88,7 @@ export class LogCollection {
   /** The unresponsive devices that `--recover` has reported to the operator. */
   readonly reported: Set<HostId> = new Set();
 
-  constructor(peers: Peers, deps: Pick<HostingDeps, 'clock' | 'database' | 'settings'>) {
+  constructor(peers: Peers, deps: CollectionDeps) {
     this.#peers = peers;
     this.#deps = deps;
   }

@@ -9,10 +9,9 @@ import type { FeatureMessage, GroupFeature } from '../../../host/feature.ts';
 import type { AdmittedLink } from '../../../host/group-links.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
 import type { LostCommands, MemberMessage } from '../../../transport/messages.ts';
-import type { HostingDeps } from '../hosting-context.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { isAhead, type RightsCheckpoint } from './checkpoint.ts';
-import { LogCollection } from './log-collection.ts';
+import { type CollectionDeps, LogCollection } from './log-collection.ts';
 import { logLostCommands } from './lost-commands.ts';
 import { type Authorization, type RecoveryAccess, recoveryAccess } from './recovery-access.ts';
 
@@ -23,7 +22,7 @@ const maxVisitors = 4096;
 
 export interface RecoveryPeersInit {
   readonly context: FeatureContext;
-  readonly deps: Pick<HostingDeps, 'clock' | 'database' | 'settings'>;
+  readonly deps: CollectionDeps;
   /** The newest permissions that the server has stored besides the group's log. */
   readonly checkpoint: RightsCheckpoint | null;
   /** Whether the server's log comes from a backup. */

@@ -43,7 +43,7 @@ const mergedNote = 'Its history had forked: the commands of one side were append
 const rightsKept =
   'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
-/** Implements `--recover`: collects the logs of the connected browsers, force-recovers the group and returns a report. */
+/** Implements `--recover`: collects the logs of the connected browsers, recovers the group and returns a report. */
 export async function recoverGroup(deps: ServerDeps, id: string): Promise<string> {
   if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not a valid group id`);
   const { groups, index } = deps;

@@ -107,8 +107,8 @@ test('I9 I10 a rollback keeps an acknowledged command that a closed page does no
     this: Member<unknown, never, unknown>,
     message,
   ) {
-    if (this.id !== page.memberId) return receive.call(this, message);
-    if (isCut) return;
+    if (this.id !== page.memberId) receive.call(this, message);
+    if (this.id !== page.memberId || isCut) return;
     receive.call(this, message.kind === 'AppendEntries' ? { ...message, commit: 0 } : message);
     isCut = this.logTail(1)[0]?.command === ('second copy' as never);
   });
