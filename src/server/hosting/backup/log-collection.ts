@@ -3,6 +3,7 @@
  * write access is awaited until it has responded. Timers only end the wait for pages that do not connect.
  */
 import type { Clock } from '../../../clock.ts';
+import type { NodeId } from '../../../core/types.ts';
 import { tableOf } from '../../../features/access-control/access-policy.ts';
 import type { PeopleTable } from '../../../features/access-control/people-table.ts';
 import { LogDownload } from '../../../features/recovery/log-download.ts';
@@ -100,6 +101,11 @@ export class LogCollection {
       const isVerifiable = (download?.base ?? null) !== null;
       return { device, log, access: this.#accessOf(device), authorization, isVerifiable };
     });
+  }
+
+  /** The page with an earlier release whose entries are being pulled, if any. */
+  get pulledFrom(): NodeId | undefined {
+    return this.#pull.source?.admission.member;
   }
 
   /** The connected devices with write access that block the recovery, because they have not responded for long. */

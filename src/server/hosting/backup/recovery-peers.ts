@@ -103,10 +103,17 @@ export class RecoveryPeers implements GroupFeature {
     return access === 'writer' ? true : undefined;
   }
 
-  /** Drops pulled data of a device without known write access, because the recovery would continue from it. */
-  acceptMessage({ kind, from }: MemberMessage): boolean {
+  /** Keeps pull replication from mixing two histories, or supplying the data of a device without write access. */
+  acceptMessage(message: MemberMessage): boolean {
+    const { kind, from } = message;
     const hasData = kind === 'CommittedEntries' || kind === 'CommittedSnapshot' || kind === 'SnapshotCopy';
-    if (!hasData || !this.#isOutdated) return true;
+    if (!(hasData || kind === 'Fetch') || !this.#isOutdated) return true;
+    const mayBeForked = this.context.replicas.visible.isCopy;
+    if (message.kind === 'Fetch') {
+      // A page that received the other history would abandon its store, and an earlier release cannot send it then.
+      return !mayBeForked || message.commit === 0 || hostOf(from) === this.#init.deps.database.host;
+    }
+    if (mayBeForked && (this.#collection?.pulledFrom ?? from) !== from) return false;
     const access = this.accessOf(hostOf(from));
     const isByInvite = access === 'unknown' && this.table === null;
     return access === 'writer' || isByInvite;
