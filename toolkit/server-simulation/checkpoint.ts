@@ -66,7 +66,7 @@ async function visitAlone(stage: Stage, site: Site, link: Link): Promise<void> {
   stage.report.count('newcomer served by the server alone');
 }
 
-/** A browser that is back in the group must be told each of its acknowledged writes that is lost, and so must the log. */
+/** A browser that is back in the group must be told each of its acknowledged writes that is lost. */
 export async function awaitReports(stage: Stage, site: Site, { name }: Browser, ids: readonly number[]): Promise<void> {
   const { scheduler, report } = stage;
   const { losses } = site;
@@ -75,9 +75,6 @@ export async function awaitReports(stage: Stage, site: Site, { name }: Browser, 
     if (await scheduler.until(() => losses.isReported(write), reportedWithinMs)) continue;
     report.fail('durability', `write ${write.id} to ${site.name} was dropped, and no report to ${name} lists it`);
   }
-  const unlogged = (): readonly number[] => losses.unlogged(ids, stage.server.journal);
-  if (await scheduler.until(() => unlogged().length === 0, reportedWithinMs)) return;
-  report.fail('durability', `the server's log does not name the lost writes ${unlogged().join(' ')} to ${site.name}`);
 }
 
 /**
@@ -104,14 +101,32 @@ async function settleLosses(stage: Stage, site: Site, marker: Write): Promise<vo
   const ids = states.find((each) => each.includes(marker.id)) ?? [];
   await stage.watches.get(site)?.settle(ids);
   site.ledger.mark(marker, ids);
+  await awaitAllReports(stage, site, marker, ids);
+}
+
+/** Checks the reports to each browser that has lost a write, unless the group refuses it, and then the server's log. */
+async function awaitAllReports(stage: Stage, site: Site, marker: Write, ids: readonly number[]): Promise<void> {
+  const { scheduler, report, server } = stage;
+  const { losses, visitors } = site;
+  const authors = [...visitors].filter(([{ name }]) => losses.droppedOf(name, ids).length > 0);
+  for (const [browser, { mayBeRemoved }] of authors) {
+    const pages = (): readonly Page[] => stage.pagesOf(site).filter((page) => page.browser === browser);
+    const isBack = (): boolean => pages().some(({ group }) => group !== null && idsIn(group.state).includes(marker.id));
+    const isRefused = (): boolean => pages().some((page) => page.isRefused);
+    await scheduler.until(() => isBack() || isRefused(), mayBeRemoved ? metWithinMs : limitMs);
+    if (isBack() || !(isRefused() || mayBeRemoved)) await awaitReports(stage, site, browser, ids);
+    else report.count('author of a lost write refused');
+  }
+  const unlogged = (): readonly number[] => losses.unlogged(ids, server.journal);
+  if (await scheduler.until(() => unlogged().length === 0, reportedWithinMs)) return;
+  report.fail('durability', `the server's log does not name the lost writes ${unlogged().join(' ')} to ${site.name}`);
 }
 
 async function catchUp(stage: Stage, site: Site, browser: Browser, last: Write): Promise<void> {
-  const ids = await insist(stage, site, `${browser.name} does not catch up`, () => {
+  await insist(stage, site, `${browser.name} does not catch up`, () => {
     const page = stage.pagesOf(site).find((each) => each.browser === browser);
     return page?.group && idsIn(page.group.state).includes(last.id) ? page.read(true) : undefined;
   });
-  await awaitReports(stage, site, browser, ids);
   if (site.ledger.undelivered(browser.name, []).length === 0) return;
   await insist(stage, site, `the outbox of ${browser.name} does not deliver its commands`, async () => {
     const now = await stage

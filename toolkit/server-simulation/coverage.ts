@@ -38,6 +38,7 @@ const inEveryBatch = [
   'group unloaded',
   'group expired',
   'group restored',
+  'dropped write',
   'server restored',
   'page stopped with RECOVERED',
   'server restored offline',
@@ -105,7 +106,7 @@ const inEveryMixedBatch = [
 ];
 
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
-const rareOutcomes = ['group recovered', 'dropped write'];
+const rareOutcomes = ['group recovered'];
 
 export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, number> {
   const totals = new Map<string, number>();
