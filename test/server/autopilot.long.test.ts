@@ -53,6 +53,7 @@ describe.each(cases)('autopilot %j, keepVote %s', (autopilot, keepVote) => {
     await tabs.pass(1000);
     member = await start();
     await tabs.until(leads, 'the member to lead again', 25);
+    expect(tabs.clock.now()).toBeLessThan(60_000);
     expect(await tabs.outcome(created.propose('b'))).toBe(2);
     created.close();
     second.close();

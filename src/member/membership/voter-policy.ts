@@ -10,7 +10,7 @@
  */
 import { neededToCommit } from '../../core/two-voters.ts';
 import type { NodeId } from '../../core/types.ts';
-import type { VoterPolicy } from '../member-options.ts';
+import { type VoterPolicy, defaultVoterPolicy } from '../member-options.ts';
 
 export interface Liveness {
   readonly kind:
@@ -98,7 +98,9 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
   if (voters.length % 2 === 1 && live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
   // A sole voter is a single point of failure, so a second voter is promoted without waiting for it to be stable.
   const stableMs = voters.length === 1 ? 0 : policy.stableMs;
-  const candidates = ordered.filter((member) => isCandidate(member, stableMs));
+  // V8: the group depends on its pages while an always-on member has no vote, so a long `stableMs` is capped.
+  const alwaysOnMs = Math.min(stableMs, defaultVoterPolicy.stableMs);
+  const candidates = ordered.filter((member) => isCandidate(member, member.isAlwaysOn ? alwaysOnMs : stableMs));
   const next = best(candidates, (candidate) => cost([...voters, candidate], policy));
   if (next !== null && voters.length < Math.min(wanted, voterCount([...live, ...candidates], policy))) {
     return { kind: 'promote', id: next.id, reason: 'free-seat' };
