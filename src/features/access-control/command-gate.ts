@@ -8,7 +8,7 @@ import { membersOf, votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { NodeId } from '../../core/types.ts';
 import { type HostId, hostOf } from '../../ids.ts';
-import { decodePayload, encodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';
+import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../machine/log-command.ts';
 import { decodeOperation, encodeOperation, type Operation } from './operations.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { PeerReports } from '../../member/peer-reports.ts';
@@ -24,6 +24,7 @@ export interface MissedTime {
 export interface CommandGateInit {
   readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
   readonly table: PeopleTable;
+  readonly machine: { readonly version: number | null };
   readonly peers: Pick<PeerReports, 'isAwaitingReportOf' | 'isAlwaysOn'>;
   readonly missedTime?: MissedTime;
 }
@@ -35,7 +36,8 @@ export interface CommandGateInit {
 export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
   const { raft, table, peers, missedTime } = init;
   if (votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)))) return null;
-  if (!table.isEnabled && payloads.some((bytes) => isIncompleteBegin(init, bytes))) return null;
+  if (!table.isEnabled && payloads.some((bytes) => isIncompleteBegin(init, bytes) || isEarlyBegin(init, bytes)))
+    return null;
   if (missedTime === undefined) return 0;
   // Missed time belongs before the commands that are already in the log. Added after them, it could expire a lock that
   // was just acquired, or make an owner who just wrote appear inactive.
@@ -63,6 +65,15 @@ function isIncompleteBegin({ raft: { configuration }, peers }: CommandGateInit, 
   if (operation?.kind !== 'begin') return false;
   const required = [...votersOf(configuration), ...membersOf(configuration).filter((id) => peers.isAlwaysOn(id))];
   return required.some((id) => !operation.people.some(({ device }) => device === hostOf(id)));
+}
+
+/**
+ * Returns whether a command would enable access control for a version that the group does not run yet. Members with the
+ * machine would ignore it, but a log-only member cannot tell, and its table and version would then differ from theirs.
+ */
+function isEarlyBegin({ machine, raft }: CommandGateInit, bytes: Uint8Array): boolean {
+  if (operationIn(bytes)?.kind !== 'begin' || versionOf(bytes) === 1) return false;
+  return machine.version === null ? hasUnappliedCommand(raft) : machine.version < versionOf(bytes);
 }
 
 /**

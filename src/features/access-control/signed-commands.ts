@@ -137,7 +137,9 @@ export class SignedCommands implements CommandSigning {
     }
     const people = [...roles].map(([device, role]) => ({ device, role }));
     const body = encodeOperation({ kind: 'begin', people, invites: invites() });
-    const payloads = [encodePayload({ kind: 'people', version: 1, body })];
+    // A replica that has applied nothing yet assumes that the group is new. The leader checks the assumed version.
+    const version = this.#init.machine.version === null ? peers.leadersVersionLimit : 1;
+    const payloads = [encodePayload({ kind: 'people', version, body })];
     return { session: founding, sequence: 1, known: 0, payloads };
   }
 

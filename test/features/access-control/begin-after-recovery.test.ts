@@ -76,6 +76,7 @@ test('the leader refuses a `begin` operation that omits a voter or a connected s
   const leader = {
     raft: { configuration, entryAt: () => undefined, appliedIndex: 0, lastIndex: 0 },
     table: new PeopleTable(),
+    machine: { version: 1 },
     peers: { isAwaitingReportOf: () => false, isAlwaysOn: (id: NodeId) => id === server },
   };
   const isAdmitted = (...members: NodeId[]): boolean => {
@@ -86,4 +87,23 @@ test('the leader refuses a `begin` operation that omits a voter or a connected s
   expect(isAdmitted(proposer, server)).toBe(false);
   expect(isAdmitted(proposer, voter)).toBe(false);
   expect(isAdmitted(proposer, voter, server)).toBe(true);
+});
+
+test('P15 the leader refuses a `begin` operation for a version that the group does not run yet', async () => {
+  const proposer = newMemberId((await new Browsers().browser(0)).id, randomBytes);
+  const body = encodeOperation({ kind: 'begin', people: [{ device: hostOf(proposer), role: 'owner' }], invites: [] });
+  const isAdmitted = (version: number | null, lastIndex = 0): boolean => {
+    const leader = {
+      raft: { configuration: bootstrapConfiguration([proposer]), entryAt: () => undefined, appliedIndex: 0, lastIndex },
+      table: new PeopleTable(),
+      machine: { version },
+      peers: { isAwaitingReportOf: () => false, isAlwaysOn: () => false },
+    };
+    return admitCommands(leader, proposer, [encodePayload({ kind: 'people', version: 2, body })]) !== null;
+  };
+  expect(isAdmitted(1)).toBe(false);
+  expect(isAdmitted(2)).toBe(true);
+  expect(isAdmitted(null)).toBe(true);
+  // The leader has not applied the commands that decide the version.
+  expect(isAdmitted(null, 5)).toBe(false);
 });
