@@ -286,7 +286,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|cli/|storage/key-value/level)|toolkit/(server-simulation/|world/(globals|instant-crypto|web-socket)|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|server/|cli/|storage/key-value/level)|toolkit/(server-simulation/|world/(globals|instant-crypto|instant-gzip|web-socket)|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },

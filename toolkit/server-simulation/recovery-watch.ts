@@ -3,17 +3,21 @@ import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
 import type { MemoryTables } from '../../src/storage/memory-records.ts';
 import type { Browser } from './browser.ts';
 import type { Disks } from './model/losses.ts';
-import { copiedWithinMs, type Page } from './page.ts';
+import { copiedWithinMs, type Page, type PageContext } from './page.ts';
 import type { Site } from './site.ts';
-import type { Stage } from './stage.ts';
 import { diskOf, recoveriesOf, writesInLogOf, writesOf, writesOn } from './stored-writes.ts';
 
 const lookMs = 100;
 /** A page is connecting once its socket has been open for this long: a few round trips, to name its group. */
 const noticedWithinMs = 1000;
 
+/** The `Stage`. */
+interface WatchContext extends PageContext {
+  pagesOf(site: Site): readonly Page[];
+}
+
 export class RecoveryWatch {
-  readonly #stage: Stage;
+  readonly #stage: WatchContext;
   readonly #site: Site;
   /** The pages that were connected when the server lost its data. They reconnect unless there is another fault. */
   #returning: { readonly pages: readonly Page[]; readonly since: number; readonly faults: number } | null = null;
@@ -26,7 +30,7 @@ export class RecoveryWatch {
   /** The disks at each rollback of the store since the last resumption, before the server could overwrite them. */
   #atRollbacks: ReadonlyMap<Browser, MemoryTables>[] = [];
 
-  constructor(stage: Stage, site: Site) {
+  constructor(stage: WatchContext, site: Site) {
     this.#stage = stage;
     this.#site = site;
     stage.scheduler.director.every(lookMs, () => void this.#look());
@@ -129,7 +133,7 @@ export class RecoveryWatch {
     return disks;
   }
 
-  /** Returns the writes that some reachable disk has only in its snapshot. After an upgrade, any write may be outdated. */
+  /** Returns the writes that a reachable disk has only in its snapshot; all of them after an upgrade. */
   async #unrepeatable(): Promise<ReadonlySet<number>> {
     const { deployed, ledger } = this.#site;
     if (deployed === 2) return new Set(Array.from({ length: ledger.proposals }, (_, i) => i + 1));

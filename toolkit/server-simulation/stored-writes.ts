@@ -1,7 +1,8 @@
 /** Finds the writes in a store or a log, whether or not its member knows that they are committed. */
 import type { Entry } from '../../src/core/types.ts';
 import { GroupGenerations } from '../../src/features/recovery/group-generations.ts';
-import type { LocalGroup } from '../../src/host/local-group.ts';
+import type { Group } from '../../src/group/group.ts';
+import { LocalGroup } from '../../src/host/local-group.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { bodyAt, decodeHeader, decodeLogCommand, isCommand } from '../../src/machine/log-command.ts';
 import { SectionReader } from '../../src/machine/snapshot-stream.ts';
@@ -10,12 +11,11 @@ import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
 import { storedIn } from '../../src/storage/cross-tab-database.ts';
 import { storeOf } from '../../src/storage/database.ts';
 import { MemoryRecords, MemoryTables } from '../../src/storage/memory-records.ts';
-import { idOf, idsIn, type State } from './application.ts';
+import { idOf, idsIn, type Proposal, type State } from './application.ts';
 import type { Browser } from './browser.ts';
 import type { Receipt } from './model/losses.ts';
-import type { SimGroup } from './page.ts';
 
-type AnyGroup = SimGroup | LogOnlyGroup;
+type AnyGroup = Group<State, Proposal, unknown> | LogOnlyGroup;
 
 /** The header and the sessions precede the state in a snapshot. */
 const sharedSections = 2;
@@ -66,8 +66,9 @@ export function writesOf(group: AnyGroup, receipts: readonly Receipt[]): Readonl
 
 /** Returns the ids of the recoveries that have led to a member's generation. */
 export function recoveriesOf(group: AnyGroup): readonly string[] {
-  const { features } = group.control.owner as LocalGroup;
-  const generations = features.find((feature) => feature instanceof GroupGenerations);
+  const { owner } = group.control;
+  if (!(owner instanceof LocalGroup)) throw new Error('the group has no host');
+  const generations = owner.features.find((feature) => feature instanceof GroupGenerations);
   return generations?.current.map(({ id }) => id) ?? [];
 }
 
