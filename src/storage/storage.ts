@@ -50,7 +50,7 @@ export interface SnapshotPart {
   readonly data: Uint8Array;
 }
 
-/** A byte range of a stored snapshot. @internal */
+/** A byte range of a stored snapshot. */
 export interface SnapshotRange {
   readonly snapshot: Snapshot;
   readonly offset: number;
