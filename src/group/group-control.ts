@@ -36,6 +36,10 @@ export class GroupControl<State, Command, Result> {
   };
   /** The errors reported through the `conflict` event, keyed by the id of the conflicting group. */
   readonly #conflicts = new Map<GroupId, RaftError>();
+  /** Resolves `received`. */
+  markReceived: () => void = () => undefined;
+  /** Resolves once the application has the group, and can therefore learn of a conflict. */
+  readonly received: Promise<void> = new Promise((resolve) => (this.markReceived = resolve));
   #replica: Replica<State, Command, Result>;
   #status: GroupStatus | null = null;
   readonly #quorum: QuorumWatch;
@@ -73,7 +77,7 @@ export class GroupControl<State, Command, Result> {
       optimistic: new Observable(() => this.#member.optimistic, clock),
       pending: new Observable(() => this.proposing.pending, clock),
       status: new Observable(() => this.status(), clock),
-      conflict: new Observable(() => [...this.#conflicts.values()].at(-1) ?? null, clock),
+      conflict: new Observable(() => this.conflicts.at(-1) ?? null, clock),
       outgrown: new Observable(() => this.#replica.resyncError ?? this.#member.outgrown, clock),
       stopped: new Observable(() => this.#member.stopped, clock),
     };
@@ -162,6 +166,11 @@ export class GroupControl<State, Command, Result> {
   adopt(left: readonly RestoredProposal<Result>[]): void {
     this.proposing.adopt(left);
     this.changed();
+  }
+
+  /** The errors of all `conflict` events so far. */
+  get conflicts(): readonly RaftError[] {
+    return [...this.#conflicts.values()];
   }
 
   /** Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history. */

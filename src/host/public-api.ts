@@ -102,7 +102,10 @@ export async function waitForState<State, Command, Result, Value>(
   { atOnce = false, waiting, signal }: WaitOptions & Pick<GroupOptions<never, never, never, never>, 'signal'>,
   enough: (group: Group<State, Command, Result, Value>) => Promise<void> = () => new Promise(() => undefined),
 ): Promise<Group<State, Command, Result, Value>> {
-  if (atOnce) return group;
+  if (atOnce) {
+    group.control.markReceived();
+    return group;
+  }
   let isSettled = false;
   const notify = notifyOnChange((why, cause) => {
     if (!isSettled) waiting?.(why, cause);
@@ -110,6 +113,7 @@ export async function waitForState<State, Command, Result, Value>(
   try {
     const received = group.control.whenLoaded(notify);
     await unlessAborted(signal, waiting === undefined ? Promise.race([received, enough(group)]) : received, 'unknown');
+    group.control.markReceived();
     return group;
   } catch (error) {
     group.close();

@@ -93,7 +93,7 @@ export interface GroupRecord {
    */
   readonly staleLog?: { readonly member: NodeId; readonly recoveries: number };
   /**
-   * The logs of members that a recovery has replaced, which have yet to be compared with the recovered group.
+   * The logs of members that a recovery has replaced, whose losses the application has yet to learn of.
    * @internal
    */
   readonly retainedLogs?: readonly RetainedLog[];

@@ -10,9 +10,10 @@ import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { logComparison, lostIds, progressOf } from './log-comparison.ts';
 import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './new-generation.ts';
-import { replaceRecoveredMember } from './retained-logs.ts';
+import { replaceRecoveredMember, addRetainedLog, settleWhenReceived } from './retained-logs.ts';
 import type { LossReports } from './loss-reports.ts';
 import { isMerge } from '../../identity/rights-recovery.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
 
 /** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
 export interface RecoveryPermissions {
@@ -91,6 +92,14 @@ export async function replaceStaleStore(
   await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
     const progress = progressOf(replicas.visible.member);
     const missing = logComparison.missingCommands(member, progress, entries);
-    return missing && ((retained) => losses.report(retained, missing, lostIds(member, progress, entries)));
+    if (missing === null) return null;
+    return async (retained) => {
+      // A log-only member has no application to report to.
+      if (!isLogOnly(context.machine.version)) {
+        await addRetainedLog(database, record.group, { ...progress, group: retained });
+        settleWhenReceived(context, retained);
+      }
+      losses.report(retained, missing, lostIds(member, progress, entries));
+    };
   });
 }

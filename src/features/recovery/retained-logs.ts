@@ -11,11 +11,46 @@ import type { GroupId } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import type { LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { type GroupRecord, storeOf } from '../../storage/database.ts';
+import { type GroupRecord, storeOf, type Database } from '../../storage/database.ts';
 import { loadFrom } from '../../storage/storage.ts';
 import { logComparison, lostIds } from './log-comparison.ts';
 import { replaceClonedMember } from './new-generation.ts';
 import type { LossReports } from './loss-reports.ts';
+import type { RetainedLog } from '../../storage/retained-log.ts';
+import type { Entry } from '../../core/types.ts';
+
+/** Records a log whose losses the application has yet to learn of. */
+export async function addRetainedLog(database: Database, group: GroupId, log: RetainedLog): Promise<void> {
+  const { retainedLogs = [] } = (await database.group(group)) ?? {};
+  await database.updateGroup(group, { retainedLogs: [...retainedLogs, log] });
+}
+
+async function removeRetainedLog(database: Database, group: GroupId, retained: GroupId): Promise<void> {
+  const { retainedLogs = [] } = (await database.group(group)) ?? {};
+  await database.updateGroup(group, { retainedLogs: retainedLogs.filter((log) => log.group !== retained) });
+}
+
+/**
+ * Removes the record of a reported log once the application has the group. If the page closes while its opening call
+ * is still waiting, the next opening repeats the report.
+ */
+export function settleWhenReceived({ record, platform, group, replicas }: FeatureContext, retained: GroupId): void {
+  const remove = (): Promise<void> => removeRetainedLog(platform.database, record.group, retained);
+  const settle = async (): Promise<void> => {
+    if (replicas.isPrimary() && !replicas.isStopped()) await replicas.change(remove);
+  };
+  // A storage error has the same effect.
+  group.control.received.then(settle).catch(() => undefined);
+}
+
+/** Reads without fencing if the database can, because the application may have opened the retained group. */
+async function entriesOf(database: Database, store: GroupId): Promise<readonly Entry[]> {
+  const whole = await database.wholeLog?.(store);
+  if (whole) return whole.state.entries;
+  const storage = database.storage(store);
+  const state = await loadFrom(storage).finally(() => storage.close());
+  return state?.entries ?? [];
+}
 
 /**
  * Replaces the stored member with an empty one, and retains its log. A log-only member retains nothing, because it has
@@ -30,10 +65,7 @@ export function replaceRecoveredMember(
 ): Promise<void> {
   const { database } = platform;
   const isNeeded = !isLogOnly(machine.version);
-  const retain = async (group: GroupId): Promise<void> => {
-    const { retainedLogs = [] } = (await database.group(record.group)) ?? record;
-    await database.updateGroup(record.group, { retainedLogs: [...retainedLogs, { ...progress, group }] });
-  };
+  const retain = (group: GroupId): Promise<void> => addRetainedLog(database, record.group, { ...progress, group });
   return replaceClonedMember(database, record, randomOf(platform), () => (isNeeded ? retain : null));
 }
 
@@ -43,22 +75,26 @@ export function replaceRecoveredMember(
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT; the remaining logs are then compared after the next opening
  */
 export async function compareRetainedLogs(
-  { record, platform, replicas }: FeatureContext,
+  context: FeatureContext,
   member: Member<unknown, never, unknown>,
   losses: LossReports,
 ): Promise<void> {
+  const { record, platform, replicas } = context;
   const { database } = platform;
   const { retainedLogs = [] } = (await database.group(record.group)) ?? {};
-  for (const [position, log] of retainedLogs.entries()) {
+  for (const log of retainedLogs) {
     const retained = await database.group(log.group);
     if (retained !== null) {
-      const storage = database.storage(storeOf(retained));
-      const state = await loadFrom(storage).finally(() => storage.close());
+      const entries = await entriesOf(database, storeOf(retained));
       if (replicas.isStopped()) return;
-      const missing = logComparison.missingCommands(member, log, state?.entries ?? []);
-      if (missing === null) await deleteMember(platform, retained);
-      else losses.report(log.group, missing, lostIds(member, log, state?.entries ?? []));
+      const missing = logComparison.missingCommands(member, log, entries);
+      if (missing !== null) {
+        losses.report(log.group, missing, lostIds(member, log, entries));
+        settleWhenReceived(context, log.group);
+        continue;
+      }
+      await deleteMember(platform, retained);
     }
-    await database.updateGroup(record.group, { retainedLogs: retainedLogs.slice(position + 1) });
+    await removeRetainedLog(database, record.group, log.group);
   }
 }

@@ -27,6 +27,29 @@ describe('a cloned or rolled-back store', () => {
     expect([...old.lostCommands, ...c.lostCommands]).toEqual([]);
   });
 
+  test('I4 repeats the report of lost commands until an application has received it', async () => {
+    const world = new Laptops();
+    const [a = expect.fail()] = await world.gather(1);
+    a.close();
+    const clone = a.copy();
+    await clone.open();
+    await world.propose(clone, 'lost');
+    clone.close();
+    await a.open();
+    for (const command of ['x', 'y', 'z']) await world.propose(a, command);
+    // This page closes before the application gets its group.
+    const host = clone.start();
+    const [record = expect.fail()] = await host.groups();
+    const unseen = await world.tabs.opened(host.open(list, record));
+    await world.tabs.until(() => unseen.status().conflicts.length > 0 && unseen.state.length === 3, 'the report');
+    for (let visit = 0; visit < 2; visit++) {
+      clone.close();
+      await clone.open();
+      await world.pass(3000);
+      expect(clone.lostCommands).toEqual(['lost']);
+    }
+  });
+
   test("I4 reports an error that interrupts the fetching of the group's state, and rejoins when it ends", async () => {
     const world = new Laptops();
     const [a, , c] = await world.gather(3);
