@@ -14,6 +14,8 @@ import { mergeRights } from './merge-rights.ts';
 import { recoveryAccess } from './recovery-access.ts';
 import { lastIndexOf, replay, type Replayed } from './store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from './uncommitted-tail.ts';
+import { RaftError } from '../../../errors.ts';
+import { deviceOf } from '../../../features/access-control/operations.ts';
 
 export interface ServerCopy {
   readonly identity: HostIdentity;
@@ -33,6 +35,19 @@ export interface Branches {
 
 const sharedBy = (one: Backup, other: Backup): Index => commonIndex(outlineOf(one.state), outlineOf(other.state));
 const contains = (one: Backup, other: Backup): boolean => sharedBy(one, other) === lastIndexOf(other);
+
+/** Returns whether a browser's snapshot can be decoded. Its checksum does not show that. */
+export async function isDecodable(own: ServerCopy, { log }: CollectedLog): Promise<boolean> {
+  // The server's own snapshot is read from its store, whose failure says nothing about the browser's log.
+  if (log.state.snapshot?.id === own.log.state.snapshot?.id) return true;
+  try {
+    await replay(own.identity, own.group, { ...own.log, read: log.read, state: { ...log.state, entries: [] } });
+    return true;
+  } catch (error) {
+    if (error instanceof RaftError && error.code === 'STORAGE_FAILED') throw error;
+    return false;
+  }
+}
 
 export async function findBranches(own: ServerCopy, collected: readonly CollectedLog[]): Promise<Branches> {
   const { generation } = own.log;
@@ -73,7 +88,22 @@ async function branchesOf(own: ServerCopy, offers: readonly { readonly log: Back
     .filter((log, i) => !logs.some((other, j) => contains(other, log) && (j < i || !contains(log, other))))
     .sort((one, other) => rank(one) - rank(other) || (isMoreUpToDate(one, other) ? -1 : 1));
   const all: [Replayed, ...Replayed[]] = [await replay(identity, group, first, others.length > 0 ? 0 : undefined)];
-  for (const log of others) all.push(await replay(identity, group, log, 0));
+  for (const log of others) all.push(withoutFormerWriters(await replay(identity, group, log, 0), all[0]));
   const confirmed = lastIndexOf(await withoutOverwrittenTail(identity, group, first, checkpoint));
   return { all, rights: mergeRights(all, checkpoint, confirmed) };
+}
+
+/**
+ * Rejects the commands in an overwritten tail whose devices have lost their write access since. They were never
+ * committed, and a merge would run them after the removal or demotion, with the former role.
+ */
+function withoutFormerWriters(branch: Replayed, first: Replayed): Replayed {
+  if (!first.table.isEnabled || !isMoreUpToDate(first.log, branch.log)) return branch;
+  const { commit } = branch.log.state.hardState;
+  const proposals = branch.proposals.map((proposal) => {
+    const access = recoveryAccess(first.table, deviceOf(proposal.head.session));
+    const isRevoked = proposal.index > commit && (access === 'removed' || access === 'reader');
+    return isRevoked ? { ...proposal, outcome: 'rejected' as const } : proposal;
+  });
+  return { ...branch, proposals };
 }

@@ -63,6 +63,8 @@ interface Source {
   peer: AdmittedLink | null;
   download: LogDownload | null;
   log: CommittedState | null;
+  /** The most that any download has received. One that fails and starts again makes no progress up to there. */
+  mostBytes: number;
   askedAt: number;
   progressAt: number;
   linkedAt: number;
@@ -137,7 +139,7 @@ export class LogCollection {
 
   #sourceFor(key: string, device: HostId): Source {
     const times = { askedAt: -retryMs, progressAt: this.#elapsedMs, linkedAt: this.#elapsedMs };
-    const source = this.#sources.get(key) ?? { device, peer: null, download: null, log: null, ...times };
+    const source = this.#sources.get(key) ?? { device, peer: null, download: null, log: null, mostBytes: 0, ...times };
     this.#sources.set(key, source);
     return source;
   }
@@ -218,7 +220,7 @@ export class LogCollection {
     const older: AdmittedLink[] = [];
     for (const source of this.#sources.values()) {
       const { peer, log, askedAt } = source;
-      if (peer === null || log !== null) continue;
+      if (peer === null || log !== null || source.mostBytes > this.#deps.settings.maxGroupBytes) continue;
       if (!sendsWholeLog(peer)) older.push(peer);
       else if (this.#elapsedMs - askedAt >= retryMs && peer.link.progress?.()?.isReceiving !== true) this.#ask(source);
     }
@@ -241,17 +243,28 @@ export class LogCollection {
     if (source?.log !== null || source.peer?.link !== from.link) return;
     try {
       if (message.part === 'outline') this.#start(source, message);
-      else if (source.download?.add(message) === true) source.progressAt = this.#elapsedMs;
-      else return;
+      else if (source.download?.add(message) !== true) return;
       const { download } = source;
       if (download === null) return;
-      if (download.receivedBytes > this.#deps.settings.maxGroupBytes) this.skipped.add(source.device);
+      if (download.receivedBytes > source.mostBytes) {
+        source.mostBytes = download.receivedBytes;
+        source.progressAt = this.#elapsedMs;
+      }
+      if (source.mostBytes > this.#deps.settings.maxGroupBytes) this.#skipTooLarge(source);
       else if (download.next === null) source.log = download.finish();
       else this.#ask(source);
     } catch {
       // A malformed part is no evidence that the browser has nothing, so it is asked again.
       source.download = null;
     }
+  }
+
+  #skipTooLarge(source: Source): void {
+    source.download = null;
+    if (this.skipped.has(source.device)) return;
+    this.skipped.add(source.device);
+    const problem = `the log of device ${source.device} exceeds the size limit of a group, and is left out`;
+    this.#deps.settings.logProblem(`recovery of group ${this.#peers.context.record.group}`, problem);
   }
 
   /** Starts a download, unless another is in progress: most browsers have the same entries, which then arrive once. */

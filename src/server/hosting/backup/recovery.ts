@@ -23,7 +23,7 @@ import { type RightsCheckpoint, latestOf } from './checkpoint.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import { missingIds } from '../../../machine/command-ids.ts';
 import type { SessionId } from '../../../machine/log-command.ts';
-import { findBranches } from './branches.ts';
+import { findBranches, isDecodable } from './branches.ts';
 import type { CollectedLog } from './log-collection.ts';
 import { logLostCommands } from './lost-commands.ts';
 import { encodeMerge, type Merge, planMerge } from './merge-logs.ts';
@@ -144,7 +144,16 @@ export async function startGeneration(
   if (record === null || stored === null) throw noData(id);
   const checkpoint = await index.checkpoint(id);
   const own = { identity: database, group: id, log: stored, isRolledBack: record.isCopy === true, checkpoint };
-  const { all: branches, rights } = await findBranches(own, logs);
+  const usable: CollectedLog[] = [];
+  for (const log of logs) {
+    if (await isDecodable(own, log)) usable.push(log);
+    else
+      deps.settings.logProblem(
+        `recovery of group ${id}`,
+        `the log of device ${log.device} is malformed, and is left out`,
+      );
+  }
+  const { all: branches, rights } = await findBranches(own, usable);
   const merge = planMerge(backup === undefined ? branches : [await replay(database, id, backup)]);
   const { base, appended, version } = merge;
   const source = base.log;

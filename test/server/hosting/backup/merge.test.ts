@@ -1,4 +1,4 @@
-/** The transfer, comparison and merge of logs without access control. */
+/** The transfer, comparison and merge of logs. */
 import { expect, test } from 'vitest';
 import { emptyState } from '../../../../src/core/initial-state.ts';
 import type { Entry, NodeId } from '../../../../src/core/types.ts';
@@ -10,9 +10,13 @@ import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../../src/ids.ts';
 import { missingIds } from '../../../../src/machine/command-ids.ts';
 import { encodeLogCommand, encodePayload, type SessionId } from '../../../../src/machine/log-command.ts';
-import { findBranches } from '../../../../src/server/hosting/backup/branches.ts';
+import { findBranches, isDecodable } from '../../../../src/server/hosting/backup/branches.ts';
 import { planMerge } from '../../../../src/server/hosting/backup/merge-logs.ts';
 import { noSnapshot } from '../../../../src/storage/new-member.ts';
+import { RaftError } from '../../../../src/errors.ts';
+import { Browsers } from '../../../features/access-control/people.ts';
+import { copyLogOf } from '../../../../src/features/recovery/running-log.ts';
+import { payloadKindOf } from '../../../../src/server/hosting/backup/store-replay.ts';
 
 const identity = await makeIdentity();
 const member = 'member' as NodeId;
@@ -93,4 +97,47 @@ test('I10 downloads and verifies the snapshot of a log that was compacted after 
   expect(log.state).toEqual(page.state);
   expect(await log.read(0, 3)).toEqual(bytes);
   expect(() => download(page, logOf('1a1 5'), Uint8Array.of(1, 2, 4))).toThrow('damaged');
+});
+
+test('I10 tells an undecodable snapshot from a failure of the store', async () => {
+  const own = { identity, group: 'group' as GroupId, log: logOf('1a1'), isRolledBack: false, checkpoint: null };
+  const writer = { device: identity.host, access: 'writer', authorization: undefined, isVerifiable: false } as const;
+  const state = { ...own.log.state, snapshot: { ...own.log.state.start, id: 'one', bytes: 3, checksum: 0 } };
+  const withSnapshot = (read: Backup['read']) => isDecodable(own, { ...writer, log: { state, read } });
+  expect(await isDecodable(own, { ...writer, log: logOf('1a1 1a2') })).toBe(true);
+  expect(await withSnapshot(() => Promise.resolve(Uint8Array.of(1, 2, 3)))).toBe(false);
+  await expect(withSnapshot(() => Promise.reject(new RaftError('STORAGE_FAILED', 'down')))).rejects.toThrow('down');
+});
+
+test.each([
+  { change: 'removed', isCommitted: false, appended: 0 },
+  { change: 'demoted', isCommitted: false, appended: 0 },
+  { change: 'unchanged', isCommitted: false, appended: 1 },
+  { change: 'removed', isCommitted: true, appended: 1 },
+])('I11 merges $appended commands of a $change user from a tail (committed: $isCommitted)', async (given) => {
+  const browsers = new Browsers();
+  const [owner = expect.fail(), editor = expect.fail()] = await browsers.people(2);
+  const storedLog = async (): Promise<Backup> => ({
+    ...(await browsers.outcome(copyLogOf(browsers.memberOf(0)))),
+    generation: [],
+  });
+  await browsers.outcome(editor.propose('overwritten'));
+  const { state, ...rest } = await storedLog();
+  const index = state.entries.findLast((entry) => payloadKindOf(entry) === 'command')?.index ?? expect.fail();
+  const hardState = { ...state.hardState, commit: given.isCommitted ? index : index - 1 };
+  const tail = { ...rest, state: { ...state, hardState } };
+  if (given.change === 'removed') await browsers.outcome(owner.people.remove(browsers.person(1)));
+  if (given.change === 'demoted') await browsers.outcome(owner.people.setRole(browsers.person(1), 'reader'));
+  await browsers.outcome(owner.propose('later'));
+  // The same history, but a later leader has put its no-op in the place of the editor's command.
+  const whole = await storedLog();
+  const entries = whole.state.entries
+    .map((entry) => (entry.index < index ? entry : { ...entry, term: entry.term + 1 }))
+    .map((entry): Entry => (entry.index === index ? { ...entry, kind: 'empty', data: nothing } : entry));
+  const log = { ...whole, state: { ...whole.state, entries } };
+  const own = { identity, group: owner.id, log, isRolledBack: false, checkpoint: null };
+  const writer = { device: browsers.host(0), access: 'writer', authorization: undefined, isVerifiable: true } as const;
+  const merge = planMerge((await findBranches(own, [{ ...writer, log: tail }])).all);
+  expect(merge.base.log).toBe(log);
+  expect(merge.appended).toHaveLength(given.appended);
 });

@@ -1,0 +1,52 @@
+/** The collection of a writer's log that cannot be used, between real hosts in virtual time. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { LogDownload } from '../../../../src/features/recovery/log-download.ts';
+import { LogSource } from '../../../../src/features/recovery/log-source.ts';
+import { LogCollection } from '../../../../src/server/hosting/backup/log-collection.ts';
+import { MemoryDatabase } from '../../../../src/storage/memory.ts';
+import { hostId, keys, Tabs } from '../../../host/tabs.ts';
+
+/** Lets host 0 collect the log of host 1, as a server with an empty store does, for 70 seconds. */
+async function collect(maxGroupBytes: number) {
+  const tabs = new Tabs();
+  const { hosts, groups } = await tabs.gather(2);
+  const context = hosts[0]?.internals().groups.get(groups[0]?.id ?? expect.fail()) ?? expect.fail();
+  const logProblem = vi.fn();
+  const database = new MemoryDatabase({ host: hostId(0), keys });
+  const collection = new LogCollection(
+    { context, table: null, authorizations: new Map(), visitors: new Map(), accessOf: () => 'writer' },
+    { clock: tabs.clock, database, settings: { maxGroupBytes, logProblem } } as never,
+  );
+  const source = context.features.find((feature) => feature instanceof LogSource) ?? expect.fail();
+  let parts = 0;
+  source.onMessage = (message, from) => {
+    if (message.kind !== 'LogPart') return true;
+    parts++;
+    collection.receive(message, from);
+    return true;
+  };
+  for (let second = 0; second < 70; second++) {
+    collection.poll(1);
+    await tabs.pass(1000);
+  }
+  return { collection, logProblem, parts };
+}
+
+test('I10 names a writer whose download keeps failing, and waits until the operator skips it', async () => {
+  const finish = vi.spyOn(LogDownload.prototype, 'finish').mockImplementation(() => {
+    throw new RangeError('the snapshot is damaged');
+  });
+  onTestFinished(() => finish.mockRestore());
+  const { collection } = await collect(Infinity);
+  expect(collection.unresponsive).toEqual([hostId(1)]);
+  expect(collection.poll(1)).toBe(false);
+  collection.skipped.add(hostId(1));
+  expect(collection.poll(1)).toBe(true);
+});
+
+test('I10 reports a log over the size limit once, and stops downloading it', async () => {
+  const { collection, logProblem, parts } = await collect(1);
+  expect(logProblem).toHaveBeenCalledExactlyOnceWith(expect.anything(), expect.stringContaining(hostId(1)));
+  expect(parts).toBe(2);
+  expect(collection.poll(1)).toBe(true);
+});
