@@ -189,8 +189,7 @@ test('M21 M22 a group is force-recovered repeatedly from different members, and 
     await survivor.propose(`before ${round}`);
     for (const member of others) await member.crash();
     await cluster.until('the majority is gone', ({ quorum }) => !quorum.reached, [survivor]);
-    // Wait until the links have timed out.
-    await cluster.advance(5000);
+    await cluster.until('the links have timed out', ({ link }) => link.connected.length === 0, [survivor]);
     const { state } = survivor.group;
     await Promise.all([survivor.group.recover({ acceptDataLoss: true }), cluster.advance(1000)]);
     await survivor.close();
