@@ -202,8 +202,10 @@ describe('a tab that has a member of the room’s group', () => {
     const [[host], [group]] = [hosts, groups] as [[Host], [List]];
     host.pause();
     await tabs.pass(2000);
+    const late = enter(tabs.open(1));
+    await tabs.pass(10);
     host.resume();
-    expect((await tabs.outcome(enter(tabs.open(1)))).id).toBe(group.id);
+    expect((await tabs.outcome(late)).id).toBe(group.id);
   });
 
   test('lets its host become idle when the group closes, and can enter the room again', async () => {
