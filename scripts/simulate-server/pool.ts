@@ -8,7 +8,7 @@ import { bundleServerWorker } from './bundle.ts';
 
 export interface PoolOptions {
   readonly mutant?: ServerMutant | null;
-  /** Runs so many weeks of the plan without a hosting server, instead of the seed's own plan. */
+  /** The number of weeks of the simulated year to run, instead of the seed's own plan. */
   readonly weeks?: number;
   /** One for each core by default. */
   readonly workers?: number | null;

@@ -1,5 +1,5 @@
 /**
- * Reports what a recovery has dropped from a member with an unshared store, such as a Node process.
+ * Reports what a recovery has dropped from a replaced member, until the application has received that report.
  * A recovery names only the last entry that it started from. A member that lacks this entry may merely be
  * behind, or may have a history that the recovering host never had, for example a server that was rolled back. The old
  * log is therefore retained as a local group, and compared by client session when the new member has caught up (I4).

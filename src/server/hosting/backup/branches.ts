@@ -38,7 +38,7 @@ const contains = (one: Backup, other: Backup): boolean => sharedBy(one, other) =
 
 /** Returns whether a browser's snapshot can be decoded. Its checksum does not show that. */
 export async function isDecodable(own: ServerCopy, { log }: CollectedLog): Promise<boolean> {
-  // The server's own snapshot is read from its store, whose failure says nothing about the browser's log.
+  // A failure to read the server's own snapshot is no reason to reject the browser's log.
   if (log.state.snapshot?.id === own.log.state.snapshot?.id) return true;
   try {
     await replay(own.identity, own.group, { ...own.log, read: log.read, state: { ...log.state, entries: [] } });
