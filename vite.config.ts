@@ -75,7 +75,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: 'unit',
           include: ['test/!(calls)/**/*.test.ts', 'test/*.test.ts'],
-          exclude: ['**/*.long.test.ts'],
+          exclude: ['**/*.{long,real}.test.ts'],
           isolate: false,
           experimental,
         },
@@ -83,6 +83,7 @@ const config: ViteUserConfig = defineConfig({
       { extends: true, test: { name: 'page', include: ['test/calls/*.test.ts'], experimental } },
       // As with browser tests, `npm test` leaves these out, and CI does not.
       { extends: true, test: { name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
+      { extends: true, test: { name: 'real', include: ['test/**/*.real.test.ts'], isolate: false } },
     ],
     // For what hangs, not for what is slow: no test is about how fast a machine is.
     testTimeout: 60_000,

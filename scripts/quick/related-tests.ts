@@ -11,7 +11,7 @@ export type Sources = ReadonlyMap<string, string>;
 type Importers = ReadonlyMap<string, readonly string[]>;
 
 const isTest = (path: string): boolean => path.startsWith('test/') && path.endsWith('.test.ts');
-const isShortTest = (path: string): boolean => isTest(path) && !path.endsWith('.long.test.ts');
+const isShortTest = (path: string): boolean => isTest(path) && !/\.(long|real)\.test\.ts$/.test(path);
 
 /** Returns the relative paths that a file loads. Imports of types are left to the type check. */
 function importsOf(path: string, text: string): string[] {

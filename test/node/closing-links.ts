@@ -1,5 +1,5 @@
 /**
- * Closes links while both of their ends send. `node-connection.long.test.ts` runs this as a process, which has to end
+ * Closes links while both of their ends send. `node-connection.real.test.ts` runs this as a process, which has to end
  * by itself: the binding of libdatachannel keeps it alive for each connection that is not closed in full.
  */
 import { once } from 'node:events';

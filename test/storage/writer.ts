@@ -1,5 +1,5 @@
 /**
- * A child process for full-disk.long.test.ts. It writes for two groups until LevelDB's log has twice exceeded the file
+ * A child process for full-disk.real.test.ts. It writes for two groups until LevelDB's log has twice exceeded the file
  * size limit, prints what was acknowledged, and kills itself.
  */
 import { writeSync } from 'node:fs';

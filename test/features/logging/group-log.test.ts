@@ -1,4 +1,4 @@
-/** The events of the `logger` option, in virtual time. `secrets.long.test.ts` uses real links and a server. */
+/** The events of the `logger` option, in virtual time. `secrets.real.test.ts` uses real links and a server. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { featuresWith } from '../../../src/features/feature-set.ts';

@@ -1,4 +1,4 @@
-/** Which server address a host uses. `test/features/server-client/server-moved.long.test.ts` moves a real server. */
+/** Which server address a host uses. `test/features/server-client/server-moved.real.test.ts` moves a real server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';

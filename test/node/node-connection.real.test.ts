@@ -1,4 +1,4 @@
-/** Effects of the native WebRTC library on the process. `test/transport/links.long.test.ts` tests its links. */
+/** Effects of the native WebRTC library on the process. `test/transport/links.real.test.ts` tests its links. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
