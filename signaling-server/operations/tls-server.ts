@@ -44,7 +44,7 @@ export function createTlsServer(certFile: string, keyFile: string, reloaded: Rel
  * the certificate's, after which every handshake fails.
  */
 function readCredentials(certFile: string, keyFile: string): Credentials {
-  const pem = { cert: readTextFile('--tls-cert', certFile), key: readTextFile('--tls-key', keyFile) };
+  const pem = { cert: readTextFile('--tls-cert', certFile).text, key: readTextFile('--tls-key', keyFile).text };
   const leaf = parse(`--tls-cert: ${certFile} has no PEM certificate`, () => new X509Certificate(pem.cert));
   const key = parse(`--tls-key: ${keyFile} has no unencrypted PEM private key`, () => createPrivateKey(pem.key));
   if (!leaf.checkPrivateKey(key)) {

@@ -24,7 +24,7 @@ const garbled = /(?!\t)[\p{Cc}\ufffd]/u;
  * @throws InvalidArgumentError if the file is not text or has no token. The message never includes the file's contents.
  */
 export function readTokenFile(file: string): readonly string[] {
-  const lines = readTextFile('--token-file', file).split(/\r\n|[\n\r\u0085\u2028\u2029]/);
+  const lines = readTextFile('--token-file', file).text.split(/\r\n|[\n\r\u0085\u2028\u2029]/);
   const tokens = lines.flatMap((line, i) => {
     const text = line.replace(padding, '');
     const token = commentLine.test(text) ? '' : text.replace(trailingComment, '').replace(padding, '');

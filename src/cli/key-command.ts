@@ -1,17 +1,18 @@
 /** `flotilla key`: generates the server key of a Worker that uses `flotilla/edge`. */
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { finish } from './command-line.ts';
+import { addKeyToFile } from './key-file.ts';
 import { generateKey, keyVariable } from '../server/hosting/key-secret.ts';
 
-/** Adds a key to a file of variables. An existing key stays, because the addresses of pages contain it. */
 async function addTo(file: string): Promise<void> {
-  const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  if (new RegExp(`^\\s*(export\\s+)?${keyVariable}\\s*=`, 'm').test(text)) return;
-  const separator = text === '' || text.endsWith('\n') ? '' : '\n';
-  appendFileSync(file, `${separator}${keyVariable}=${await generateKey()}\n`, { mode: 0o600 });
-  writeLines(process.stdout, `added ${keyVariable} to ${file}: keep that file out of version control`);
+  const outcome = await addKeyToFile(file, await generateKey());
+  if (outcome.type === 'added') {
+    writeLines(process.stdout, `added ${keyVariable} to ${file}: keep that file out of version control`);
+  } else if (outcome.problem !== null) {
+    // Not a failure: scripts run this command before each start, and another tool may expand or decrypt the value.
+    writeLines(process.stderr, `${file} already sets ${keyVariable} and is unchanged, but ${outcome.problem}`);
+  }
 }
 
 export function addKey(program: Command): void {

@@ -1,7 +1,7 @@
 /** `flotilla member`: runs always-on members until a termination signal arrives, and logs their events. */
-import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { readTextFile } from '../../signaling-server/operations/text-file.ts';
 import { RaftError } from '../errors.ts';
 import type { TimingOptions } from '../member/timing-option.ts';
 import { AlwaysOn, type AlwaysOnEvent } from './always-on.ts';
@@ -88,7 +88,7 @@ async function run(members: AlwaysOn, log: Log, metricsPort: number | undefined,
 /**
  * Returns a function that re-reads the STUN and TURN servers from a file for each new connection, so that credentials
  * can be rotated without a restart. If a later read fails, the previous servers are used.
- * @throws RaftError INVALID_ARGUMENT if the first read fails
+ * @throws Error if the first read fails
  */
 export function watchedServers(file: string, log: Log): () => readonly IceServer[] {
   let servers = readIceServers(file);
@@ -98,7 +98,7 @@ export function watchedServers(file: string, log: Log): () => readonly IceServer
       servers = readIceServers(file);
       problem = '';
     } catch (error) {
-      const { message } = error as RaftError;
+      const { message } = error as Error;
       if (message !== problem) log({ event: 'ice-servers', message }, `keeping the previous ICE servers: ${message}`);
       problem = message;
     }
@@ -107,8 +107,9 @@ export function watchedServers(file: string, log: Log): () => readonly IceServer
 }
 
 function readIceServers(file: string): readonly IceServer[] {
+  const { text } = readTextFile('--ice-servers', file);
   try {
-    const iceServers = validateIceServers(JSON.parse(readFileSync(file, 'utf8')) as IceServer[], 'the file');
+    const iceServers = validateIceServers(JSON.parse(text) as IceServer[], 'the file');
     checkServers({ iceServers });
     return iceServers;
   } catch (cause) {

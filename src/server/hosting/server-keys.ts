@@ -4,6 +4,7 @@
  * server with a new disk needs both, so a copy is never overwritten with a different key.
  */
 import { join } from 'node:path';
+import { decodeText } from '../../../signaling-server/operations/text-encoding.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { identityOf, type KeyBytes } from '../../identity/host-keys.ts';
@@ -47,7 +48,7 @@ async function readKeyFile(files: ServerFiles, path: string, kind: KeyKind): Pro
   const bytes = await readBytes(files, path);
   if (bytes === null) return { state: 'missing' };
   try {
-    const { publicKey, privateKey } = JSON.parse(new TextDecoder().decode(bytes)) as KeyText;
+    const { publicKey, privateKey } = JSON.parse(decodeText(bytes)) as KeyText;
     await kind.check({ publicKey, privateKey });
     return { state: 'valid', key: { publicKey, privateKey } };
   } catch {
