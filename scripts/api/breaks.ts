@@ -93,6 +93,10 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     if (has(old, ts.TypeFlags.Instantiable) || has(today, ts.TypeFlags.Instantiable)) {
       return write(old) === write(today) ? [] : changed();
     }
+    // Each build declares its own `unique symbol`, so the two are never assignable.
+    if (has(old, ts.TypeFlags.UniqueESSymbol) && has(today, ts.TypeFlags.UniqueESSymbol)) {
+      return nameOf(old) === nameOf(today) ? [] : changed();
+    }
     const [from, to] = direction === 'taken' ? [old, today] : [today, old];
     if (!has(old, ts.TypeFlags.Object | ts.TypeFlags.Intersection))
       return checker.isTypeAssignableTo(from, to) ? [] : changed();

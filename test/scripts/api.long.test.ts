@@ -5,10 +5,18 @@ import { type Declarations, programOf } from '../../scripts/api/declarations.ts'
 const options = 'export interface Options { readonly timeoutMs?: number }';
 const open = 'export declare function open(options: Options): void;';
 const code = 'export declare class Failure extends Error { readonly code: Code }';
+const symbols = 'export declare const yes: unique symbol, no: unique symbol, answer: (value: typeof yes) => void;';
 const events = "export declare function next(): { kind: 'join'; id: string } | { kind: 'leave' };";
 
 /** Columns: the change, the released declarations, the current declarations, and the expected breaking changes. */
 const cases: readonly (readonly [change: string, before: string, now: string, missed: readonly string[]])[] = [
+  ['a unique symbol is unchanged', symbols, symbols, []],
+  [
+    'a parameter takes another unique symbol',
+    symbols,
+    symbols.replace('typeof yes', 'typeof no'),
+    ['flotilla: yes was typeof yes, and is typeof no'],
+  ],
   ['an export is removed', `${options} ${open}`, options, ['flotilla: open is gone']],
   [
     'a class export becomes type-only',
