@@ -58,6 +58,32 @@ const prelude = [
 
 const lastRows = (results: QueryResults): Row[] => (Array.isArray(results) ? results.at(-1) : results)?.rows ?? [];
 
+/**
+ * Returns whether `pg` ends a statement with `Flush`, as it did before 8.4.1. It then sends a `Sync` for each result,
+ * those of the prelude included, and takes the surplus replies for the results of later statements. An application's
+ * pool does not tell its version, so this submits a query to a stub.
+ */
+export function defersSync(Query: QueryClass): boolean {
+  const sent = new Set<string>();
+  const record = (message: string) => (): void => void sent.add(message);
+  const stub = {
+    parsedStatements: {},
+    parse: record('Parse'),
+    bind: record('Bind'),
+    describe: record('Describe'),
+    execute: record('Execute'),
+    flush: record('Flush'),
+    sync: record('Sync'),
+  };
+  try {
+    new Query({ text: 'SELECT $1', values: [''] }, () => undefined).submit(stub);
+  } catch {
+    // The native client has another interface.
+    return false;
+  }
+  return sent.has('Flush') && !sent.has('Sync');
+}
+
 /** Runs a statement in a transaction of its own. Without `values`, the text may hold several. */
 export async function runStatement(
   client: Queryable,
