@@ -16,7 +16,8 @@ export function behindProxies(trusted: readonly string[]): (request: IncomingMes
   return ({ socket, headers }) => {
     // Strip the ports that some proxies append, which would make every connection look like a different address.
     const hops = [headers['x-forwarded-for'] ?? []].flat().join().split(',').map(withoutPort);
-    const request = { socket, headers: { 'x-forwarded-for': hops.join() } };
+    // Before 2.0.7, `proxy-addr` reads the socket from `connection`.
+    const request = { socket, connection: socket, headers: { 'x-forwarded-for': hops.join() } };
     return proxyAddr(request as unknown as IncomingMessage, trust);
   };
 }
