@@ -3,73 +3,28 @@
  * the pages and servers of both builds share a group. README.md in this folder describes the groups.
  */
 import { rmSync } from 'node:fs';
-import { createServer as createHttpServer } from 'node:http';
-import net from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../scripts/shared/postgres.ts';
-import { defineMachine } from '../../src/index.ts';
-import * as node from '../../src/node/index.ts';
+import type * as node from '../../src/node/index.ts';
 import * as server from '../../src/server/index.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
-import { polling, portOf } from '../server/mounted.ts';
+import { polling } from '../server/mounted.ts';
 import { poolFor } from '../server/stores/postgres/fixture.ts';
 import { decompress, extract } from './archives.ts';
-import {
-  consumedNotes,
-  made,
-  type MadeServer,
-  note,
-  pendingNotes,
-  publicPort,
-  serverOptions,
-} from './backend-groups.ts';
+import { consumedNotes, made, type MadeServer, note, pendingNotes, serverOptions } from './backend-groups.ts';
+import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { importPackage, type Package } from './released-package.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
 
-const today: Package = { defineMachine, ...node, ...server };
 const storedNotes = [...consumedNotes, ...pendingNotes];
 const boardOf = (build: Package) => ({ name: 'Board', machine: signedNotesBy(build.defineMachine) });
-
-/** Routes the requests and WebSockets for the server's public port to `port`, like a reverse proxy. */
-function proxyTo(port: number): void {
-  const realFetch = fetch;
-  const realConnect = net.connect;
-  const requests = vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) => {
-    return realFetch(url instanceof Request ? url : Object.assign(new URL(url), { port: String(port) }), init);
-  });
-  const sockets = vi.spyOn(net, 'connect').mockImplementation((target: unknown) => {
-    const options = target as net.TcpNetConnectOpts;
-    return realConnect(String(options.port) === String(publicPort) ? { ...options, port } : options);
-  });
-  onTestFinished(() => {
-    requests.mockRestore();
-    sockets.mockRestore();
-  });
-}
-
-async function serve(build: Package, options: server.ServerOptions): Promise<server.FlotillaServer> {
-  const flotilla = await build.createServer({ ...serverOptions, ...options });
-  const http = createHttpServer().listen(0, '127.0.0.1');
-  flotilla.attach(http);
-  proxyTo(await portOf(http));
-  onTestFinished(() => flotilla.close());
-  return flotilla;
-}
 
 /** Extracts `server.br`, and returns a function that returns the path of one of its folders. */
 function extractServer(): (folder: 'data' | 'backups' | 'ann') => string {
   const directory = temporaryFolder();
   extract('c185246a', 'server.br', directory);
   return (folder) => join(directory, folder);
-}
-
-async function closedAfterTest<Closable extends { close(): unknown }>(opening: Promise<Closable>): Promise<Closable> {
-  const opened = await opening;
-  onTestFinished(async () => {
-    await opened.close();
-  });
-  return opened;
 }
 
 /** Opens `Board` in a page, by default in a new browser. `authorize` returns the role `editor` for every user. */

@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import type * as MainEntry from '../../src/index.ts';
 import type * as NodeEntry from '../../src/node/index.ts';
 import type * as ServerEntry from '../../src/server/index.ts';
+import type * as TestingEntry from '../../toolkit/testing/index.ts';
 import { scriptDirectory } from '../compiled-command.ts';
 import { extract, type Release } from './archives.ts';
 
@@ -23,10 +24,21 @@ export function unpackModules(release: Exclude<Release, '9e36701'>): string {
   return join(directory, 'src');
 }
 
+const importModule = (source: string, path: string): Promise<unknown> => import(pathToFileURL(join(source, path)).href);
+
 /** Imports `flotilla/node`, `flotilla/server` and `defineMachine` of a release that has both entry points. */
 export async function importPackage(release: Exclude<Release, '9e36701' | '3c4d2b2'>): Promise<Package> {
   const source = unpackModules(release);
-  const modules = ['machine/reducer.js', 'node/index.js', 'server/index.js'];
-  const imports = modules.map((path): Promise<unknown> => import(pathToFileURL(join(source, path)).href));
-  return Object.assign({}, ...(await Promise.all(imports))) as Package;
+  const main = release === 'c185246a' ? 'machine/reducer.js' : 'index.js';
+  const { defineMachine } = (await importModule(source, main)) as Pick<Package, 'defineMachine'>;
+  const node = (await importModule(source, 'node/index.js')) as typeof NodeEntry;
+  const server = (await importModule(source, 'server/index.js')) as typeof ServerEntry;
+  return { defineMachine, ...node, ...server };
+}
+
+/** Imports `flotilla/testing` of a release. It shares its modules with the result of `importPackage`. */
+export async function importTesting(
+  release: Exclude<Release, '9e36701' | '3c4d2b2' | 'c185246a'>,
+): Promise<typeof TestingEntry> {
+  return (await importModule(unpackModules(release), '../toolkit/testing/index.js')) as typeof TestingEntry;
 }

@@ -1,0 +1,6 @@
+/** The same as `library.html`, with the library of release e52f9690. */
+import * as flotilla from 'virtual:released/e52f9690';
+import { listBy } from '../machine.ts';
+import { offer } from './offer.ts';
+
+offer(flotilla, listBy(flotilla.defineMachine));
