@@ -3,6 +3,8 @@
  * bundler. Runs on `npm pack`, and on `npm install` in this repository or from a git URL.
  *
  * Its hooks are `prepack` and `postprepare`. npm warns about `prepare` even when it installs the built tarball.
+ * Yarn 1 builds a git dependency only if it has `prepare`, but then rejects `workspaces` in a package that is not
+ * private, so its users need the tarball either way.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
