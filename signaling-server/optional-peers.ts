@@ -4,12 +4,12 @@
  * checked here instead, when the feature is used.
  */
 
-export const oldestVersions = {
+const oldestVersions = {
   '@redis/client': '5.0.0',
   'classic-level': '2.0.0',
   'node-datachannel': '0.33.4',
-  // Sends `Sync` together with a statement, which `runStatement` relies on.
-  pg: '8.4.1',
+  // Earlier versions garble the protocol messages that `runStatement` sends before a statement.
+  pg: '8.2.0',
   // Adds the `streamWrite` hook, which escapes the log's lines.
   pino: '9.6.0',
   // Adds the `noDefaults` option, without which a page can be neither hidden nor frozen.

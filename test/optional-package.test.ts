@@ -34,14 +34,14 @@ test.each(['package.json', 'signaling-server/package.json'])('every peer in %s i
   }
 });
 
-test.each(['8.4.1', '8.10.0', '10.0.0', '9.0.0-beta.1', '0.0.0-experimental-1'])('accepts pg %s', async (version) => {
+test.each(['8.2.0', '8.10.0', '10.0.0', '9.0.0-beta.1', '0.0.0-experimental-1'])('accepts pg %s', async (version) => {
   install('pg', version);
   expect(await optionalPackage('pg', load)).toBe('loaded');
 });
 
-test.each(['7.18.2', '8.0.3', '8.4.0'])('refuses pg %s, and names both versions', async (version) => {
+test.each(['7.18.2', '8.1.0'])('refuses pg %s, and names both versions', async (version) => {
   install('pg', version);
-  const message = `pg 8.4.1 or newer is required, but ${version} is installed: npm install pg@latest`;
+  const message = `pg 8.2.0 or newer is required, but ${version} is installed: npm install pg@latest`;
   await expect(optionalPackage('pg', load)).rejects.toMatchObject({ code: 'NOT_SUPPORTED', message });
   await expect(requirePackages('a server', { pg: load })).rejects.toMatchObject({ code: 'NOT_SUPPORTED', message });
 });

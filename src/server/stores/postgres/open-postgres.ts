@@ -1,6 +1,5 @@
 /** Connects to PostgreSQL at the start of a server, checks the database, and explains why it cannot be used. */
 import { randomUUID } from 'node:crypto';
-import { oldestVersions } from '../../../../signaling-server/optional-peers.ts';
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import { type ProblemLog, messageOf } from '../../hosting/server-settings.ts';
@@ -13,7 +12,6 @@ import { warnOfGrants } from './grants.ts';
 import type { PostgresOption } from './postgres-option.ts';
 import { PostgresTables } from './postgres-tables.ts';
 import { prepareSchema, privilegeAdvice, schemaVersion } from './schema.ts';
-import { defersSync } from './statement.ts';
 
 export interface PostgresInit {
   readonly clock: Clock;
@@ -141,10 +139,6 @@ async function checkDurability(sql: Connections, logProblem: ProblemLog): Promis
 export async function openTables(option: PostgresOption, init: PostgresInit): Promise<PostgresTables> {
   const { schema } = option;
   const { clock, log, mustExist = false } = init;
-  if (defersSync(internalsOf(option.pool).Client.Query)) {
-    const problem = `pg ${oldestVersions.pg} or newer is required, but the pool is from an older version`;
-    throw new RaftError('NOT_SUPPORTED', `${problem}: npm install pg@latest`);
-  }
   const target = targetOf(option, clock);
   const tables = new PostgresTables(option, clock);
   const { sql } = tables;

@@ -25,11 +25,16 @@ interface QueryResult {
 /** Several statements have one result each. */
 type QueryResults = QueryResult | QueryResult[];
 
+interface Submittable {
+  submit: (protocol: Protocol) => unknown;
+  handleCommandComplete: (message: unknown, protocol: Protocol) => void;
+}
+
 /** The class `Query` of `pg`. */
 export type QueryClass = new (
   config: object,
   callback: (error: Error | null | undefined, results: QueryResults) => void,
-) => { submit: (protocol: Protocol) => unknown };
+) => Submittable;
 
 export interface Queryable {
   /** The native client has none. */
@@ -58,30 +63,13 @@ const prelude = [
 
 const lastRows = (results: QueryResults): Row[] => (Array.isArray(results) ? results.at(-1) : results)?.rows ?? [];
 
-/**
- * Returns whether `pg` ends a statement with `Flush`, as it did before 8.4.1. It then sends a `Sync` for each result,
- * those of the prelude included, and takes the surplus replies for the results of later statements. An application's
- * pool does not tell its version, so this submits a query to a stub.
- */
-export function defersSync(Query: QueryClass): boolean {
-  const sent = new Set<string>();
-  const record = (message: string) => (): void => void sent.add(message);
-  const stub = {
-    parsedStatements: {},
-    parse: record('Parse'),
-    bind: record('Bind'),
-    describe: record('Describe'),
-    execute: record('Execute'),
-    flush: record('Flush'),
-    sync: record('Sync'),
+/** Hides the prelude's results from a query. Before 8.4.1, `pg` would send a `Sync` for each of them. */
+function skipPreludeResults(query: Submittable): void {
+  const complete = query.handleCommandComplete.bind(query);
+  let results = 0;
+  query.handleCommandComplete = (message, protocol) => {
+    if (++results > prelude.length) complete(message, protocol);
   };
-  try {
-    new Query({ text: 'SELECT $1', values: [''] }, () => undefined).submit(stub);
-  } catch {
-    // The native client has another interface.
-    return false;
-  }
-  return sent.has('Flush') && !sent.has('Sync');
 }
 
 /** Runs a statement in a transaction of its own. Without `values`, the text may hold several. */
@@ -98,8 +86,9 @@ export async function runStatement(
   if (client.connection === undefined) return lastRows(await client.query(config));
   return new Promise((resolve, reject) => {
     const query = new Query(config, (error, results) => (error ? reject(error) : resolve(lastRows(results))));
+    skipPreludeResults(query);
     const submit = query.submit.bind(query);
-    // Everything up to the message `Sync`, which `submit` sends last, is one transaction.
+    // Everything up to the message `Sync`, which the query sends last, is one transaction.
     query.submit = (protocol) => {
       protocol.stream?.cork?.();
       try {

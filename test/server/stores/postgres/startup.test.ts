@@ -26,19 +26,6 @@ async function createRole(name: string): Promise<string> {
   return cluster().url().replace('//postgres', `//${name}`);
 }
 
-test('refuses a pool whose version of `pg` ends a statement with Flush instead of Sync', async () => {
-  class OldQuery {
-    submit(protocol: pg.Connection): void {
-      protocol.flush();
-    }
-  }
-  class OldClient extends pg.Client {
-    static readonly Query = OldQuery;
-  }
-  const pool = poolFor(`postgres://127.0.0.1:${await freePort()}/app`, { Client: OldClient });
-  await expectRefusal(createServer({ store: postgres(pool) }), 'NOT_SUPPORTED', 'pg 8.4.1 or newer is required');
-});
-
 test('rejects invalid options without repeating a URL', async () => {
   const url = `postgres://me:${postgresPassword}@127.0.0.1/app`;
   const pool = poolFor(url);

@@ -1,11 +1,13 @@
 /** The conditions in the SQL statements. `LeasedStore` checks some of them too, so these tests bypass it. */
 import { randomUUID } from 'node:crypto';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import pg from 'pg';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { hasPostgres } from '../../../../scripts/shared/postgres.ts';
 import { entryPrefix } from '../../../../src/server/hosting/group-index.ts';
 import { type Fence, type FencedChange, Unanswered } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
 import { PostgresTables } from '../../../../src/server/stores/postgres/postgres-tables.ts';
+import { type Queryable, type QueryClass, runStatement } from '../../../../src/server/stores/postgres/statement.ts';
 import { noteKey } from '../../../../src/storage/key-value/leveldb-records.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
 import { newSchema, openStore, poolFor, usePostgres } from './fixture.ts';
@@ -30,6 +32,16 @@ async function openTables(options = '') {
 }
 
 describe.skipIf(!hasPostgres)('the statements of the PostgreSQL store', () => {
+  test('a query completes once, because `pg` before 8.4.1 sends a Sync at each completion', async () => {
+    const Query = pg.Query as unknown as QueryClass;
+    const complete = vi.spyOn(Query.prototype as InstanceType<QueryClass>, 'handleCommandComplete');
+    onTestFinished(() => complete.mockRestore());
+    const client = await poolFor(cluster().url()).connect();
+    onTestFinished(() => client.release());
+    expect(await runStatement(client as unknown as Queryable, Query, 'SELECT $1::int', [7])).toEqual([['7']]);
+    expect(complete).toHaveBeenCalledOnce();
+  });
+
   test.each(['keep', 'discard'] as const)('a release (%s) with a replaced token changes nothing', async (how) => {
     const { tables, claim } = await openTables();
     const replaced = await claim('board');
