@@ -1,6 +1,5 @@
 /**
- * The installs that Getting started describes, with pinned installers from the registry. `e2e/packages.spec.ts` covers
- * the local npm.
+ * Installs the package with pinned installers from the registry. `e2e/packages.spec.ts` covers the local npm.
  */
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
