@@ -76,4 +76,5 @@ export function addInvite(records: PeopleRecords, terms: InviteTerms, author: Au
 /**
  * Formats a time as a UTC date, independent of the locale, because rejection reasons are part of the replicated state.
  */
+// oxlint-disable-next-line no-restricted-globals -- Formats a given time in UTC, and reads no clock.
 const isoDate = (time: number | null): string => new Date(time ?? 0).toISOString().slice(0, 10);
