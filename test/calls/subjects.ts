@@ -1,4 +1,5 @@
 /** Objects that an application has for an open group, with valid arguments for each of their calls. */
+import { setMaxListeners } from 'node:events';
 import type { Host } from '../../src/host/host.ts';
 import { definePresence } from '../../src/group/presence.ts';
 import type { Sayings } from '../features/access-control/people.ts';
@@ -16,6 +17,8 @@ export interface Subject {
 }
 
 const { signal } = new AbortController();
+// All pending calls share the signal.
+setMaxListeners(0, signal);
 const later = { timeoutMs: 1000, signal };
 const listener = (): void => undefined;
 

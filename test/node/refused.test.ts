@@ -44,7 +44,9 @@ test('openRoom reports immediately that it is waiting when the signaling server 
   for (const signaling of [`ws://127.0.0.1:${port}`, 'ws://127.0.0.1:9']) {
     const told: Waiting[] = [];
     const waiting = (why: Waiting): void => void told.push(why);
-    openRoom({ machine: list, name: 'a room', signaling, waiting, signal: ending.signal }).catch(() => undefined);
+    openRoom({ machine: list, storage: 'memory', name: 'a room', signaling, waiting, signal: ending.signal }).catch(
+      () => undefined,
+    );
     expect(told).toEqual([]);
     await Promise.resolve();
     const reason = 'connecting to the server';
@@ -59,7 +61,7 @@ const kept = 'waiting for the server: ';
 test('a full signaling topic is reported in status() and diagnose()', async () => {
   const signaling = await startServer({ maxPeersPerTopic: 1 });
   const first = await found(signaling);
-  const second = opened(await joinGroup({ machine: list, invite: first.invite, immediate: true }));
+  const second = opened(await joinGroup({ machine: list, storage: 'memory', invite: first.invite, immediate: true }));
   await until(second, ({ signalingProblem }) => signalingProblem !== undefined);
   const signalingProblem = `${kept}this group is full`;
   expect(second.status()).toMatchObject({ signaling: 'connecting', signalingProblem, noLeader: signalingProblem });
@@ -71,14 +73,16 @@ test('a connection limit is reported by groups and waiting rooms, and clears whe
   const signaling = await startServer({ maxConnectionsPerAddress: 1 });
   const first = await found(signaling);
   const signalingProblem = `${kept}too many people are connected from your network`;
-  const second = opened(await joinGroup({ machine: list, invite: first.invite, immediate: true }));
+  const second = opened(await joinGroup({ machine: list, storage: 'memory', invite: first.invite, immediate: true }));
   await until(second, (status) => status.signalingProblem === signalingProblem);
   const ending = new AbortController();
   const told = await new Promise<Waiting>((resolve) => {
     const waiting = (state: Waiting): void => {
       if (state.signalingProblem !== undefined) resolve(state);
     };
-    openRoom({ machine: list, name: 'a room', signaling, waiting, signal: ending.signal }).catch(() => undefined);
+    openRoom({ machine: list, storage: 'memory', name: 'a room', signaling, waiting, signal: ending.signal }).catch(
+      () => undefined,
+    );
   });
   ending.abort();
   expect(told).toEqual({ present: 1, signaling: 'connecting', signalingProblem, reason: signalingProblem });

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type EdgeOptions, edgeServer, generateKey } from '../../../src/server/edge/index.ts';
 import { addKey } from '../../../src/cli/key-command.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
@@ -31,6 +31,8 @@ test("an address has the configured origin, or else the request's", async () => 
 
 test('`flotilla key --file` adds a key once, and keeps the other variables', async () => {
   const file = join(temporaryFolder(), '.dev.vars');
+  const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => stdout.mockRestore());
   const run = async (): Promise<string> => {
     const program = new Command();
     addKey(program);
@@ -41,6 +43,7 @@ test('`flotilla key --file` adds a key once, and keeps the other variables', asy
   const first = await run();
   expect(first).toMatch(/^OTHER=1\nFLOTILLA_KEY=\w{43}\.[\w-]{43}\n$/);
   expect(await run()).toBe(first);
+  expect(stdout).toHaveBeenCalledOnce();
 });
 
 test('warns at the start of an allowed origin that can never match', () => {
