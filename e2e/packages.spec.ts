@@ -54,6 +54,13 @@ const quiet: InlineConfig = { configFile: false, logLevel: 'warn', preview: { ho
 
 const quickly = ['--silent', '--prefer-offline', '--no-audit', '--no-fund'];
 
+/** Returns a lock file with this repository's versions. npm drops the packages that a project does not need. */
+function lockedVersions(): string {
+  const lock = JSON.parse(readFileSync(at('package-lock.json'), 'utf8')) as { readonly packages: object };
+  const external = Object.entries(lock.packages).filter(([path]) => /^node_modules\/(?!flotilla)/.test(path));
+  return JSON.stringify({ ...lock, packages: Object.fromEntries(external) });
+}
+
 /** Creates a project with only these dependencies installed, and returns its folder. */
 function install(name: string, ...dependencies: readonly string[]): string {
   const project = join(folder, name);
@@ -64,6 +71,7 @@ function install(name: string, ...dependencies: readonly string[]): string {
   });
   const manifest = { private: true, type: 'module', dependencies: Object.fromEntries(versions) };
   writeFileSync(join(project, 'package.json'), JSON.stringify(manifest));
+  writeFileSync(join(project, 'package-lock.json'), lockedVersions());
   run(project, 'npm', 'install', ...quickly);
   return project;
 }
@@ -71,7 +79,7 @@ function install(name: string, ...dependencies: readonly string[]): string {
 /** Compiler options that omit the DOM types and also check the declaration files of libraries. */
 const forNode = '--strict --target es2022 --lib es2022 --types node --skipLibCheck false'.split(' ');
 
-test('the packed packages provide the entry points, both CLI commands, and a bundle for pages without a bundler @long', async ({
+test('the packed packages provide the entry points, both CLI commands, and a bundle for pages without a bundler', async ({
   browserContext,
 }) => {
   const project = install(
