@@ -155,7 +155,7 @@ const layers = [
   to: {
     path: '^(src|toolkit|demo|signaling-server)/',
     pathNot: [
-      `^${folder === 'src' ? 'src' : '(src|toolkit)'}/(${[layer, ...others].join('|')})/`,
+      ...[layer, ...others].map((name) => `^${name in tools ? 'toolkit' : 'src'}/${name}/`),
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
@@ -333,7 +333,8 @@ module.exports = {
       name: 'no-unresolvable',
       severity: 'error',
       from: {},
-      to: { couldNotResolve: true, pathNot: '^virtual:' },
+      // That module of Playwright has only types.
+      to: { couldNotResolve: true, pathNot: ['^virtual:', '^playwright/types/testReporter$'] },
     },
   ],
   options: {

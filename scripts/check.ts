@@ -9,6 +9,7 @@ const checks = {
   unused: 'unused code',
   layers: 'import directions',
   rules: 'the tests of each rule',
+  paths: 'configured paths',
   words: 'words',
   format: 'format',
 };
