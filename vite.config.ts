@@ -3,6 +3,8 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import react from '@vitejs/plugin-react';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
+import { realTimeRetries } from './scripts/shared/flaky/retry-policy.ts';
+import { flakyReporter } from './scripts/shared/flaky/vitest-reporter.ts';
 import { filledIn } from './scripts/shared/masthead.ts';
 import { nodeShims } from './scripts/shared/node-shims/plugin.ts';
 
@@ -65,6 +67,10 @@ const config: ViteUserConfig = defineConfig({
     pool: 'forks',
     // More than there are cores, since tests of processes and servers wait half of their time.
     maxWorkers: Math.ceil(1.5 * availableParallelism()),
+    reporters: ['default', flakyReporter],
+    // Many tests provoke warnings. They are printed only if the test fails.
+    silent: 'passed-only',
+    tags: [{ name: 'mutant', description: 'Tests a checker with an injected bug, at a pinned seed.' }],
     setupFiles: ['test/setup.ts'],
     globalSetup: ['test/compiled-command.ts'],
     // Files share a process, which has loaded and compiled the library once. Those of `calls` have one each: they
@@ -80,10 +86,14 @@ const config: ViteUserConfig = defineConfig({
           experimental,
         },
       },
-      { extends: true, test: { name: 'page', include: ['test/calls/*.test.ts'], experimental } },
-      // As with browser tests, `npm test` leaves these out, and CI does not.
+      { extends: true, test: { name: 'page', include: ['test/calls/**/*.test.ts'], experimental } },
+      // Slow tests that do not depend on real time, and are therefore never retried.
       { extends: true, test: { name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
-      { extends: true, test: { name: 'real', include: ['test/**/*.real.test.ts'], isolate: false } },
+      // Slow tests on real processes, sockets and services.
+      {
+        extends: true,
+        test: { name: 'real', include: ['test/**/*.real.test.ts'], isolate: false, retry: realTimeRetries },
+      },
     ],
     // For what hangs, not for what is slow: no test is about how fast a machine is.
     testTimeout: 60_000,

@@ -29,7 +29,7 @@ test('names the category, and shows the install command, highlighted code and a 
   await expect(page).toHaveTitle('Flotilla: Raft visualizer');
 });
 
-test('two tabs share one state, fail over when the leader closes, and catch up when it reopens', async ({
+test('two tabs share one state, fail over when the leader closes, and catch up when it reopens @smoke', async ({
   openTab,
   demo,
 }) => {

@@ -9,7 +9,7 @@ const append = (value: number): RegisterCommand => ({ id: value, key: 'list', in
 type Group = Pick<TabCluster<unknown, unknown, unknown>, 'trace'>;
 type Member = ClusterMember<unknown, unknown, unknown>;
 
-test("in a 2:3 partition the majority commits, and the minority's command commits after the partition heals @long", async ({
+test("in a 2:3 partition the majority commits, and the minority's command commits after the partition heals @smoke", async ({
   cluster,
 }) => {
   const group = await cluster({ members: 5 });

@@ -29,7 +29,7 @@ const fromMore = async (page: Page, name: string): Promise<void> => {
 };
 const story = (page: Page, text: string) => page.getByRole('region', { name: 'Events' }).getByText(text);
 
-test('a visitor can crash the leader, watch the next election, rewind, and continue without the crash', async ({
+test('a visitor can crash the leader, watch the next election, rewind, and continue without the crash @smoke', async ({
   lab,
 }) => {
   const page = await lab();

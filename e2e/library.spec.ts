@@ -45,7 +45,10 @@ async function stored({ page }: ListMember): Promise<{ term: number; vote: strin
   return { term, vote, commands: entries.filter(({ kind }) => kind === 'command').length };
 }
 
-test('a reloaded tab gets its member id, term and log from IndexedDB, and catches up', async ({ cluster, lists }) => {
+test('a reloaded tab gets its member id, term and log from IndexedDB, and catches up @smoke', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 3, ...lists() });
   for (const [i, member] of group.members.entries()) expect(await member.propose(`before ${i}`)).toBe(i + 1);
   const leader = await group.untilLeader();

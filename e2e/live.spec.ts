@@ -220,7 +220,7 @@ test('on a phone, the role and command field are above the fold, and an http add
   }
 });
 
-test('the demo served by `npm start` forms a cluster without any configuration @long', async ({ openTab, demo }) => {
+test('the demo served by `npm start` forms a cluster without any configuration', async ({ openTab, demo }) => {
   const ports = ['--port', '0', '--signaling-port', '0'];
   const command = ['--import', 'tsx', 'scripts/start.ts', '--host', '127.0.0.2', ...ports];
   const started = spawn(process.execPath, command, { cwd: at('.'), stdio: ['ignore', 'pipe', 'inherit'] });

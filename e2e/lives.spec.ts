@@ -48,7 +48,7 @@ test('writes continue while the three original tabs close one by one after four 
   await expect(group).toHaveOneLeader();
 });
 
-test('in a group of two, the follower becomes leader and keeps writing when the leader closes its tab', async ({
+test('in a group of two, the follower becomes leader and keeps writing when the leader closes its tab @smoke', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 2 });

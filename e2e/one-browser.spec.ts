@@ -60,7 +60,7 @@ test('a page can open groups with different storage options, and an in-memory gr
   expect(seen).toEqual([['kept'], ['secret'], ['secret', 'answer'], [true]]);
 });
 
-test('three tabs share one member, each can read and write, and the state persists after all have closed', async ({
+test('three tabs share one member, each can read and write, and the state persists after all have closed @smoke', async ({
   cluster,
   lists,
 }) => {
@@ -111,7 +111,7 @@ async function proposeMeanwhile(tab: ListMember, command: string): Promise<unkno
 const ends = { 'is closed': (tab: ListMember) => tab.close(), crashes: (tab: ListMember) => tab.crash() } as const;
 
 for (const [how, end] of Object.entries(ends)) {
-  test(`another tab takes over the member when the primary tab ${how}`, async ({ cluster, lists }) => {
+  test(`another tab takes over the member when the primary tab ${how} @smoke`, async ({ cluster, lists }) => {
     const group = await cluster({ members: 3, isolation: 'none', ...lists({ hasServer: false }) });
     const [first, second, third] = group.members;
     const member = await idIn(first);

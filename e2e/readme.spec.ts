@@ -5,7 +5,7 @@ import { expect, test } from './fixtures.ts';
 
 const count = (page: Page) => page.locator('output');
 
-test('the README example is short, narrow, and works as printed', async ({ openTab, demo }) => {
+test('the README example is short, narrow, and works as printed @smoke', async ({ openTab, demo }) => {
   const lines = readmeExample().trim().split('\n');
   expect(lines.length).toBeLessThanOrEqual(25);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);

@@ -50,14 +50,14 @@ const inRoom = (room: Room): JoinOptions => ({
 const idOf = (member: ListMember) => member.evaluate(({ id }) => id);
 const conflictsIn = ({ page }: ListMember) => page.evaluate(() => notes.conflicts);
 
-test('tabs and a Node process that open the same room name form one group, which survives a reload', async ({
+test('tabs and a Node process that open the same room name form one group, which survives a reload @smoke', async ({
   cluster,
   lists,
 }) => {
   const group = await cluster({ members: 0, ...lists() });
   const room = { signaling: group.signaling.url };
   const entering = Promise.all([1, 2, 3].map(() => group.join(inRoom(room))));
-  const node = await openRoom({ machine: list, name, ...room });
+  const node = await openRoom({ machine: list, name, storage: 'memory', ...room });
   const [first] = (await entering) as [ListMember];
   try {
     const ids = await Promise.all(group.members.map(idOf));

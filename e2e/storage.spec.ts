@@ -48,7 +48,7 @@ async function syncsDuring(session: CDPSession, action: () => Promise<unknown>):
   return syncs;
 }
 
-test('D12 the browser syncs every write of a strict store, and none of a relaxed one', async ({
+test('D12 the browser syncs every write of a strict store, and none of a relaxed one @smoke', async ({
   browserContext,
   harness: address,
 }) => {

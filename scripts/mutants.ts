@@ -18,7 +18,7 @@ const files = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .filter((file) => file.includes(only));
 if (files.length === 0) usageError(`no test file with pinned seeds has "${only}" in its path`);
 
-const vitest = ['node_modules/vitest/vitest.mjs', 'run', ...files, '--testNamePattern', 'detect'];
+const vitest = ['node_modules/vitest/vitest.mjs', 'run', ...files, '--tagsFilter', 'mutant'];
 const env = { ...process.env, MUTANT_SEEDS: 'refresh' };
 const { status } = spawnSync(process.execPath, vitest, { stdio: 'inherit', env });
 process.exit(status ?? 1);

@@ -1,14 +1,15 @@
 /**
  * The seeds at which a test file's randomized scenario detects each mutant, stored beside the test in
  * `NAME.seeds.json`. A test runs exactly its pinned seed. Under `npm run mutants`, it instead replaces a seed that is
- * missing or no longer detects the mutant. That command selects the tests whose title contains "detect".
+ * missing or no longer detects the mutant. That command selects the tests that have the options `mutantTest`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import type { TestOptions } from 'vitest';
 
 const isRefreshing = process.env.MUTANT_SEEDS === 'refresh';
 
 /** The options of a test that uses a pinned seed. A search has no time limit. */
-export const mutantTest: { readonly timeout: number } = { timeout: isRefreshing ? 0 : 120_000 };
+export const mutantTest: TestOptions = { tags: ['mutant'], timeout: isRefreshing ? 0 : 120_000 };
 
 export interface MutantRuns {
   /** Runs a seed with the mutant, and returns whether the expected check failed. */
