@@ -1,5 +1,5 @@
 /**
- * `npm run soak`: searches for bugs that the fixed seeds of `npm test` miss. Each kind of round is a function of a
+ * `npm run soak`: searches for bugs that the fixed seeds of `.ci/run` miss. Each kind of round is a function of a
  * seed, and throws on failure.
  */
 import { mutants } from '../toolkit/simulation/mutants/all.ts';

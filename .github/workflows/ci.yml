@@ -4,29 +4,74 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  part:
-    name: ${{ matrix.part }}
+  # The README's commands, with the npm that each Node ships.
+  readme:
+    name: README on Node ${{ matrix.node }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 20
     strategy:
       fail-fast: false
       matrix:
-        part: [test, check, simulation, server-simulation, unit, node-24, browsers, network]
+        node: [20, 22, 24]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm ci && npm test
+      - name: npm start serves the demo
+        run: |
+          npm start -- --port 5173 &
+          curl --fail --silent --retry 60 --retry-delay 1 --retry-all-errors http://localhost:5173/ | grep Flotilla
+
+  gate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      image: node:20-bookworm
+      options: --init --shm-size 2g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Run .ci/run
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          .ci/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-results-gate
+          path: test-results
+          if-no-files-found: ignore
+
+  full:
+    name: full (${{ matrix.part }})
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [test, check, simulation, server-simulation, unit, mutants, node-24, browsers, network]
     # .ci/run installs Debian's packages as root. Only the WAN rig needs privileges, to create network namespaces.
     container:
       image: node:${{ matrix.part == 'node-24' && 24 || 20 }}-bookworm
       options: --init --shm-size 2g ${{ matrix.part == 'network' && '--privileged' || '' }}
-    env:
-      DEBIAN_FRONTEND: noninteractive
     steps:
       - uses: actions/checkout@v5
         with:
