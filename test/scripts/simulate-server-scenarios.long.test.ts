@@ -18,6 +18,7 @@ import { presenceScenarios } from '../../toolkit/server-simulation/presence-scen
 import { scenarios } from '../../toolkit/server-simulation/scenarios.ts';
 import { splitScenarios } from '../../toolkit/server-simulation/split-scenarios.ts';
 import { upgradeScenarios } from '../../toolkit/server-simulation/upgrade-scenarios.ts';
+import { cases } from '../cases.ts';
 import { startSimulationWorker } from './simulation-worker.ts';
 
 const worker = await startSimulationWorker();
@@ -26,7 +27,7 @@ afterAll(() => worker.close());
 const slow = { timeout: 300_000 };
 
 async function expectNoViolation(scenario: string, seeds: readonly number[]): Promise<void> {
-  for (const seed of seeds) {
+  for (const seed of seeds.slice(0, cases(seeds.length))) {
     const { violation, story } = await worker.run(seed, scenario);
     expect(violation, `seed ${seed}\n${story.join('\n')}`).toBeNull();
   }

@@ -2,7 +2,9 @@
 import { expect, test } from 'vitest';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { runPlan } from '../../../toolkit/simulation/run.ts';
+import { cases } from '../../cases.ts';
+import { firstSeeds } from '../../pinned-seeds.ts';
 
-test.each(Array.from({ length: 16 }, (_, i) => i + 1))('D15 seed %i keeps every invariant with a minimum', (seed) => {
+test.each(firstSeeds(cases(16)))('D15 seed %i keeps every invariant with a minimum', (seed) => {
   expect(runPlan(drawPlan(seed, { minimumDurability: true })).violation).toBeNull();
 });

@@ -6,9 +6,10 @@ import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { simulate } from '../../../toolkit/simulation/simulate.ts';
 import { runWithTimers } from '../../../toolkit/simulation/timers.ts';
 import { timers } from '../../machine/timers.ts';
+import { cases } from '../../cases.ts';
 import { firstSeeds } from '../../pinned-seeds.ts';
 
-test.each(firstSeeds(12))('C10 every timer fires once and never early, with seed %i', (seed) => {
+test.each(firstSeeds(cases(12)))('C10 every timer fires once and never early, with seed %i', (seed) => {
   const { violation, fired } = runWithTimers(drawPlan(seed, { people: seed % 3 === 0 }));
   expect(violation).toBeNull();
   expect(fired).toBeGreaterThan(0);

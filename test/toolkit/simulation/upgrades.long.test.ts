@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { VersionGuard } from '../../../src/member/commands/version-guard.ts';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { runWithUpgrades } from '../../../toolkit/simulation/upgrades.ts';
+import { cases } from '../../cases.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 
 const seeds = firstSeeds(30);
@@ -10,7 +11,7 @@ const pinnedSeeds = new PinnedSeeds(import.meta.url);
 const violationOf = (seed: number): string | undefined =>
   runWithUpgrades(drawPlan(seed, { people: false })).violation?.message;
 
-test.each(seeds)('seed %i keeps every invariant while two upgrades are deployed', (seed) => {
+test.each(firstSeeds(cases(seeds.length)))('seed %i keeps every invariant while two upgrades are deployed', (seed) => {
   expect(violationOf(seed)).toBeUndefined();
 });
 
