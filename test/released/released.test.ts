@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decode } from '@msgpack/msgpack';
+import { inflateRawSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { packRun, unpackRun } from '../../demo/lab/address.ts';
 import { restoreMember } from '../../src/host/public-api.ts';
@@ -212,7 +213,9 @@ describe.each(['9e36701'] as const)('data from release %s', (release) => {
     expect(run.actions.map(([, { kind }]) => kind)).toEqual(
       expect.arrayContaining(['write', 'append', 'cut', 'slow', 'lossy', 'heal-all', 'crash', 'start', 'add', 'read']),
     );
-    expect(await packRun(run)).toBe(text);
+    // The compressed bytes depend on the build of zlib, so compare what they contain.
+    const contentOf = (packed: string): string => inflateRawSync(Buffer.from(packed, 'base64url')).toString();
+    expect(contentOf(await packRun(run))).toBe(contentOf(text));
     const cluster = SimulatedCluster.play(run, 3000);
     expect([cluster.violation, cluster.members]).toEqual([null, expect.arrayContaining(['n1', 'n2', 'n3'])]);
   });
