@@ -1,7 +1,7 @@
 /** Property tests use a fixed seed, so every run has the same cases. Set `FC_SEED` to use another seed. */
 import { IDBFactory } from 'fake-indexeddb';
 import fc from 'fast-check';
-import { afterAll, afterEach } from 'vitest';
+import { afterAll, afterEach, vi } from 'vitest';
 import { releaseCrypto } from './seeded-crypto.ts';
 
 fc.configureGlobal({ seed: Number(process.env.FC_SEED ?? 1) });
@@ -11,3 +11,9 @@ if ('indexedDB' in globalThis) globalThis.indexedDB = new IDBFactory();
 
 afterEach(releaseCrypto);
 afterAll(releaseCrypto);
+
+// A stub must not reach the next file: `fake-indexeddb/auto`, for example, would install itself on a stubbed `window`.
+afterAll(() => {
+  vi.unstubAllGlobals();
+  vi.unstubAllEnvs();
+});
