@@ -40,6 +40,12 @@ interface LiteralHint extends Due<Literals> {
   readonly hint: never;
 }
 
+/**
+ * The same type as `Command`. The second member is `never` once `Command` is known. Until then, it keeps TypeScript
+ * from widening the literals that `migrateCommand` returns.
+ */
+type Migrated<Command> = NoInfer<Command> | (NoInfer<Command> & ([Command] extends [unknown] ? never : Literals));
+
 /** The return value of a reducer. */
 export interface Applied<State, Result> {
   readonly state: State;
@@ -92,7 +98,7 @@ export interface MachineOptions<State, Command, Result> {
    * neither `previous` nor `migrate` is defined. Or `revertCommand` is omitted too, and this version and `previous`
    * share `apply` or both have a `command` schema. This version's schema must still accept the command.
    */
-  migrateCommand?(command: unknown, fromVersion: number): NoInfer<Command> | undefined;
+  migrateCommand?(command: unknown, fromVersion: number): Migrated<Command> | undefined;
   /**
    * Converts a command of this version to one of `previous`, so that this code can write before the group upgrades. The
    * proposal then resolves with the result of `previous`. If this function throws or returns undefined, the command
@@ -137,7 +143,7 @@ export interface MigrationOptions<
   /** Converts a state of `previous` to this version. If omitted, the state's shape must be unchanged. */
   migrate?(state: NoInfer<PreviousState>, fromVersion: number): State;
   /** Converts a pending command of `previous`. If it throws or returns undefined, that fails with COMMAND_OUTDATED. */
-  migrateCommand?(command: NoInfer<PreviousCommand>, fromVersion: number): NoInfer<Command> | undefined;
+  migrateCommand?(command: NoInfer<PreviousCommand>, fromVersion: number): Migrated<Command> | undefined;
 }
 
 /** A machine whose reducer you can call, for example in a test. */

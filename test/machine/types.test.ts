@@ -157,6 +157,33 @@ test('`due` returns a literal command without annotations, before or after `appl
   defineMachine({ ...options, due: (at) => ({ at, command: { op: 'other' } }) });
 });
 
+test('`migrateCommand` returns a literal command without annotations, with or without `previous` and `may`', () => {
+  type Command = { op: 'clear' } | { op: 'add'; text: string; tags?: ('new' | 'old')[]; pair?: [1, true] };
+  const previous = defineMachine({ name: 'v', initial: 0, apply: (state, text: string) => ({ state, result: text }) });
+  const next = { name: 'v', version: 2, initial: 0 };
+  const typed = defineMachine({
+    ...next,
+    previous,
+    migrateCommand: (text) => ({ op: 'add', text, tags: ['old'], pair: [1, true] }),
+    apply: (state, _: Command) => ({ state, result: null }),
+  });
+  const untyped = defineMachine({
+    ...next,
+    may: 'editor',
+    command: z.enum(['add', 'clear']),
+    apply: (state, command) => ({ state, result: command }),
+    migrateCommand: (command) => (command === '' ? undefined : 'add'),
+  });
+  expectTypeOf(typed).toEqualTypeOf<ReducerMachine<number, Command, null>>();
+  expectTypeOf(untyped.validate('add')).toEqualTypeOf<'add' | 'clear'>();
+  const apply = (state: number, _: Command) => ({ state, result: null });
+  // @ts-expect-error -- the machine has no such command
+  defineMachine({ ...next, previous, apply, migrateCommand: (text) => ({ op: 'other', text }) });
+  const migrate = <Next>(options: MachineOptions<number, Next, null>): Next | undefined =>
+    options.migrateCommand?.('', 1);
+  expectTypeOf(migrate({ ...next, apply })).toEqualTypeOf<Command | undefined>();
+});
+
 test('migrations that were written for `unknown` parameters compile', () => {
   interface Score {
     points: number;
