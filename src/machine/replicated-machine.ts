@@ -3,7 +3,7 @@
  * sessions, the group time and the machine version are replicated state too. They are snapshotted at the same index as
  * the application state (S5), and the log alone determines when a session expires (C3).
  */
-import type { Entry, Index } from '../core/types.ts';
+import type { Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { awaitingUpgrade } from './command-conversion.ts';
 import {
@@ -215,6 +215,11 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   /** Returns the sequence number of the session's last proposal that took effect; 0 for an unknown session. */
   lastOf(session: SessionId): number {
     return this.#sessions.last(session);
+  }
+
+  /** Returns the member that opened a session; null for an unknown session. */
+  proposerOf(session: SessionId): NodeId | null {
+    return this.#sessions.proposer(session);
   }
 
   /** Returns whether the session may have expired, in which case none of its proposals can take effect any more. */
