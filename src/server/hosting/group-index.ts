@@ -7,7 +7,7 @@ import { RaftError } from '../../errors.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
 import { isOpenRoom } from '../../identity/group-room.ts';
 import type { GroupKeys } from '../../identity/stored-keys.ts';
-import type { GroupId } from '../../ids.ts';
+import type { GroupId, HostId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
@@ -61,6 +61,9 @@ export const backendOwner = 'backend';
 /** The keys of the invites that a backend has created, oldest first. */
 export type InviteKeys = GroupKeys['made'];
 
+/** The id of commands that a recovery has run again, with the device that has proposed them (I13). */
+export type Rerun = readonly [recovery: GroupId, device: HostId, id: string];
+
 /** How many invite keys are retained besides the first two, which a group is created with. */
 const maxInviteKeys = 250;
 
@@ -79,6 +82,7 @@ interface WriteOptions {
 export const entryPrefix = 'kept ';
 const topicKey = (topic: string): string => `topic ${topic}`;
 const invitesKey = (group: GroupId): string => `invites ${group}`;
+const rerunsKey = (group: GroupId): string => `reruns ${group}`;
 /** The common prefix of the notes of `Tombstones` and `FormerGroups`, which one read loads. */
 const deletedPrefix = 'deleted';
 const checkpointPrefix = 'checkpoint ';
@@ -249,6 +253,20 @@ export class GroupIndex {
     });
   }
 
+  async reruns(group: GroupId): Promise<readonly Rerun[]> {
+    return JSON.parse((await this.#database.note(rerunsKey(group))) ?? '[]') as Rerun[];
+  }
+
+  /** Appends the reruns that are new. They last as long as the group, because a browser can return at any time. */
+  async addReruns(group: GroupId, reruns: readonly Rerun[] = []): Promise<void> {
+    if (reruns.length === 0) return;
+    await this.#changes.run(async () => {
+      if ((await this.entry(group)) === null) return;
+      const all = new Map([...(await this.reruns(group)), ...reruns].map((rerun) => [rerun.join(' '), rerun]));
+      await this.#database.writeNotes([[rerunsKey(group), JSON.stringify([...all.values()])]]);
+    });
+  }
+
   /** Changes the entry of a group, and refreshes its topics from the record. Returns null for an unknown group. */
   update(group: GroupId, change: EntryChange = {}, options: WriteOptions = {}): Promise<IndexEntry | null> {
     return this.#changes.run(async () => {
@@ -314,6 +332,7 @@ export class GroupIndex {
     const notes: (readonly [string, string | null])[] = [[entryPrefix + group, next && JSON.stringify(next)]];
     const mayReturn = this.former.has(group) && !this.tombstones.has(group);
     if (next === null && !mayReturn) notes.push([invitesKey(group), null]);
+    if (next === null) notes.push([rerunsKey(group), null]);
     const released: string[] = [];
     for (const topic of new Set([...had, ...has])) {
       if (had.includes(topic) === has.includes(topic)) continue;

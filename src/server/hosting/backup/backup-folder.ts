@@ -14,11 +14,11 @@ import { RaftError } from '../../../errors.ts';
 import { type AccessSecret, isAccessSecret } from '../../../identity/derived-keys.ts';
 import { type GroupSecret, isGroupSecret, isInvite, isInviteKey } from '../../../identity/stored-keys.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../../identity/group-room.ts';
-import { type GroupId, isGroupId } from '../../../ids.ts';
+import { type GroupId, isGroupId, isHostId } from '../../../ids.ts';
 import { BackupFile } from '../../../storage/read-backup.ts';
 import { decodeRecord, encodeRecord } from '../../../storage/record-format.ts';
 import { type RightsCheckpoint, checkpointFields, readCheckpoint } from './checkpoint.ts';
-import type { InviteKeys } from '../group-index.ts';
+import type { InviteKeys, Rerun } from '../group-index.ts';
 import { partialSuffix, readBytes, type ServerFiles, writeDurably } from './server-files.ts';
 
 export interface Manifest {
@@ -42,6 +42,8 @@ export interface Manifest {
   readonly feeds?: readonly string[];
   /** The keys of the invites that a backend has created; absent if there are none. */
   readonly inviteKeys?: InviteKeys;
+  /** The commands that recoveries have run again; absent if there are none. */
+  readonly reruns?: readonly Rerun[];
 }
 
 const manifestFormat = 'flotilla manifest 1';
@@ -158,6 +160,8 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   const latest = checkpoint && checkpointFields(checkpoint);
   const fields = [manifestFormat, access, owner, roomFields(rooms), secrets, latest, stores, usedAt, isDeleted];
   const invites = manifest.inviteKeys?.map(({ id, key }) => [id, key]) ?? [];
+  const { reruns = [] } = manifest;
+  if (reruns.length > 0) return encodeRecord([...fields, manifest.feeds ?? null, invites, reruns]);
   if (invites.length > 0) return encodeRecord([...fields, manifest.feeds ?? null, invites]);
   return encodeRecord(manifest.feeds === undefined ? fields : [...fields, manifest.feeds]);
 }
@@ -177,8 +181,11 @@ function readManifest(fields: FieldReader): Manifest {
     isDeleted: fields.boolean(),
     ...(fields.remaining > 0 && !fields.takeNull() && { feeds: fields.list((list) => list.text(isText)) }),
     ...(fields.remaining > 0 && { inviteKeys: fields.list((list) => list.record(readInviteKey)) }),
+    ...(fields.remaining > 0 && { reruns: fields.list((list) => list.record(readRerun)) }),
   };
 }
+
+const readRerun = (fields: FieldReader): Rerun => [fields.text(isGroupId), fields.text(isHostId), fields.text(isText)];
 
 const readInviteKey = (fields: FieldReader): InviteKeys[number] => ({
   id: fields.text(isInvite),

@@ -215,6 +215,7 @@ export class Backups {
         isDeleted: before?.isDeleted === true && this.#retired.has(group),
         ...(entry.feeds && { feeds: entry.feeds.map(([feed]) => feed) }),
         inviteKeys: await index.inviteKeys(group),
+        ...(record.generation && { reruns: await index.reruns(group) }),
       });
       if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
         if (before === null && this.#init.isLazy === true) await this.#prepareFolder();

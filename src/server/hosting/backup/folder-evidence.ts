@@ -84,6 +84,7 @@ export class FolderEvidence {
     const stored = whole && (await withoutOverwrittenTail(database, group, whole, checkpoint));
     if (stored !== null && !isBehind(stored, evidence)) return null;
     await index.retainCheckpoint(group, checkpoint);
+    await index.addReruns(group, manifest.reruns);
     if (record === null || stored === null) return null;
     // A member that is still joining is expected to be behind, and a known clone waits for the operator.
     if (record.isCopy === true || !isMember(configurationIn(stored.state), record.member)) return null;

@@ -1,7 +1,8 @@
 /**
  * Forced recovery on a server: starts a new generation of a group with the server as its only voter. There is one
  * procedure for every store and caller: collect the whole logs (I10), merge them (I11), continue with the newest known
- * permissions (P18), and log what is lost. A rollback continues from a backup in place of the merged log.
+ * permissions (P18), and report what is lost or runs again (I13). A rollback continues from a backup in place of the
+ * merged log.
  */
 import { pause } from '../../../clock.ts';
 import type { Entry } from '../../../core/types.ts';
@@ -9,7 +10,7 @@ import { isUnapplied } from '../../../machine/replicated-machine.ts';
 import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';
-import { type GroupId, isGroupId } from '../../../ids.ts';
+import { type GroupId, isGroupId, isHostId } from '../../../ids.ts';
 import { mergeRecoveryId, rightsRecoveryId } from '../../../identity/rights-recovery.ts';
 import {
   type Backup,
@@ -27,6 +28,7 @@ import { findBranches, isDecodable } from './branches.ts';
 import type { CollectedLog } from './log-collection.ts';
 import { logLostCommands } from './lost-commands.ts';
 import { encodeMerge, type Merge, planMerge } from './merge-logs.ts';
+import { findReruns } from './rerun-commands.ts';
 import type { ServerDeps } from '../server-deps.ts';
 import { messageOf } from '../server-settings.ts';
 import { lastIndexOf, payloadKindOf, readStore, replay, type Replayed } from './store-replay.ts';
@@ -39,7 +41,8 @@ const pollMs = 500;
 
 export const reopenNote =
   'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
-const mergedNote = 'Its history had forked: the commands of one side were appended to the other, and run again';
+const mergedNote = 'Its history had forked: the commands of one side were appended to the other';
+const rerunNote = 'These commands run again, and their outcomes may have changed';
 const rightsKept =
   'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
@@ -180,6 +183,9 @@ export async function startGeneration(
   if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
   if (backups !== null) await index.update(id, { isBackupDue: true });
   const lost = lostBy(merge, branches);
+  const reruns = backup === undefined ? findReruns(merge, branches, own.isRolledBack) : [];
+  const rerunReport = `${rerunNote}: ${reruns.map((range) => range.id).join(' ')}`;
+  if (reruns.length > 0) notes.push(rerunReport);
   // Keep what is dropped, also in case the operator has picked the wrong file.
   if (backup !== undefined || lost.length > 0) notes.push(...(await keepAside(deps, id, backup?.path)));
   await host.restore(async (stores, random) => {
@@ -192,23 +198,29 @@ export async function startGeneration(
         commands: (member) => encodeMerge(merge, member, wallTime),
       });
     }
-    steps.push({
+    const final: RecoveryStep = {
       id: newGroupId(random),
       ...(isCarried && {
         id: rightsRecoveryId(newGroupId(random)),
         commands: (member, last) => rights.toEntries({ ...start, member, last }),
       }),
-    });
+    };
+    steps.push(final);
     const follows = announced.length > known.generation.length ? announced : known.generation;
     // A browser that is far behind can have a ban that was lifted since.
     const recent = branches.filter(({ log }) => log === stored || lastIndexOf(log) >= source.state.start.index);
     const banned = [...new Set(recent.flatMap(({ log }) => configurationIn(log.state).banned))];
-    // Log first, so that a crash cannot leave a loss unreported.
+    // Report first, so that a crash cannot conceal a loss or a changed outcome.
     logLostCommands(
       deps.settings,
       id,
       `the ${backup === undefined ? 'recovery' : 'rollback'} drops these commands`,
       lost,
+    );
+    if (reruns.length > 0) deps.settings.logProblem(`rerun commands of group ${id}`, rerunReport);
+    await index.addReruns(
+      id,
+      reruns.flatMap((range) => (isHostId(range.device) ? [[final.id, range.device, range.id]] : [])),
     );
     await forceNewGeneration(stores, record, random, { ...source, follows, banned, steps });
     return record;

@@ -126,6 +126,7 @@ export async function awaitRestore(
     await index.add({ group, access, rooms }, { owner: manifest?.owner ?? null, usedAt: 0, restore: 'awaited' });
     await restoreFeeds(index, group, manifest);
     await index.addInviteKeys(group, manifest?.inviteKeys ?? []);
+    await index.addReruns(group, manifest?.reruns);
   }
   await adoptManifests(index, name, manifests);
 }
@@ -357,6 +358,7 @@ async function importGroup(
   if (entry !== null) await index.add({ group, access, rooms }, reservation);
   await restoreFeeds(index, group, manifest);
   await index.addInviteKeys(group, manifest?.inviteKeys ?? []);
+  await index.addReruns(group, manifest?.reruns);
   await host.restore(async (stores, random) => {
     const before = await stores.group(group).catch(nullIfCorrupt);
     const stored = before && (await readStore(database, before).catch(nullIfCorrupt));

@@ -2,7 +2,7 @@
  * Replays a store or a backup without the application's code, to learn its rights, its machine version and its
  * sessions. No member runs, and nothing is written.
  */
-import type { Entry, Index } from '../../../core/types.ts';
+import type { Entry, Index, NodeId } from '../../../core/types.ts';
 import { WebCryptoKeys } from '../../../features/access-control/device-keys.ts';
 import { type Generation, recoveryBefore, signedGroup } from '../../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../../identity/host-keys.ts';
@@ -32,6 +32,7 @@ export interface ReplayedProposal {
   readonly head: LogCommand;
   readonly payload: DecodedPayload;
   readonly author: Author | undefined;
+  readonly proposer: NodeId | null;
   /** Without the application's reducer, only Flotilla's own checks reject. Unknown if the snapshot includes it. */
   readonly outcome: 'applied' | 'rejected' | 'unknown';
   /** Its group time, unless the snapshot includes it. */
@@ -140,13 +141,14 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
       if (head?.session === dueSession) due.push({ head, time: entry.index > restored ? machine.time : null });
       return;
     }
+    const proposer = machine.proposerOf(proposal.head.session);
     const outcome = effect?.kind === 'effect' ? effect.verdict.kind : null;
     if (outcome === 'applied' || outcome === 'rejected')
-      proposals.push({ ...proposal, author, outcome, time: machine.time, dueBefore: due.splice(0) });
+      proposals.push({ ...proposal, author, proposer, outcome, time: machine.time, dueBefore: due.splice(0) });
     const { session, sequence } = proposal.head;
     const isInSnapshot = entry.index <= restored && sequence <= machine.lastOf(session);
     if (isInSnapshot && (proof !== 'none' || !table.isEnabled))
-      proposals.push({ ...proposal, author, outcome: 'unknown', dueBefore: due.splice(0) });
+      proposals.push({ ...proposal, author, proposer, outcome: 'unknown', dueBefore: due.splice(0) });
   };
   const entries = state.entries.filter(({ index }) => index > (from ?? restored));
   for (let first = 0; first < entries.length; first += batchSize) {

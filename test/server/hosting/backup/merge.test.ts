@@ -12,6 +12,7 @@ import { missingIds } from '../../../../src/machine/command-ids.ts';
 import { encodeLogCommand, encodePayload, type SessionId } from '../../../../src/machine/log-command.ts';
 import { findBranches, isDecodable } from '../../../../src/server/hosting/backup/branches.ts';
 import { encodeMerge, planMerge } from '../../../../src/server/hosting/backup/merge-logs.ts';
+import { findReruns } from '../../../../src/server/hosting/backup/rerun-commands.ts';
 import { noSnapshot } from '../../../../src/storage/new-member.ts';
 import { RaftError } from '../../../../src/errors.ts';
 import { Browsers } from '../../../features/access-control/people.ts';
@@ -65,6 +66,21 @@ test.each([
   expect(merge.base.log.state).toEqual(logOf(base).state);
   expect(merge.appended.map(({ head }) => `${head.session}${head.sequence}`).join(' ')).toBe(appended);
   expect(merge.lost).toBe(lost);
+});
+
+test.each([
+  ['nothing without a fork', '1a1 5', '1a1 1a2', true, ''],
+  ['the appended commands as ranges', '1a1 5b1 5c1 5b2', '1a1 1a2', true, 'b#1-2 c#1'],
+  ['no upgrade', '1a1 5b1', '1a1 1u1 1a2', true, 'a#2'],
+  ['a command that has run in both histories', '1a1 5b1 5a2', '1a1 1a2 1a3', true, 'b#1 a#2'],
+  ['such a command although nothing is appended', '1a1 5a2', '1a1 1b1 1a2', true, 'a#2'],
+  ['no command that was resent after a failover', '1a1 5 5a2', '1a1 1a2', false, ''],
+])('I13 a recovery reports %s', async (_, server, page, isRolledBack, ids) => {
+  const own = { identity, group: 'group' as GroupId, log: logOf(server), isRolledBack, checkpoint: null };
+  const writer = { device: identity.host, access: 'writer', authorization: undefined, isVerifiable: true } as const;
+  const { all } = await findBranches(own, [{ ...writer, log: logOf(page) }]);
+  const reruns = findReruns(planMerge(all), all, isRolledBack);
+  expect(reruns.map(({ id }) => id).join(' ')).toBe(ids);
 });
 
 test('I4 lists compacted and uncommitted commands by id, and no upgrades', () => {
