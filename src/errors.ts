@@ -78,6 +78,7 @@ export type RaftErrorCode =
   /**
    * The group was force-recovered from one member after it lost its quorum (see `Group.recover`). Reopen the group to
    * continue. `cause` lists the commands in this member's log that the recovery dropped.
+   * In a `conflict` event, the group stays open, and `rerun` lists the commands that the recovery has run again.
    */
   | 'RECOVERED'
   /** The group was force-recovered independently on both sides of a partition. The two sides are never merged. */
@@ -239,6 +240,7 @@ export interface RaftErrorOptions {
   readonly settled?: Promise<unknown>;
   readonly firstIndex?: number;
   readonly groups?: readonly RoomGroup[];
+  readonly rerun?: readonly string[];
 }
 
 /**
@@ -274,12 +276,18 @@ export class RaftError extends Error {
    * its online members run Flotilla 0.1.
    */
   readonly groups?: readonly RoomGroup[];
+  /**
+   * For RECOVERED in a `conflict` event, the ids of this browser's commands that a server's recovery has run again, each
+   * `SESSION#SEQUENCE` or `SESSION#FIRST-LAST`. Their outcomes may have changed. Do not propose them again. Undefined
+   * for all other errors.
+   */
+  readonly rerun?: readonly string[];
 
   constructor(
     code: RaftErrorCode,
     message: string,
     // oxlint-disable-next-line typescript/no-deprecated -- the released name
-    { outcome = 'not-done', userMessage, forPeople, cause, settled, firstIndex, groups }: RaftErrorOptions = {},
+    { outcome = 'not-done', userMessage, forPeople, cause, settled, firstIndex, groups, rerun }: RaftErrorOptions = {},
   ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
@@ -293,6 +301,7 @@ export class RaftError extends Error {
     else this.retry = outcome === 'not-done' && transientCodes.includes(code) ? 'yes' : 'after-change';
     this.firstIndex = firstIndex ?? null;
     if (groups !== undefined) this.groups = groups;
+    if (rerun !== undefined) this.rerun = rerun;
   }
 }
 

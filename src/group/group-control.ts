@@ -194,7 +194,10 @@ export class GroupControl<State, Command, Result> {
     };
   }
 
-  /** Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history. */
+  /**
+   * Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history, or of the
+   * recovery that has merged it.
+   */
   reportConflict(other: GroupId, error: RaftError): void {
     if (this.#conflicts.has(other)) return;
     this.#conflicts.set(other, error);
@@ -220,7 +223,8 @@ export class GroupControl<State, Command, Result> {
     return (this.#status ??= groupStatus(this.#replica, {
       ...this.owner.status(),
       quorum: this.#quorum.update(hasQuorum(this.#replica)),
-      conflicts: [...this.#conflicts.keys()],
+      // A merged history is no group that the application could open or forget.
+      conflicts: [...this.#conflicts].flatMap(([id, { rerun }]) => (rerun === undefined ? [id] : [])),
       now: this.clock.wallTime(),
     }));
   }

@@ -18,6 +18,9 @@ export interface GroupEvents<State, Command, Result> {
    * A second history exists that will not be merged with this one. ROOM_CONFLICT: another group was created under the
    * same room name. RECOVERED_TWICE: the group was force-recovered on both sides of a partition. COPIED: this browser's
    * store was cloned or rolled back, and holds commands that the group lacks.
+   *
+   * With the code RECOVERED, a server has merged two histories, and `rerun` lists this browser's commands whose
+   * outcomes may have changed.
    */
   conflict: RaftError;
   /**

@@ -71,6 +71,7 @@ type WriterOnlyKind =
   | 'RunJobs'
   | 'RelayedPresence'
   | 'LogRequest'
+  | 'RerunCommands'
   | 'JoinRefused'
   | 'Rooms';
 
@@ -97,6 +98,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'Secrets':
     case 'LogPart':
     case 'LostCommands':
+    case 'RerunRequest':
     case 'ServerTerm':
       return true;
     case 'JobOffer':

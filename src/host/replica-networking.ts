@@ -202,6 +202,8 @@ function isFeatureMessage(message: GroupMessage): message is FeatureMessage {
     message.kind === 'LogRequest' ||
     message.kind === 'LogPart' ||
     message.kind === 'LostCommands' ||
+    message.kind === 'RerunRequest' ||
+    message.kind === 'RerunCommands' ||
     message.kind === 'ServerTerm'
   );
 }

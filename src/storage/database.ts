@@ -99,6 +99,8 @@ export interface GroupRecord {
    * @internal
    */
   readonly retainedLogs?: readonly RetainedLog[];
+  /** The number of recoveries whose rerun commands the application has received (I13). @internal */
+  readonly reportedRecoveries?: number;
   /** For a retained log, the group that has lost it and that group's server, whose sign-out deletes it. @internal */
   readonly origin?: { readonly group: GroupId; readonly serverKey: string | null };
   /**

@@ -398,7 +398,7 @@ export interface LogPart extends Omit<LogRequest, 'kind'> {
   readonly data: Uint8Array;
 }
 
-/** The maximum number of ids in one `LostCommands` message. */
+/** The maximum number of ids in one `LostCommands` or `RerunCommands` message. */
 export const maxLostIds = 256;
 
 /** Lists commands that the sender has and the group has lost, for the server's log. */
@@ -415,7 +415,22 @@ export interface ServerTerm extends Route {
   readonly incarnation: number;
 }
 
-export type RecoveryMessage = LogRequest | LogPart | LostCommands | ServerTerm;
+/** Asks a server for the ids of the sender's commands that recoveries have run again (I13). */
+export interface RerunRequest extends Route {
+  readonly kind: 'RerunRequest';
+  /** The number of recoveries to skip. */
+  readonly since: number;
+  /** The number of ids to skip. */
+  readonly at: number;
+}
+
+/** The response to a `RerunRequest`. The last one has fewer than `maxLostIds` ids. */
+export interface RerunCommands extends Omit<RerunRequest, 'kind'> {
+  readonly kind: 'RerunCommands';
+  readonly ids: readonly string[];
+}
+
+export type RecoveryMessage = LogRequest | LogPart | LostCommands | RerunRequest | RerunCommands | ServerTerm;
 
 export type GroupMessage =
   | MemberMessage

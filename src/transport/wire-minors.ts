@@ -31,4 +31,6 @@ export const minorWith = {
   dueCommands: 7,
   /** Knows `RoomOffer.hasRival`. */
   roomRivals: 7,
+  /** As a server, responds to a `RerunRequest` (I13). */
+  rerunReports: 8,
 } as const;

@@ -43,6 +43,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(ledTerms.some((term) => term !== null) ? ledTerms : null);
   fields.push(record.timeOffset ?? null);
   fields.push(origin === undefined ? null : [origin.group, origin.serverKey]);
+  fields.push(record.reportedRecoveries ?? null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -89,6 +90,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const origin = isAbsent()
     ? undefined
     : fields.record((of) => ({ group: of.text(isGroupId), serverKey: of.textOrNull(isText) }));
+  const reportedRecoveries = isAbsent() ? undefined : fields.integer();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -119,6 +121,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(isIncomplete && { isIncomplete }),
     ...(timeOffset !== undefined && { timeOffset }),
     ...(origin && { origin }),
+    ...(reportedRecoveries !== undefined && { reportedRecoveries }),
   };
 }
 

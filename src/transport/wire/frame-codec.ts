@@ -25,7 +25,7 @@ import type { LinkMessage } from './link-messages.ts';
 export const wireMajor = 1;
 
 /** The minor wire version, incremented for new fields and kinds that older code can ignore. Sent in the handshake. */
-export const wireMinor = 7;
+export const wireMinor = 8;
 
 /** Thrown for a frame whose message kind is unknown, for example because a later minor version added it. */
 export class UnknownKind extends RangeError {

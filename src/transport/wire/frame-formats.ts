@@ -279,6 +279,11 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   LogPart: { number: 38, properties: { ...logPart, data: bytes } },
   ServerTerm: { number: 50, properties: { ...header, server: nodeId, incarnation: integer } },
   LostCommands: { number: 39, properties: { ...route, ids: arrayUpTo(maxLostIds, textOf(isCommandId)) } },
+  RerunRequest: { number: 51, properties: { ...route, since: integer, at: integer } },
+  RerunCommands: {
+    number: 52,
+    properties: { ...route, since: integer, at: integer, ids: arrayUpTo(maxLostIds, textOf(isCommandId)) },
+  },
 };
 
 const group = textOf(isGroupId);

@@ -1,6 +1,7 @@
 /**
  * The feature that a server adds to each of its groups for recoveries. While the server's own log is outdated, it
- * applies the newest known permissions to the links (P26). It also logs the commands that pages report as lost.
+ * applies the newest known permissions to the links (P26). It also logs the commands that pages report as lost, and
+ * responds to their requests for those that have run again.
  */
 import type { NodeId } from '../../../core/types.ts';
 import { tableOf } from '../../../features/access-control/access-policy.ts';
@@ -18,6 +19,8 @@ import { contradictsLog } from '../../../features/recovery/contradicts-log.ts';
 import { type CollectionDeps, LogCollection } from './log-collection.ts';
 import { logLostCommands } from './lost-commands.ts';
 import { type Authorization, type RecoveryAccess, recoveryAccess } from './recovery-access.ts';
+import { RerunSource } from './rerun-source.ts';
+import type { GroupIndex } from '../group-index.ts';
 
 /** How long a resynchronization keeps its history after a restart, or after a recovery has used its links. */
 const restartPauseMs = 10_000;
@@ -28,7 +31,7 @@ const maxVisitors = 4096;
 
 export interface RecoveryPeersInit {
   readonly context: FeatureContext;
-  readonly deps: CollectionDeps;
+  readonly deps: CollectionDeps & { readonly index: GroupIndex };
   /** The newest permissions that the server has stored besides the group's log. */
   readonly checkpoint: RightsCheckpoint | null;
   /** Whether the server's log comes from a backup. */
@@ -43,6 +46,7 @@ export class RecoveryPeers implements GroupFeature {
   /** The devices that have asked for admission since the group had a quorum, and whether each has stored the group. */
   readonly visitors: Map<HostId, boolean> = new Map();
   readonly #reported = new Map<HostId, Set<string>>();
+  readonly #reruns: RerunSource;
   #collection: LogCollection | null = null;
   #isImported: boolean;
   #restartedAt = Number.NEGATIVE_INFINITY;
@@ -53,6 +57,7 @@ export class RecoveryPeers implements GroupFeature {
     const people = init.checkpoint?.people ?? null;
     this.context = init.context;
     this.#init = init;
+    this.#reruns = new RerunSource(init.context, init.deps.index);
     this.#checkpointTable = people && new CarriedRights(people);
     this.#isImported = init.isImported;
   }
@@ -151,6 +156,7 @@ export class RecoveryPeers implements GroupFeature {
   onMessage(message: FeatureMessage, from: AdmittedLink): boolean {
     if (message.kind === 'LogPart') this.#collection?.receive(message, from);
     else if (message.kind === 'LostCommands') this.#logLoss(message);
+    else if (message.kind === 'RerunRequest') this.#reruns.receive(message, from, this.generation);
     return true;
   }
 
