@@ -32,6 +32,11 @@ export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'mem
 const missingSecretTimeoutMs = 10_000;
 /** The maximum number of retained secrets whose hash has not appeared in the locally applied log yet. */
 const maxEarly = 8;
+/** The pause after a failed step. */
+const retryMs = 1000;
+
+/** Asynchronous work that either removes the reason for running it, or rejects. */
+type Step = () => Promise<unknown>;
 
 export class GroupSecrets {
   readonly #init: GroupSecretsInit;
@@ -40,8 +45,9 @@ export class GroupSecrets {
   readonly #sent = new WeakMap<PeerLink, Set<SecretName>>();
   #privateTopic: { readonly name: SecretName; readonly topic: SignalingTopic } | null = null;
   #isOnPublicTopic = true;
+  /** Whether a step, or the pause after its failure, is in progress. */
   #isBusy = false;
-  #needsRerun = false;
+  #cancelRetry: (() => void) | null = null;
   /** The wait for the current secret; null while we hold it. */
   #wait: { readonly hasTimedOut: boolean; readonly cancel: () => void } | null = null;
   #isClosed = false;
@@ -84,23 +90,40 @@ export class GroupSecrets {
    * after each change of the member or its links.
    */
   reconcile(): void {
-    const { id, hasQuorum, role, configuration } = this.#init.member();
+    const { id, hasQuorum, configuration } = this.#init.member();
     const people = this.#init.table();
     if (people?.isEnabled !== true) return;
     const named = people.secrets.at(-1) ?? null;
     const lacks = named === null || !this.#known.has(named);
     const isVoter = configuration.voters.includes(id);
     this.#setOnPublicTopic(people.rules.isOnPublicTopic({ isVoter, hasQuorum, hasSecret: !lacks }));
-    if (this.#newest(people) !== (this.#privateTopic?.name ?? null)) this.#attempt(() => this.#updatePrivateTopic());
     this.#distribute(people);
     if (lacks) this.#startWait();
     else this.#endWait();
-    const isLost = this.#wait?.hasTimedOut === true;
-    if (role !== 'leader' || !hasQuorum) return;
+    // While a new replica replays its log, the table may name no secret yet. The topic then stays as it is.
+    const newest = this.#newest(people);
+    if (newest !== null && newest !== this.#privateTopic?.name) this.#attempt(() => this.#updatePrivateTopic());
+    else if (this.#leaderStep() !== null) this.#attempt(() => this.#runLeaderStep());
+  }
+
+  /** Returns what this member must propose as the leader, according to its applied log. */
+  #leaderStep(): Step | null {
+    const { member, table, recoveredAt, act } = this.#init;
+    const { role, hasQuorum } = member();
+    const people = table();
+    if (role !== 'leader' || !hasQuorum || people?.isEnabled !== true) return null;
     // A recovery rotates the secret, because the devices that it left behind may be lost or stolen (P10).
-    const isRecovered = people.recoveryNotedAt <= (this.#init.recoveredAt() ?? -2);
-    if (isRecovered) this.#attempt(() => this.#init.act({ kind: 'recover' }));
-    else if (people.isSecretDue || isLost) this.#attempt(() => this.#rotate());
+    if (people.recoveryNotedAt <= (recoveredAt() ?? -2)) return () => act({ kind: 'recover' });
+    const isLost = this.#wait?.hasTimedOut === true;
+    return people.isSecretDue || isLost ? () => this.#rotate() : null;
+  }
+
+  /** Catches up first, because a new leader's log may already contain the step's entry. */
+  async #runLeaderStep(): Promise<void> {
+    await new Promise<void>((resolve, reject) => {
+      this.#init.member().read((outcome) => (outcome.kind === 'ready' ? resolve() : reject(outcome.error)));
+    });
+    await this.#leaderStep()?.();
   }
 
   /** Starts the timeout for a missing secret. It needs a timer, because an idle member never calls `reconcile`. */
@@ -118,9 +141,10 @@ export class GroupSecrets {
     this.#wait = null;
   }
 
-  /** Cancels the timer. */
+  /** Cancels the timers. */
   close(): void {
     this.#isClosed = true;
+    this.#cancelRetry?.();
     this.#endWait();
   }
 
@@ -130,16 +154,20 @@ export class GroupSecrets {
     this.#init.rendezvousChanged();
   }
 
-  /** Runs an asynchronous step unless another is in progress. A failed step is retried by the next `reconcile`. */
-  #attempt(step: () => Promise<unknown>): void {
-    this.#needsRerun = this.#isBusy;
-    if (this.#isBusy) return;
+  /**
+   * Runs a step unless another is in progress, and then reconciles again. After a failure that waits for a timer: a
+   * step that fails at once would otherwise repeat in microtasks, and freeze the tab.
+   */
+  #attempt(step: Step): void {
+    if (this.#isBusy || this.#isClosed) return;
     this.#isBusy = true;
     const end = (): void => {
       this.#isBusy = false;
-      if (this.#needsRerun) this.reconcile();
+      if (!this.#isClosed) this.reconcile();
     };
-    void step().then(end, end);
+    void step().then(end, () => {
+      if (!this.#isClosed) this.#cancelRetry = this.#init.clock.after(retryMs, end);
+    });
   }
 
   async #updatePrivateTopic(): Promise<void> {

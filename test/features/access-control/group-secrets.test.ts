@@ -1,5 +1,5 @@
 /** Which rotating secrets a member creates, stores and sends, and to whom (P10, P11). */
-import { expect, test } from 'vitest';
+import { assert, expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import type { AdmittedLink } from '../../../src/host/group-links.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
@@ -8,6 +8,10 @@ import type { GroupSecret } from '../../../src/identity/stored-keys.ts';
 import { nameOf, newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
 import { type GroupId, type HostId, memberId, type PersonId } from '../../../src/ids.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import type { ReadOutcome } from '../../../src/member/reads.ts';
+import { tableOf } from '../../../src/features/access-control/access-policy.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { openCluster } from '../../../toolkit/testing/index.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const group = 'G'.repeat(22) as GroupId;
@@ -29,10 +33,15 @@ async function start(role: 'leader' | 'follower') {
   const saved: (readonly GroupSecret[])[] = [];
   const id = memberId('owner' as HostId, 'a');
   const configuration = bootstrapConfiguration([id]);
-  const read = (): never => expect.unreachable('no read is needed');
+  const read = (done: (outcome: ReadOutcome) => void): (() => void) => {
+    done({ kind: 'ready', index: 1 });
+    return () => undefined;
+  };
+  const clock = new VirtualClock();
+  const save = vi.fn((all: readonly GroupSecret[]) => Promise.resolve(void saved.push(all)));
   const secrets = new GroupSecrets({
     group,
-    clock: new VirtualClock(),
+    clock,
     random: randomBytes,
     member: () => ({ id, role, configuration, isEmpty: false, hasQuorum: true, time: 0, read }),
     table: () => people,
@@ -40,11 +49,11 @@ async function start(role: 'leader' | 'follower') {
     linked: () => links,
     send: (to, given) => sent.push([links.find(({ link }) => link === to)?.admission.member, given]) > 0,
     recoveredAt: () => null,
-    save: (all) => Promise.resolve(void saved.push(all)),
+    save,
     rendezvousChanged: () => undefined,
   });
   await secrets.restore([committed]);
-  return { people, secrets, committed, sent, saved };
+  return { people, secrets, committed, sent, saved, save, clock };
 }
 
 test('sends only committed secrets, and only to listed browsers', async () => {
@@ -67,4 +76,39 @@ test('the leader stores and commits a new secret after a removal', async () => {
   secrets.reconcile();
   await expect.poll(() => people.secrets, polling).toHaveLength(2);
   expect(await Promise.all(saved.flat().map((secret) => nameOf(group, secret)))).toEqual(people.secrets);
+});
+
+test('retries a failed rotation by a timer, even if the failure itself is reported as a change', async () => {
+  const { people, secrets, save, clock } = await start('leader');
+  const timers = vi.spyOn(clock, 'after');
+  save.mockImplementationOnce(() => {
+    secrets.reconcile();
+    return Promise.reject(new Error('the disk is full'));
+  });
+  people.act({ kind: 'remove', person: 'listed' as PersonId }, owner, at);
+  secrets.reconcile();
+  await expect.poll(() => timers.mock.calls.length + save.mock.calls.length, polling).toBe(2);
+  expect(save).toHaveBeenCalledOnce();
+  clock.pass(1000);
+  await expect.poll(() => people.secrets, polling).toHaveLength(2);
+});
+
+test('a second tab that leads before it has replayed its log takes over, and keeps the secret', async () => {
+  const machine = defineMachine({
+    name: 'list',
+    initial: [] as readonly string[],
+    may: 'editor',
+    apply: (list, item: string) => ({ state: [...list, item], result: null }),
+  });
+  const cluster = await openCluster({ machine, members: 2, tabs: 2 });
+  const [first, second] = cluster.members;
+  assert(first && second);
+  await first.propose('milk');
+  await cluster.advance(4000);
+  await first.close();
+  await cluster.advance(3000);
+  await second.propose('eggs');
+  expect(second.group.state).toEqual(['milk', 'eggs']);
+  expect(tableOf(second.group.control.replica().member)?.secrets).toHaveLength(1);
+  await cluster.close();
 });
