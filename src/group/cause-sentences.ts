@@ -88,6 +88,10 @@ export function describeCause(cause: Cause, now: number): string {
       return 'waiting for more devices to save the changes: open this page on another device to continue';
     case 'due-waiting':
       return `a scheduled change is waiting for ${dueObstacles[cause.reason]}`;
+    case 'due-backlog':
+      return 'catching up on scheduled changes';
+    case 'clock-behind':
+      return "timers are paused, because the server's clock was set back";
     case 'stalled':
       return stalls[cause.reason];
     case 'stale-data':

@@ -52,6 +52,13 @@ export type Cause =
    * release of Flotilla, or no owner has opened the group since its machine has had `due`.
    */
   | { readonly kind: 'due-waiting'; readonly reason: 'earlier-release' | 'needs-owner' }
+  /** The group has been applying overdue scheduled commands for over a second. Other commands may wait for them. */
+  | { readonly kind: 'due-backlog' }
+  /**
+   * The server's clock is behind the group time, which stands still until that clock reaches `until`, in milliseconds
+   * since the Unix epoch. Commands proceed, but no deadline passes.
+   */
+  | { readonly kind: 'clock-behind'; readonly until: number }
   /** The group has a quorum, but has made no progress for three seconds. */
   | { readonly kind: 'stalled'; readonly reason: StallCause }
   /**

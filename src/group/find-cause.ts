@@ -33,7 +33,14 @@ export function connectionCause({ signaling, problem, isOffline }: Connectivity)
   }
 }
 
-export type CauseReplica = SomeReplica<'hasQuorum' | 'isMajorityLinked' | 'stallProblem' | 'disks' | 'due'>;
+export type CauseReplica = SomeReplica<
+  'hasQuorum' | 'isMajorityLinked' | 'stallProblem' | 'disks' | 'due' | 'timePausedAt'
+>;
+
+/** Returns why the group time stands still; undefined if it advances. */
+export function clockCause({ member: { timePausedAt } }: SomeReplica<'timePausedAt'>): Cause | undefined {
+  return timePausedAt === null ? undefined : { kind: 'clock-behind', until: timePausedAt };
+}
 
 /**
  * Returns the cause for `status()`; undefined if commands can be committed. If several causes hold, the result is the
@@ -65,7 +72,8 @@ export function groupCause(
     if (!replica.hasJoined) return { kind: 'connecting', to: 'peers' };
     if (needsServerLink) return connection ?? { kind: 'not-admitted' };
     if (disks.available < disks.required) return { kind: 'too-few-copies', ...disks };
-    return due.obstacle === null ? undefined : { kind: 'due-waiting', reason: due.obstacle };
+    if (due.obstacle !== null) return { kind: 'due-waiting', reason: due.obstacle };
+    return due.hasLongBacklog ? { kind: 'due-backlog' } : clockCause(replica);
   }
   if (isMajorityLinked && member.members.length > 0) {
     // A link looks open for a few seconds after the network or the server has gone.

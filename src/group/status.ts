@@ -12,7 +12,7 @@ import type { PeerStatus } from '../member/peer-reports.ts';
 import type { SignalingStatus } from '../transport/transport.ts';
 import { describeCause } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
-import { type CauseReplica, connectionCause, groupCause } from './find-cause.ts';
+import { type CauseReplica, clockCause, connectionCause, groupCause } from './find-cause.ts';
 import type { GroupFacts } from './group-facts.ts';
 import type { SomeReplica } from './replica.ts';
 
@@ -78,6 +78,7 @@ export interface GroupStatus extends GroupFacts {
   /**
    * Why this tab's commands wait; absent if they do not. Set while the group has no quorum, while this tab is loading
    * the state, and when the group has made no progress for three seconds, as when the server's disk is full.
+   * It also tells why scheduled commands are late.
    */
   readonly cause?: Cause;
   /** `cause` as an English sentence for end users; null if there is no cause. */
@@ -156,11 +157,14 @@ export function groupStatus(
     conflicts,
     ...(server && { server: serverStatus(server, server.isHosted && canServerContinueAlone(member)) }),
   };
-  return beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation);
+  return beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation, clockCause(replica));
 }
 
-/** Returns the status as if the server were still connected. `member` stays the Raft status, without a leader. */
-function asAvailable(status: GroupStatus, before: GroupStatus): GroupStatus {
+/**
+ * Returns the status as if the server were still connected. `member` stays the Raft status, without a leader.
+ * @param remaining the cause that would hold even then
+ */
+function asAvailable(status: GroupStatus, before: GroupStatus, remaining: Cause | undefined): GroupStatus {
   const { cause, server, link, quorum, absent, stopped, signalingProblem } = status;
   if (stopped !== null || signalingProblem !== undefined || cause?.kind === 'offline') return status;
   const { leader } = before.member;
@@ -178,7 +182,7 @@ function asAvailable(status: GroupStatus, before: GroupStatus): GroupStatus {
     ...(server && { server: { ...serverStatus(server, true), isHibernating: true as const } }),
   };
   delete available.cause;
-  return available;
+  return remaining ? { ...available, cause: remaining, noLeader: describeCause(remaining, 0) } : available;
 }
 
 function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {

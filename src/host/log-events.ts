@@ -14,6 +14,8 @@ export const logEvents = {
   'group.replica-replaced': ['info', 'another replica has taken over in this tab'],
   'group.conflict': ['warn', 'a second history of the group exists'],
   'group.due-failed': ['error', 'scheduled commands have stopped'],
+  'group.due-backlog': ['warn', 'catching up on a backlog of scheduled commands'],
+  'group.clock-behind': ['warn', "the group time stands still until the server's clock reaches it"],
   'group.halted': ['error', 'stopped applying commands'],
   'group.resumed': ['info', 'resumed applying commands'],
   'group.stopped': ['error', 'the member has stopped'],

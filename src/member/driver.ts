@@ -313,10 +313,10 @@ export class Driver<State, Command, Result> implements TickTarget {
   }
 
   #notify(): void {
-    const { raft, policy, applier, proposals, peerServices, meter, due } = this.#deps;
+    const { raft, policy, applier, proposals, peerServices, meter, due, timeEstimate } = this.#deps;
     meter.observeLeader(raft.contact?.leader ?? null, raft.term);
     // The host also reads these through `Member`: `hasQuorum`, `exclusion`, `proposals`, `people`, `awaitsVote`,
-    // `stallProblem`, `disks` and `due`. Fields of `MemberStatus` need no entry here.
+    // `stallProblem`, `disks`, `due` and `timePausedAt`. Fields of `MemberStatus` need no entry here.
     const others = [
       raft.upstream,
       raft.isRemoved,
@@ -329,6 +329,8 @@ export class Driver<State, Command, Result> implements TickTarget {
       due.isOverdue,
       due.isImminent,
       due.obstacle,
+      due.hasLongBacklog,
+      timeEstimate.pausedAt,
     ];
     if (this.#changeNotifier.notify(applier.state, this.stopped, others)) this.#pacer.wake();
   }

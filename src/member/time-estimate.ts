@@ -35,6 +35,8 @@ interface Reading extends TimeReading {
 /** The error from which a reading is sent or requested again, or the offset is stored again. */
 const toleranceMs = 250;
 const retryMs = 2000;
+/** A shorter pause is not reported, because the clocks of a server's processes always differ a little. */
+const longPauseMs = 3000;
 
 export class TimeEstimate {
   readonly #init: TimeEstimateInit;
@@ -73,6 +75,13 @@ export class TimeEstimate {
   get pauseMs(): number {
     const reading = this.#current;
     return reading?.lastTime === this.time ? Math.max(0, -elapsedAt(reading, this.#init.clock.now())) : 0;
+  }
+
+  /** The group time while the server's clock is more than `longPauseMs` behind it; otherwise null. */
+  get pausedAt(): number | null {
+    const reading = this.#reading;
+    if (reading === null || reading.elapsedMs >= 0 || reading.term < this.#init.raft.lastTerm) return null;
+    return this.pauseMs > longPauseMs ? this.time : null;
   }
 
   get #current(): Reading | null {
@@ -183,7 +192,10 @@ export class TimeEstimate {
     const last = this.#reading;
     const current = raft.role === 'leader' && raft.knowsCommit ? this.#read() : null;
     if (last === null || current === null) return;
-    if (hasJumped(last) || Math.abs(this.#timeOf(current) - this.#timeOf(last)) > toleranceMs) this.#adopt(current);
+    const hasDrifted = Math.abs(this.#timeOf(current) - this.#timeOf(last)) > toleranceMs;
+    // A clock that was ahead only between two ticks shows in nothing but the command that it has stamped.
+    const isNewPause = current.elapsedMs < -toleranceMs && current.lastTime !== last.lastTime;
+    if (hasJumped(last) || hasDrifted || isNewPause) this.#adopt(current);
   }
 
   #saveOffset(reading: Reading): void {

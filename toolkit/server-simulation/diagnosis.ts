@@ -10,8 +10,10 @@ const silentLooks = 12;
 const fullDiskMs = 4000;
 
 function namesCause(status: GroupStatus): boolean {
-  const { noLeader, storageProblem, versionProblem, server, member } = status;
-  return [noLeader, storageProblem, versionProblem, server?.problem, member.halted].some(Boolean);
+  const { cause, noLeader, storageProblem, versionProblem, server, member } = status;
+  // No write waits for the server's clock.
+  const waiting = cause?.kind === 'clock-behind' ? null : noLeader;
+  return [waiting, storageProblem, versionProblem, server?.problem, member.halted].some(Boolean);
 }
 
 export function watchDiagnoses(stage: Stage): void {

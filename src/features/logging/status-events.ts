@@ -83,5 +83,7 @@ function logAvailability(emit: Emit, before: GroupStatus | null, { cause, member
   if (dueError && dueError !== before?.member.dueError) emit('group.due-failed', { code: dueError.code });
   if (before !== null && keyOf(cause) === keyOf(before.cause)) return;
   if (cause === undefined) emit('group.ready');
+  else if (cause.kind === 'due-backlog') emit('group.due-backlog', causeFields(cause));
+  else if (cause.kind === 'clock-behind') emit('group.clock-behind', { ...causeFields(cause), until: cause.until });
   else emit(cause.kind === 'stalled' ? 'group.stalled' : 'group.waiting', causeFields(cause));
 }

@@ -92,8 +92,9 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     this.#presence = group.presence.self;
     const { problem = 'peers-unreachable' } = attachment.signaling;
     const status = this.#state.kind === 'awake' ? group.status() : this.#state.before;
-    const isHealthy =
-      status.cause === undefined && status.server?.isHosted !== false && problem === 'peers-unreachable';
+    // A server that stays awake does not shorten the wait for its clock.
+    const canCommit = status.cause === undefined || status.cause.kind === 'clock-behind';
+    const isHealthy = canCommit && status.server?.isHosted !== false && problem === 'peers-unreachable';
     return isHealthy && !wasUsed && !this.#needsLeader && !needsRelay;
   }
 

@@ -31,6 +31,8 @@ export interface DueStatus {
   readonly isImminent: boolean;
   /** Why it waits although its time has come. */
   readonly obstacle: 'earlier-release' | 'needs-owner' | null;
+  /** Whether overdue commands have been applied for `longBacklogMs`, and more remain. */
+  readonly hasLongBacklog: boolean;
   /** See `MemberStatus.dueError`. */
   readonly error: RaftError | null;
 }
@@ -86,6 +88,12 @@ const maxRetryMs = 800;
 /** Each due command takes one entry. While more are overdue, each request asks for this many times more entries. */
 const batchGrowth = 4;
 const maxBatch = 256;
+/**
+ * The pause after a batch has been applied, for each of its entries. It leaves a page time for other work, even if
+ * the backlog never ends. Every writer pauses, whichever of them has requested the batch.
+ */
+const pausePerEntryMs = 0.5;
+const longBacklogMs = 1000;
 /** Far below the 25 days at which a timer overflows. */
 const maxTimerMs = 3_600_000;
 
@@ -94,12 +102,17 @@ export class DueRequests implements DueStatus {
   isOverdue = false;
   isImminent = false;
   obstacle: DueStatus['obstacle'] = null;
+  hasLongBacklog = false;
   error: RaftError | null = null;
   readonly #init: DueRequestsInit;
   #route: Route | null = null;
   #request: Request | null = null;
   /** `Applier.lastCommand` at the last call of `recordTime`. */
   #recordsAfter: Index | null = null;
+  /** `Applier.lastDueCommand` at the last `update`. */
+  #lastDueCommand: Index = 0;
+  /** When the first command of the current backlog was applied, on the monotonic clock. */
+  #backlogSince: number | null = null;
   #isCatchingUp = false;
   #isStopped = false;
   #timer: { readonly at: number; readonly cancel: () => void } | null = null;
@@ -123,6 +136,11 @@ export class DueRequests implements DueStatus {
     return !isReadOnly() && !raft.configuration.readers.includes(id);
   }
 
+  /** Whether the next command was already due at the last applied entry. */
+  get #hasBacklog(): boolean {
+    return (this.at ?? Infinity) <= (this.#init.machine.time ?? 0);
+  }
+
   /** Updates the status from the applied state and the clock, and sets the timer. */
   update(): void {
     const { definition, machine, applier, timeEstimate } = this.#init;
@@ -134,6 +152,7 @@ export class DueRequests implements DueStatus {
     const error = next.kind === 'failed' ? next.error : null;
     if (error?.message !== this.error?.message) this.error = error;
     this.at = next.kind === 'scheduled' ? next.at : null;
+    this.#updateBacklog();
     const { time } = timeEstimate;
     const remainingMs = this.at === null || time === null ? Infinity : this.at - time;
     const waitMs = remainingMs > 0 ? remainingMs + timeEstimate.pauseMs : 0;
@@ -147,6 +166,18 @@ export class DueRequests implements DueStatus {
   recordTime(): void {
     this.#recordsAfter = this.#init.applier.lastCommand;
     if (!this.#isStopped) this.#wakeIn(0);
+  }
+
+  #updateBacklog(): void {
+    const { clock, applier } = this.#init;
+    if (!this.#hasBacklog) {
+      this.#backlogSince = null;
+      this.hasLongBacklog = false;
+    } else if (applier.lastDueCommand !== this.#lastDueCommand) {
+      this.#backlogSince ??= clock.now();
+      this.hasLongBacklog = clock.now() - this.#backlogSince >= longBacklogMs;
+    }
+    this.#lastDueCommand = applier.lastDueCommand;
   }
 
   #updateRoute(): void {
@@ -251,16 +282,17 @@ export class DueRequests implements DueStatus {
     if (payload !== undefined) this.#repeat(session, payload, send);
   }
 
-  /** Sends a request now if it is new, and otherwise with backoff. */
+  /** Sends a request, after a pause if it directly follows another, and repeats it with backoff. */
   #repeat(session: SessionId, payload: Uint8Array, send: (batch: ProposalBatch) => void): void {
-    const { clock, applier, machine } = this.#init;
+    const { clock, applier } = this.#init;
     const now = clock.now();
     const after = applier.lastDueCommand;
     let request = this.#request;
     if (request?.session !== session || request.after !== after) {
-      const hasBacklog = (this.at ?? Infinity) <= (machine.time ?? 0);
-      const entries = request?.session === session && hasBacklog ? batchGrowth * request.entries : 1;
-      request = { session, after, entries: Math.min(entries, maxBatch), delayMs: firstRetryMs, retryAt: now };
+      const previous = request?.session === session ? request.entries : 0;
+      const entries = previous > 0 && this.#hasBacklog ? Math.min(batchGrowth * previous, maxBatch) : 1;
+      const pauseMs = Math.min(previous, entries) * pausePerEntryMs;
+      request = { session, after, entries, delayMs: firstRetryMs, retryAt: now + pauseMs };
       this.#request = request;
     }
     if (now >= request.retryAt) {

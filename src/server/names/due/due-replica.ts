@@ -43,6 +43,11 @@ export class DueReplica {
     return this.#followsClock || lastCommandAt === null ? Infinity : lastCommandAt + recordEveryMs;
   }
 
+  /** See `DueStatus.hasLongBacklog`. */
+  get hasLongBacklog(): boolean {
+    return this.#group.control.replica().member.due.hasLongBacklog;
+  }
+
   tick(): void {
     const { due } = this.#group.control.replica().member.components;
     if (due.at !== null && this.#recordAt <= this.#group.time()) due.recordTime();

@@ -44,6 +44,9 @@ const imminentMs = 2 * leadMs;
 const firstRetryMs = 1000;
 const longestRetryMs = 3_600_000;
 
+const backlogAdvice =
+  'the group is catching up on a backlog. If that does not end, `due` keeps returning times in the past';
+
 export class DueWatch {
   readonly #init: DueWatchInit;
   #state: WatchState = { kind: 'resting' };
@@ -155,6 +158,7 @@ export class DueWatch {
   #report(replica: DueReplica): void {
     const reading = replica.read();
     if (reading.kind !== 'working') this.#log(reading.problem);
+    else if (replica.hasLongBacklog) this.#log(backlogAdvice);
     if (reading.kind === 'settled') this.#store({ at: 'unknown' });
   }
 
