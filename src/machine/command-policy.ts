@@ -42,6 +42,8 @@ export type Validity =
 
 /** Decides who may do what. A system command is one that the policy applies itself, instead of the machine. */
 export interface CommandPolicy {
+  /** Whether a log entry has enabled the policy, so that commands have authors. */
+  readonly isEnabled?: boolean;
   /**
    * Classifies a command before its sequence number is checked.
    * @param opened the commit index at which the command's session was opened

@@ -28,6 +28,23 @@ export function dueRequired(version: number): RaftError {
   return new RaftError('UPGRADE_REQUIRED', `${problem}: reload with code that defines it`);
 }
 
+/** Reloading helps only after the developer has deployed other code. */
+const awaitingDeployment = { userMessage: 'This version of the app cannot open this data. Please try again later.' };
+
+/** Creates the error for a member whose machine lacks `may`, although the group's machine of that version has it. */
+export function mayRequired(version: number): RaftError {
+  const problem = `version ${version} of the group's machine defines \`may\`, and this code does not for that version`;
+  const remedy = 'deploy code that does; for a byte machine, also check `mayFrom`';
+  return new RaftError('UPGRADE_REQUIRED', `${problem}: ${remedy}`, awaitingDeployment);
+}
+
+/** Creates the error for a member that cannot apply an entry without the machine's earlier `version`. */
+export function previousRequired(version: number, why: string): RaftError {
+  const problem = `the log has entries of machine version ${version}, which this code lacks, and ${why}`;
+  const remedy = `deploy the machine with version ${version} in \`previous\``;
+  return new RaftError('UPGRADE_REQUIRED', `${problem}: ${remedy}`, awaitingDeployment);
+}
+
 /** Creates the error for an upgrade to a version that a majority of the voters does not support yet. */
 export function upgradeTooEarly(version: number, why: string): RaftError {
   const message = `cannot upgrade to machine version ${version} until a majority of the voters runs it: ${why}`;

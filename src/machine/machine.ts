@@ -143,7 +143,7 @@ export interface MachineDefinition<State, Command, Result> {
   readonly version: number;
   /** The state before the first command. */
   readonly initial: State;
-  /** Returns whether the given version uses access control. Undefined if no version does. */
+  /** Returns whether the given version is known to use access control. Undefined if no version does. */
   readonly hasPeople?: ((version: number) => boolean) | undefined;
   /** Returns whether the given version is known to define `due`. Undefined if no version does. */
   readonly hasDue?: ((version: number) => boolean) | undefined;
@@ -204,8 +204,8 @@ export interface MachineInstance<State, Result> {
    */
   readonly stateError?: RaftError | null;
   /**
-   * The local fault, such as a full disk, for which `apply` has thrown. The member then halts, because other members do
-   * not reject the command.
+   * The local fault, such as a full disk or a missing machine version, for which `apply` has thrown. The member then
+   * halts, because other members do not reject the command.
    * @internal
    */
   readonly failure?: RaftError | null;

@@ -24,6 +24,7 @@ import {
   nameAndVersion,
   type Restorer,
 } from './machine.ts';
+import { MissingVersion } from './missing-version.ts';
 import { canonical, decodeBounded, decodePlain, encodeBounded } from './plain-data.ts';
 import { encodeDue } from './schedule.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
@@ -218,10 +219,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
       throw invalid(`\`revertCommand\` of the machine ${name} needs \`previous\`, which applies the reverted commands`);
     }
     if (may !== undefined) {
-      this.hasPeople = (running) => {
-        const machine = this.forProposals(running);
-        return machine.version <= running && machine.may !== undefined;
-      };
+      this.hasPeople = (running) => running >= version || previous?.hasPeople?.(running) === true;
     } else if (previous?.hasPeople !== undefined) {
       throw invalid(
         `version ${version} of the machine ${name} must define \`may\`, because version ${previous.version} does`,
@@ -392,6 +390,8 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
    * the last successful result.
    */
   #view: { readonly of: unknown; readonly state: State; readonly error: RaftError | null };
+  #missing: MissingVersion | null = null;
+  failure: RaftError | null = null;
 
   constructor(newest: Reducer<State, Command, Result>, running: Reducer<unknown, unknown, unknown>, state: unknown) {
     this.#newest = newest;
@@ -432,6 +432,20 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
+    // A scheduled command comes from this code, whichever version the group runs.
+    if (context.version >= this.form || context.isDue) return this.#apply(body, context);
+    this.#missing ??= new MissingVersion(this.#running);
+    this.failure = this.#missing.checkCommand(this.#state, body, context);
+    if (this.failure !== null) throw this.failure;
+    try {
+      return this.#apply(body, context);
+    } catch (cause) {
+      this.failure = this.#missing.checkRejection(this.#state, body, context, cause);
+      throw cause;
+    }
+  }
+
+  #apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
     const running = this.#running;
     const command = running.decode(body);
     checkPermission(running.may, this.#state, command, context);
@@ -453,6 +467,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     if (next.version <= this.form) return;
     this.#state = next.migrate(this.#state, this.form);
     this.#running = next;
+    this.#missing = null;
   }
 
   snapshot(): Iterable<Uint8Array> {

@@ -5,6 +5,7 @@
  */
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import { AccessControlStart } from './access-control-start.ts';
 import { awaitingUpgrade } from './command-conversion.ts';
 import {
   type AppliedCommand,
@@ -19,7 +20,14 @@ import {
 import { type Proof, type CommandPolicy, openCommandPolicy } from './command-policy.ts';
 import { minimumOf } from './compatibility.ts';
 import { dueContext, dueSession, isDuePayload, switchedVersion } from './due-entries.ts';
-import { dueRequired, upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
+import {
+  dueRequired,
+  previousRequired,
+  upgradeTooEarly,
+  upgradeRequired,
+  versionAfter,
+  VersionNotInForce,
+} from './group-version.ts';
 import {
   decodeCommand,
   type DecodedHeader,
@@ -108,6 +116,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   #version: number | null = null;
   readonly #sessions: Sessions;
   readonly policy: CommandPolicy;
+  readonly accessControlStart: AccessControlStart;
   /** The session of the previous command, and its `openedAt`. Consecutive commands usually share a session. */
   #lastSession: SessionId | null = null;
   #lastOpenedAt: Index = 0;
@@ -132,6 +141,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     this.#schedule = new Schedule(this.#instance);
     this.#sessions = sessions;
     this.policy = policy;
+    this.accessControlStart = new AccessControlStart(definition);
   }
 
   get state(): State {
@@ -170,6 +180,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   /** What the machine has scheduled. Always nothing on a log-only member. */
   get nextDue(): NextDue {
     return this.#dueSource.next(this.#version ?? this.#definition.version);
+  }
+
+  get #lacksDue(): boolean {
+    return this.hasState && !this.#instance.due && !this.#instance.schedule;
   }
 
   get #dueSource(): DueSource {
@@ -246,7 +260,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    * @param initialVersion the machine version to assume if the group has none yet
    */
   requiresAccessControl(initialVersion: number): boolean {
-    return this.#definition.hasPeople?.(this.#version ?? initialVersion) === true;
+    return this.policy.isEnabled === true || this.#definition.hasPeople?.(this.#version ?? initialVersion) === true;
   }
 
   /**
@@ -257,9 +271,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   apply(entry: Entry, proof: Proof = 'none'): EntryEffect<Result> | CannotApply | null {
     if (entry.kind !== 'command') return null;
     // C12: `due` was added to the machine without a new version, and this code is from before.
-    if (this.dueSince !== null && this.dueSince === this.#version && this.hasState) {
-      if (!this.#instance.due && !this.#instance.schedule) return cannotApply(dueRequired(this.dueSince));
-    }
+    if (this.dueSince !== null && this.dueSince === this.#version && this.#lacksDue)
+      return cannotApply(dueRequired(this.dueSince));
     const head = readHeader(entry.data, this.#lastSession);
     if (head === null) return null;
     const { elapsedMs, wallTime, versionLimit, session, sequence, known } = head;
@@ -267,7 +280,11 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     this.#lastSession = session;
     const { policy } = this;
     const read = readPayload(entry.data, head);
-    const isRequired = this.hasState ? this.requiresAccessControl(versionLimit) : null;
+    const isRequired =
+      policy.isEnabled === true ||
+      proof === 'recovery' ||
+      this.accessControlStart.isRequiredFor(this.#version ?? versionLimit, head, read);
+    if (isRequired instanceof RaftError) return cannotApply(isRequired);
     const validity = policy.classify(head, read?.kind === 'people', this.#lastOpenedAt, proof, isRequired);
     if (validity === 'replaces' && read?.kind === 'people') return this.#replacePolicyState(read.body, head);
     const payload = validity === 'invalid' ? null : read;
@@ -314,6 +331,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   #applyDue(entry: Entry, head: DecodedHeader, time: number): EntryEffect<Result> | CannotApply | null {
     const version = this.#version;
     if (version === null || !this.isDueEnabled) return null;
+    if (this.#lacksDue && this.#definition.forProposals(version).version > version)
+      return cannotApply(previousRequired(version, `entry ${entry.index} applies its \`due\``));
     const { session, sequence, wallTime } = head;
     const context = dueContext(entry, { time, wallTime, version }, this.requiresAccessControl(version));
     let dueCommand: Uint8Array | undefined;
@@ -406,11 +425,13 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
         this.#instance.upgrade(version);
         this.#schedule = new Schedule(this.#instance);
         this.#version = version;
+        this.accessControlStart.upgraded();
       }
       return { result: undefined as Result, value: noData };
     }
     if (version > running)
       throw new VersionNotInForce(`the command is for machine version ${version}, but the group runs ${running}`);
+    this.accessControlStart.commandApplied();
     this.#schedule.beforeCommand(running);
     return this.#instance.apply(payload.body, context);
   }
@@ -492,6 +513,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
         if (head.policy !== null) this.policy.restore(head.policy);
         this.#instance = instance;
         this.#version = head.version;
+        this.accessControlStart.restored(head.version);
         this.#time = head.time;
         this.minDurableCopies = head.minimum;
         this.dueSince = head.dueSince;

@@ -3,7 +3,7 @@ import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
 import type { CommandPolicy } from './command-policy.ts';
 import { haltingForm } from './compatibility.ts';
-import { upgradeRequired } from './group-version.ts';
+import { mayRequired, upgradeRequired } from './group-version.ts';
 import { maxVersion } from './log-command.ts';
 import type { Streak } from './schedule.ts';
 
@@ -70,8 +70,8 @@ export function readSnapshotHeader(section: Uint8Array, own: number, canRestoreP
   const firstMinimum = fields.remaining > 0 ? fields.integerOrNull() : null;
   const form = fields.remaining > 0 ? fields.integer(1, maxVersion) : second;
   const newest = Math.max(version ?? 0, form);
-  // Also halt if the snapshot uses access control but this code's machine does not define `may`.
-  if (newest > own || (hasPolicy && !canRestorePolicy)) throw upgradeRequired(newest, own);
+  if (newest > own) throw upgradeRequired(newest, own);
+  if (hasPolicy && !canRestorePolicy) throw mayRequired(version ?? form);
   const minimum = fields.remaining > 0 ? fields.integerOrNull() : firstMinimum;
   const dueSince = fields.remaining > 0 ? fields.integer(1, maxVersion) : null;
   const streak = fields.remaining > 0 ? readStreak(fields) : null;

@@ -6,13 +6,8 @@
 import type { Entry, Index } from '../../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import type { HostId } from '../../ids.ts';
-import {
-  type DecodedHeader,
-  decodeHeader,
-  decodePayload,
-  proofBytes,
-  type SessionId,
-} from '../../machine/log-command.ts';
+import { founding } from '../../machine/access-control-start.ts';
+import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../machine/log-command.ts';
 import type { Proof } from '../../machine/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from './operations.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../identity/rights-recovery.ts';
@@ -33,9 +28,6 @@ export interface ProofContext {
   readonly group: string;
   readonly generationAt: (index: Index) => string;
 }
-
-/** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
-export const founding = 'people@0' as SessionId;
 
 const keyBytes = 32;
 
@@ -116,7 +108,7 @@ function verify(
 }
 
 /** Decodes the header of a command entry. Returns null for other entries, and for malformed commands. */
-function headOf({ kind, data }: Entry): DecodedHeader | null {
+export function headOf({ kind, data }: Entry): DecodedHeader | null {
   try {
     const head = kind === 'command' ? decodeHeader(data) : null;
     return head !== null && head.payloadAt <= data.byteLength ? head : null;

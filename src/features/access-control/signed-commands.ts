@@ -7,6 +7,7 @@
 import { membersOf } from '../../core/configuration.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';
 import { type HostId, hostOf, type PersonId } from '../../ids.ts';
+import { founding } from '../../machine/access-control-start.ts';
 import { type DecodedHeader, encodePayload, openedAt, proofBytes, signedMarker } from '../../machine/log-command.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
@@ -17,7 +18,7 @@ import type { Role, Author } from '../../machine/author.ts';
 import { PeopleTable } from './people-table.ts';
 import { Queue } from '../../queue.ts';
 import { admitCommands, withOwner, type MissedTime } from './command-gate.ts';
-import { authenticateEntry, founding } from './entry-proofs.ts';
+import { authenticateEntry } from './entry-proofs.ts';
 import { maxReadersCommandBytes } from './people-links.ts';
 import { placeholder } from '../../member/commands/command-versions.ts';
 import type { ProposalBatch } from '../../member/commands/proposal-queue.ts';

@@ -1,7 +1,8 @@
 /** Signing and authenticating commands in a log that a rollback or a recovery has changed. */
 import { expect, test, vi } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
-import { authenticateEntry, founding } from '../../../src/features/access-control/entry-proofs.ts';
+import { founding } from '../../../src/machine/access-control-start.ts';
+import { authenticateEntry } from '../../../src/features/access-control/entry-proofs.ts';
 import { encodeOperation } from '../../../src/features/access-control/operations.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { SignedCommands } from '../../../src/features/access-control/signed-commands.ts';

@@ -9,6 +9,7 @@ import { PeopleTable } from '../../../features/access-control/people-table.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
 import type { AppliedCommand } from '../../../machine/committed-command.ts';
+import { definesMay } from '../../../machine/access-control-start.ts';
 import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
 import { SectionReader } from '../../../machine/snapshot-stream.ts';
 import { type FeedPosition, positionOf } from '../../hosting/feeds/feed-position.ts';
@@ -91,7 +92,7 @@ export class FeedConsumer<State, Command, Result> {
     const { machine: definition } = this.#options;
     // Such a machine would ignore every signed command. An older version instead halts at the upgrade.
     const isKnown = controlledVersion !== null && controlledVersion <= definition.version;
-    if (isKnown && definition.hasPeople?.(controlledVersion) !== true) {
+    if (isKnown && definesMay(definition, controlledVersion) === false) {
       throw new RaftError('WRONG_MACHINE', 'the group has access control, but this machine does not define `may`');
     }
     this.#replay = null;
