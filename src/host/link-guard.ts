@@ -95,6 +95,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'ReadIndex':
     case 'FetchRefused':
     case 'StateDigest':
+    case 'StateOrigin':
     case 'Secrets':
     case 'LogPart':
     case 'LostCommands':

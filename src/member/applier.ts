@@ -30,7 +30,7 @@ export interface ApplierInit<State, Command, Result> {
   readonly signing: Pick<CommandSigning, 'proofOf'>;
   readonly meter: MemberMeter;
   readonly history: HistoryLimits;
-  /** Applies a log from its first entry to a temporary machine. See `replayCommands`. */
+  /** Applies a log from its first entry to a temporary machine. See `replayLog`. */
   readonly replay: (entries: readonly Entry[], done: (commands: readonly AppliedCommand[] | null) => void) => void;
   readonly maxLogBytes: number;
   /** Called after the machine was restored from a snapshot at `index`, skipping the individual entries up to it. */

@@ -27,7 +27,7 @@ import { Forwarding } from './commands/forwarding.ts';
 import { GroupClock } from './group-clock.ts';
 import { LeaderTime } from './leader-time.ts';
 import { type StoredOffset, TimeEstimate } from './time-estimate.ts';
-import { replayCommands } from './commands/history-replay.ts';
+import { replayLog } from './commands/history-replay.ts';
 import type { MemberListener } from './member-status.ts';
 import { MemberMeter } from './member-metrics.ts';
 import { defaultMemberOptions, type MemberOptions } from './member-options.ts';
@@ -35,6 +35,7 @@ import { OptimisticState } from './commands/optimistic-state.ts';
 import { PeerReports, visiblePage } from './peer-reports.ts';
 import { newProposals, type Proposals } from './commands/proposals.ts';
 import { Reads } from './reads.ts';
+import { OriginCheck } from './snapshots/origin-check.ts';
 import { logTailFor } from './snapshots/snapshot-options.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import type { DecideVoters } from './membership/voter-policy.ts';
@@ -150,6 +151,7 @@ export function createComponents<State, Command, Result>(
     idleTicks: electionTicks,
     forgetCommands: (index) => applier.forgetCommands(index),
     isSigned: () => signing.isActive,
+    originCheck: () => originCheck,
     maxLogBytes,
     react: (action) => driver.react(action),
     fail: (error) => driver.fail(error),
@@ -185,7 +187,8 @@ export function createComponents<State, Command, Result>(
     signing,
     meter,
     history,
-    replay: (entries, done) => replayCommands(init.machine, signing, entries, done),
+    replay: (entries, done) =>
+      replayLog(init.machine, signing, entries, (replay) => done(replay instanceof RaftError ? null : replay.commands)),
     maxLogBytes,
     restored: (index) => listener.restored?.(index),
     halted: (error) => driver.halt(error),
@@ -288,8 +291,24 @@ export function createComponents<State, Command, Result>(
     tickMs,
     electionTicks,
   };
+  // A persistent machine has never guessed where access control starts, and has no temporary instance for a replay.
+  const origins = store ? undefined : policy.origins;
+  const originCheck: OriginCheck | undefined =
+    origins &&
+    new OriginCheck({
+      definition: init.machine,
+      signing,
+      origins,
+      react: (action) => driver.react(action),
+      diverged: (error) => {
+        peerServices.stateComparison.forgetDecisions();
+        driver.diverged(error, true);
+      },
+      ...parts,
+    });
   const peerServices: PeerServices = new PeerServices({
     parts,
+    originCheck,
     random,
     page,
     isReadOnly,

@@ -5,10 +5,11 @@
  */
 import type { Clock } from '../clock.ts';
 import type { Raft } from '../core/raft.ts';
-import type { Entry, NodeId } from '../core/types.ts';
+import type { Entry, Index, NodeId } from '../core/types.ts';
 import type { Author } from '../machine/author.ts';
 import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/command-policy.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import type { Origin } from '../transport/messages.ts';
 import { type LinkPolicy, openLinkPolicy } from './link-policy.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './commands/proposal-queue.ts';
@@ -40,6 +41,28 @@ export interface AttachedPolicy {
   readonly signing: CommandSigning;
   readonly membership: MembershipPolicy;
   readonly links: LinkPolicy;
+  /** Omitted by a policy without state. */
+  readonly origins?: OriginPolicy;
+}
+
+/** A signed command in the log from before the entry at which the local policy was enabled. */
+export interface SkippedCommand {
+  readonly index: Index;
+  /** False if every member may have ignored it. */
+  readonly isCertain: boolean;
+}
+
+/** Tells `OriginCheck` at which entry the state of a policy has started. */
+export interface OriginPolicy {
+  /** Returns the origin of the local state, which has applied the log up to `index`. */
+  ownOrigin(index: Index): Origin;
+  /** Returns the origin of a `CommandPolicy.snapshot` at `index`. */
+  originOf(state: Uint8Array | null, index: Index): Origin;
+  /** Searches the retained log, up to the `applied` index, for the first command that the local state has missed. */
+  findSkipped(applied: Index): SkippedCommand | null;
+  isSigned(entry: Entry): boolean;
+  /** Returns whether a member could lead, and so could replace the local state anyway. */
+  isTrusted(member: NodeId): boolean;
 }
 
 /** Follows a command from its proposer, through the leader, to the apply loop. */

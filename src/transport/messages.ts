@@ -237,6 +237,21 @@ export interface GroupDigest extends Route, DigestAt {
   readonly digest: number;
 }
 
+/** Where access control has started in a state. See `member/snapshots/origin-check.ts`. */
+export interface Origin {
+  /** It has not started before this index; 0 if the state does not show that. */
+  readonly earliest: Index;
+  /** It had started by this index; null if the state does not show that. */
+  readonly latest: Index | null;
+  /** Equal for two states with the same start: the hash of the group's first secret. Null if there is none. */
+  readonly id: string | null;
+}
+
+/** Reports the origin of the sender's state, or of a state that shows the receiver's to be wrong (S15). */
+export interface StateOrigin extends Route, Origin {
+  readonly kind: 'StateOrigin';
+}
+
 /**
  * Appoints the receiver to run the jobs of `Group.runInOneTab`. Sent by a leader that has none, or cannot run them
  * itself. See `member/job-runner.ts`.
@@ -293,6 +308,7 @@ export type MemberMessage =
   | SnapshotCopy
   | StateDigest
   | GroupDigest
+  | StateOrigin
   | RunJobs
   | JobOffer
   | Stalled

@@ -33,4 +33,6 @@ export const minorWith = {
   roomRivals: 7,
   /** As a server, responds to a `RerunRequest` (I13). */
   rerunReports: 8,
+  /** Knows the `StateOrigin` message (S15). */
+  stateOrigins: 8,
 } as const;

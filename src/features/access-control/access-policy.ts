@@ -8,12 +8,14 @@ import { PeopleLinks } from './people-links.ts';
 import type { PeopleTable } from './people-table.ts';
 import { PeopleVotes } from './people-votes.ts';
 import { type PeopleInit, SignedCommands } from './signed-commands.ts';
+import { TableOrigins } from './table-origins.ts';
 
 class AccessPolicy implements AttachedPolicy {
   readonly table: PeopleTable;
   readonly signing: SignedCommands;
   readonly membership: PeopleVotes;
   readonly links: PeopleLinks;
+  readonly origins: TableOrigins;
   readonly enable: (kind: SwitchKind, wallTime: number) => void;
 
   constructor(init: PeopleInit, context: PolicyContext) {
@@ -21,6 +23,7 @@ class AccessPolicy implements AttachedPolicy {
     this.signing = new SignedCommands(Object.assign({}, init, context));
     this.membership = new PeopleVotes({ raft: context.raft, people: init.table });
     this.links = new PeopleLinks(init.table, context);
+    this.origins = new TableOrigins({ ...init, raft: context.raft });
     this.enable = (kind, wallTime) => appendAccountSwitch({ ...init, ...context }, kind, wallTime);
   }
 

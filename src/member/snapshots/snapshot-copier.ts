@@ -17,6 +17,7 @@ import { RaftError } from '../../errors.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { CopySnapshot, SnapshotCopy } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
+import type { OriginCheck } from './origin-check.ts';
 import type { SnapshotDamage } from './snapshot-damage.ts';
 
 export interface SnapshotCopierInit {
@@ -26,6 +27,7 @@ export interface SnapshotCopierInit {
   readonly transport: Transport & LinkActivity;
   readonly random: Random;
   readonly damage: SnapshotDamage;
+  readonly originCheck: () => Pick<OriginCheck, 'accepts' | 'applied' | 'restored'> | undefined;
   /** Returns the connected members from which a snapshot can be requested, after `timeouts` failed transfers. */
   readonly sources: (timeouts: number) => readonly NodeId[];
   /** The number of ticks without progress after which a transfer is abandoned. */
@@ -232,6 +234,7 @@ export class SnapshotCopier {
       take();
       return;
     }
+    if (this.#init.damage.isRejected(snapshot)) return;
     // If the requester was copying a different snapshot, restart at offset 0.
     const offset = held?.id === snapshot.id ? held.offset : 0;
     if (offset >= snapshot.bytes) return;
@@ -292,19 +295,21 @@ export class SnapshotCopier {
 
   /** Stages a chunk, then requests the next chunk or finishes. The store verifies the checksum after the last chunk. */
   #store(transfer: Transfer, snapshot: Snapshot, data: Uint8Array): void {
-    const { storage, react } = this.#init;
+    const { storage, react, originCheck } = this.#init;
+    if (originCheck()?.accepts(snapshot, transfer.offset, data) === false) {
+      letTimeOut(transfer);
+      return;
+    }
     transfer.isStoring = true;
     storage.stage({ snapshot, offset: transfer.offset, data }, (error) => {
       react(() => {
         transfer.isStoring = false;
         if (this.#transfer !== transfer) return;
-        transfer.isResponsive = error === null;
         if (error !== null) {
-          // Let the transfer time out; a new one starts afterwards.
-          transfer.snapshot = null;
-          transfer.supplied?.splice(0);
+          letTimeOut(transfer);
           return;
         }
+        transfer.isResponsive = true;
         transfer.offset += data.byteLength;
         transfer.idleTicks = 0;
         const next = transfer.supplied?.shift();
@@ -333,4 +338,11 @@ export class SnapshotCopier {
     if (snapshot !== this.#lastCopied) return;
     if (this.#init.options.isHeldBack?.(snapshot.index) === true) this.aheadOfFeeds = snapshot;
   }
+}
+
+/** Drops what a transfer has received. A new transfer starts after its timeout. */
+function letTimeOut(transfer: Transfer): void {
+  transfer.isResponsive = false;
+  transfer.snapshot = null;
+  transfer.supplied?.splice(0);
 }

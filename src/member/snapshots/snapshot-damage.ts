@@ -24,6 +24,8 @@ interface Suspicion extends SnapshotRange {
   /** The tick of the first failed read. */
   readonly since: number;
   isPermanent: boolean;
+  /** Whether the snapshot is readable, but holds a wrong state (S15). */
+  readonly isWrong?: true;
   /** Null until the read has failed again. */
   error: RaftError | null;
 }
@@ -74,11 +76,29 @@ export class SnapshotDamage {
     this.checkIfDue();
   }
 
+  /** Treats the newest snapshot as corrupt, because it holds a wrong state (S15). */
+  reject(error: RaftError): void {
+    const { snapshot, ticks } = this.#init.raft;
+    if (snapshot === null) return;
+    this.#suspicion = { snapshot, offset: 0, length: 0, since: ticks, isPermanent: true, isWrong: true, error: null };
+    this.#report(this.#suspicion, error);
+  }
+
+  /** Returns whether a snapshot holds a wrong state, and must not be sent. */
+  isRejected({ id }: Pick<Snapshot, 'id'>): boolean {
+    return this.#suspicion?.isWrong === true && this.#suspicion.snapshot.id === id;
+  }
+
   /** Repeats the failed read, if there is one. Called periodically. */
   checkIfDue(): void {
     const { raft, storage, react, retryTicks } = this.#init;
     const suspicion = this.#current;
     if (suspicion === null || this.#isChecking || raft.ticks < this.#checkAt) return;
+    if (suspicion.isWrong) {
+      this.#checkAt = raft.ticks + retryTicks;
+      this.#init.replace();
+      return;
+    }
     this.#isChecking = true;
     storage.readSnapshot(suspicion.snapshot, suspicion.offset, suspicion.length, (result) => {
       react(() => {
@@ -92,17 +112,21 @@ export class SnapshotDamage {
   }
 
   #confirm(suspicion: Suspicion, cause: RaftError): void {
-    const { retention } = this.#init.storage;
-    const { id, index } = suspicion.snapshot;
+    const { index } = suspicion.snapshot;
     const failingTicks = this.#init.raft.ticks - suspicion.since;
     suspicion.isPermanent ||= cause.code === 'STORAGE_CORRUPT' || failingTicks >= outageTicks;
     if (suspicion.error === null) {
       const message = `the stored snapshot at index ${index} cannot be read, so new members wait until it is replaced`;
-      suspicion.error = new RaftError(cause.code, message, { cause });
-      this.lastError = suspicion.error;
-      if (retention) retention.corrupt = [...retention.corrupt, id];
+      this.#report(suspicion, new RaftError(cause.code, message, { cause }));
     }
     this.#init.replace();
+  }
+
+  #report(suspicion: Suspicion, error: RaftError): void {
+    const { retention } = this.#init.storage;
+    suspicion.error = error;
+    this.lastError = error;
+    if (retention) retention.corrupt = [...retention.corrupt, suspicion.snapshot.id];
   }
 
   #dismiss({ snapshot }: Suspicion): void {

@@ -126,7 +126,9 @@ export class Snapshots {
       started: () => this.#resetCounts(),
       restored: (index) => {
         if (this.#divergence?.restores === true) this.#divergence = null;
-        init.restored(index);
+        const check = init.originCheck();
+        if (check === undefined) init.restored(index);
+        else check.restored(index, (error) => (error === null ? init.restored(index) : init.halted(index, error)));
       },
     });
     this.copies = new SnapshotCopier({
@@ -208,6 +210,7 @@ export class Snapshots {
   }
 
   applied(entries: readonly Entry[]): void {
+    this.#init.originCheck()?.applied(entries);
     this.#entries += entries.length;
     this.#appliedAt = this.#init.raft.ticks;
     for (const entry of entries) {
@@ -345,7 +348,8 @@ export class Snapshots {
 
   /** Stages a received chunk. If that fails, the core requests the snapshot again: it is only installed whole (S6). */
   stageChunk(part: StagedPart): void {
-    const { raft, storage, react } = this.#init;
+    const { raft, storage, react, originCheck } = this.#init;
+    if (originCheck()?.accepts(part.snapshot, part.offset, part.data) === false) return;
     storage.stage(part, (error) => {
       this.#stopIfFailed(part.offset, error);
       react(() => {
@@ -372,6 +376,8 @@ export class Snapshots {
         if (result instanceof RaftError) {
           raft.reportSnapshot(read.to, 'failed');
           this.damage.suspect(read);
+        } else if (this.damage.isRejected(read.snapshot)) {
+          raft.reportSnapshot(read.to, 'failed');
         } else {
           raft.partRead(read, result);
         }

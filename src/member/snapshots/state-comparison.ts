@@ -25,6 +25,7 @@ import type { GroupDigest, StateDigest } from '../../transport/messages.ts';
 import { type Applier, digestInterval } from '../applier.ts';
 import type { Forwarding } from '../commands/forwarding.ts';
 import type { PeerDeps } from '../peer-reports.ts';
+import type { OriginCheck } from './origin-check.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /** The number of ticks without a newly applied entry after which the group counts as idle. */
@@ -55,6 +56,7 @@ export interface StateComparisonInit extends PeerDeps {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
   readonly snapshots: Pick<Snapshots, 'copies'>;
+  readonly originCheck: Pick<OriginCheck, 'isWrong' | 'isUpstreamWrong'> | undefined;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
   readonly electionTicks: number;
   readonly isReadOnly: () => boolean;
@@ -121,7 +123,13 @@ export class StateComparison {
   }
 
   get #isUnsupplied(): boolean {
-    return this.#waiting.retries > 0 && this.#init.snapshots.copies.isAwaited;
+    return this.#waiting.retries > 0 && this.#mayBecomeGroupState;
+  }
+
+  /** Whether this replica waits for the group's state in vain, and its own is not known to be wrong (S15). */
+  get #mayBecomeGroupState(): boolean {
+    const { snapshots, originCheck } = this.#init;
+    return snapshots.copies.isAwaited && originCheck?.isWrong !== true;
   }
 
   /** Starts a digest if one is due at `index`. Must be called before the next entry is applied. */
@@ -149,7 +157,7 @@ export class StateComparison {
 
   #awaitState(ticks: number): void {
     const { raft, peers, snapshots, electionTicks, diverged } = this.#init;
-    if (!snapshots.copies.isAwaited) return;
+    if (!this.#mayBecomeGroupState) return;
     const waiting = this.#waiting;
     waiting.ticks += ticks;
     if (waiting.ticks < supplyTimeouts * electionTicks) return;
@@ -211,7 +219,14 @@ export class StateComparison {
     this.#ownDigests = [];
     this.#computing = null;
     this.#hasAgreed = true;
+    if (this.#init.originCheck?.isUpstreamWrong === true) this.forgetDecisions();
     this.#waiting = { ticks: 0, retries: 0 };
+  }
+
+  /** Discards the group's digests, because a wrong state has decided them. */
+  forgetDecisions(): void {
+    this.#groupDigests.length = 0;
+    this.#differing.clear();
   }
 
   /** Handles a replica's digest, and responds with the group's digest once that is known. */
@@ -222,7 +237,7 @@ export class StateComparison {
 
   /** Handles the group's digest. It is accepted only from the upstream replica (the leader or the sync source). */
   receiveGroupDigest({ from, index, form, digest }: GroupDigest): void {
-    if (from !== this.#init.raft.upstream) return;
+    if (from !== this.#init.raft.upstream || this.#init.originCheck?.isUpstreamWrong === true) return;
     this.#decided({ index, form, digest });
     this.#settle();
   }

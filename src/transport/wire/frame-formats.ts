@@ -139,6 +139,7 @@ const machineIfOther: Form<string | undefined> = {
 const route = { from: nodeId, to: nodeId };
 const header = { ...route, term: integer };
 const candidacy = { ...header, lastIndex: integer, lastTerm: integer };
+const isOriginId = (text: string): text is string => text.length <= 64;
 const stateDigest = { ...route, index: integer, form: integerFrom(1, maxVersion) };
 const logPart = { ...route, part: oneOf(['outline', 'entries', 'snapshot'] as const), at: integer };
 const presence = {
@@ -260,6 +261,10 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   SnapshotCopy: { number: 26, properties: { ...route, snapshot, offset: snapshotOffset, data: snapshotPart } },
   StateDigest: { number: 27, properties: { ...stateDigest, digest: integerOrNull } },
   GroupDigest: { number: 28, properties: { ...stateDigest, digest: integer } },
+  StateOrigin: {
+    number: 53,
+    properties: { ...route, earliest: integer, latest: integerOrNull, id: textOrNull(isOriginId) },
+  },
   RunJobs: { number: 29, properties: { ...header, turn: integerFrom(1) } },
   JobOffer: { number: 48, properties: { ...header, hasJobs: boolean, returnedTurn: integer } },
   Stalled: { number: 30, properties: { ...route, cause: oneOf(stallCauses) } },

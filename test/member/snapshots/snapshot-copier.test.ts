@@ -23,6 +23,7 @@ function copyInto(kinds: readonly Entry['kind'][]): readonly Snapshot[] {
     random: seededRandom(1),
     sources: () => [page],
     options: {},
+    originCheck: () => undefined,
     damage: { coveredIndex: 0, unreadable: null },
     react: (action: () => void) => action(),
   } as unknown as SnapshotCopierInit);
