@@ -275,7 +275,7 @@ function settingsIn(options: ServeOptions): Omit<ServerSettings, 'logProblem'> {
   const timing = timingIn(options);
   return settingsOf({
     store: { directory: options.data },
-    keepVote: options.keepVote === true,
+    ...(options.keepVote === true && { keepVote: true }),
     ...(timing && { timing }),
     maxGroups: options.maxGroups,
     maxGroupBytes: options.maxGroupMb * 1e6,

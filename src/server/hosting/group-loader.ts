@@ -91,6 +91,7 @@ export class GroupLoader {
         recovery,
         intake,
         size,
+        deps: this.#context.deps,
       });
       slot.state = { kind: 'loaded', hosted };
       if (hosted.sizeProblem !== null) slot.report(hosted.sizeProblem);

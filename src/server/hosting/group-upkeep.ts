@@ -54,7 +54,7 @@ export class GroupUpkeep {
     const { member, quorum } = status;
     hosted.tick(status);
     const problem = hosted.problem(status, slot.entry, settings) ?? hosted.pollDamage() ?? hosted.sizeProblem;
-    slot.report(problem, problem?.advice ?? member.snapshotError?.message);
+    slot.report(problem, problem?.advice ?? member.snapshotError?.message ?? hosted.clockAdvice);
     if (quorum.reached && member.applied >= member.commit && !slot.hasJoined) {
       slot.hasJoined = true;
       this.#context.inBackground(this.#markComplete(slot));
@@ -116,7 +116,7 @@ export class GroupUpkeep {
 
   /**
    * Unloads a group that exceeds the size limit, so that it continues in its browsers. If the server is the leader, it
-   * stays until it has transferred leadership.
+   * stays until it has transferred leadership. A group that `staysWithServer` waits for its next load instead.
    */
   async #enforceSizeLimit(slot: GroupSlot, hosted: HostedGroup): Promise<void> {
     const { index, settings } = this.#context.deps;

@@ -11,7 +11,7 @@ import { isPartialLog } from './backup/partial-log.ts';
 import type { RecoveryPeers } from './backup/recovery-peers.ts';
 import type { RightsCheckpoint } from './backup/checkpoint.ts';
 import type { FeedRetention } from './feeds/feed-retention.ts';
-import type { IndexEntry } from './group-index.ts';
+import type { GroupIndex, IndexEntry } from './group-index.ts';
 import { type ServerSettings, suggestCommand } from './server-settings.ts';
 import type { SizeLimit } from './size-limit.ts';
 import type { SnapshotIntake } from './snapshot-intake.ts';
@@ -48,6 +48,7 @@ interface HostedGroupInit {
   readonly recovery: RecoveryPeers;
   readonly intake: SnapshotIntake;
   readonly size: SizeLimit;
+  readonly deps: { readonly settings: ServerSettings; readonly index: GroupIndex };
 }
 
 export class HostedGroup {
@@ -58,6 +59,7 @@ export class HostedGroup {
   readonly size: SizeLimit;
   readonly #replica: () => GroupReplica | null;
   readonly #clock: Clock;
+  readonly #deps: HostedGroupInit['deps'];
   #nextRequestAt = Number.NEGATIVE_INFINITY;
   #noQuorumSince: number | null;
   /** Identifies the last checkpoint that `newCheckpoint` has returned. */
@@ -67,7 +69,8 @@ export class HostedGroup {
   /** Whether the server is shutting down. The member then does not request leadership. */
   isLeaving = false;
 
-  constructor({ group, replica, clock, feeds, recovery, intake, size }: HostedGroupInit) {
+  constructor({ group, replica, clock, feeds, recovery, intake, size, deps }: HostedGroupInit) {
+    this.#deps = deps;
     this.size = size;
     this.intake = intake;
     this.recovery = recovery;
@@ -113,11 +116,22 @@ export class HostedGroup {
   }
 
   /**
-   * Transfers leadership to a connected voter if this member leads. Resolves to false if that fails or no other voter
-   * is connected. Concurrent calls share one attempt. See `handOver` in `leadership.ts`.
+   * Whether the group follows the server's clock, and must therefore not be handed to a page (C16). The log says whether
+   * it has `due`, so the answer does not depend on the machines that this process has.
+   */
+  get staysWithServer(): boolean {
+    const { settings, index } = this.#deps;
+    if (settings.keepsVote === false || !index.hasBackendGroup) return false;
+    const dueSince = this.#replica()?.member.components.machine.dueSince ?? null;
+    return settings.serverTime === true || dueSince !== null;
+  }
+
+  /**
+   * Transfers leadership to a connected voter if this member leads, unless the group `staysWithServer`. Resolves to
+   * false if that fails or no other voter is connected. Concurrent calls share one attempt. See `leadership.ts`.
    */
   handOver(): Promise<boolean> {
-    return (this.#handingOver ??= handOver(this.group)
+    return (this.#handingOver ??= handOver(this.group, () => !this.staysWithServer)
       .catch(() => false)
       .finally(() => (this.#handingOver = null)));
   }
@@ -129,8 +143,18 @@ export class HostedGroup {
   }
 
   get sizeProblem(): GroupProblem | null {
-    const { advice } = this.size;
+    const advice = this.size.advice(this.staysWithServer);
     return advice === null ? null : { cause: 'too-large', advice };
+  }
+
+  /** A description and remedy while the group time stands still (C16). The group can commit meanwhile. */
+  get clockAdvice(): string | undefined {
+    const time = this.#replica()?.member.timePausedAt ?? null;
+    if (time === null) return undefined;
+    // Unlike `toISOString`, this does not throw for a time beyond the range of dates.
+    const date = new Date(time).toUTCString();
+    const remedy = 'Correct the clock. If it is right, wait, or copy the state to a new group';
+    return `its time is ahead of the server's clock, so no deadline passes until ${date}. ${remedy}`;
   }
 
   /** Whether any page is connected, whether or not it is a member. */

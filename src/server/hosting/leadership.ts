@@ -18,9 +18,10 @@ export const withoutHistory: OpeningOptions<unknown> = { settings: { history: { 
  * If this member leads, transfers leadership to a connected voter, and waits until the new leader has committed an
  * entry in its term. Only then can the leader of two voters continue alone (W1). If no other voter can lead, a
  * leader instead demotes the offline voters, so that it does not have to wait for them after a restart.
- * @returns false if no other voter can lead, otherwise true, even if this member was not the leader
+ * @param mayTransfer asked before each transfer, when the member has applied its log
+ * @returns false if no other voter can lead, otherwise true, even if no transfer was needed or allowed
  */
-export async function handOver(group: LogOnlyGroup): Promise<boolean> {
+export async function handOver(group: LogOnlyGroup, mayTransfer: () => boolean = () => true): Promise<boolean> {
   const status = group.status();
   const { peers } = group.control.replica().member.components;
   const successor = votersOf(status).find(({ id, isSelf, connected }) => !isSelf && connected && !peers.isOutdated(id));
@@ -31,7 +32,7 @@ export async function handOver(group: LogOnlyGroup): Promise<boolean> {
   }
   await group.barrier({ timeoutMs: handOverMs });
   // Check the role after the barrier, because this member may have become leader meanwhile.
-  while (group.status().member.role === 'leader') {
+  while (group.status().member.role === 'leader' && mayTransfer()) {
     await group.members.transferLeadership(successor.id, { timeoutMs: handOverMs });
     await group.barrier({ timeoutMs: handOverMs });
   }

@@ -246,8 +246,8 @@ export class ServerCore {
   }
 
   /** See `HostedGroups.handOver`. */
-  handOver(): Promise<void> {
-    return this.deps.groups.handOver();
+  handOver(isHeld: (group: GroupId) => boolean): Promise<void> {
+    return this.deps.groups.handOver(isHeld);
   }
 
   /**

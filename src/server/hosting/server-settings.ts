@@ -41,8 +41,8 @@ export interface ServerSettings {
   readonly hibernateAfterMs?: number | undefined;
   /** How long an unvisited group is retained; null to retain all groups. */
   readonly forgetAfterMs: number | null;
-  /** Whether the server stays the leader of its groups when it shuts down, instead of transferring leadership. */
-  readonly keepsVote: boolean;
+  /** Whether the server stays the leader of its groups when it shuts down. If undefined, that depends on the group. */
+  readonly keepsVote: boolean | undefined;
   readonly backups: BackupSettings | null;
   readonly logProblem: ProblemLog;
 }

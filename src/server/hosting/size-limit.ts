@@ -87,12 +87,13 @@ export class SizeLimit implements GroupFeature {
     return this.#verdict;
   }
 
-  /** Why the server does not host the group; null if it does. */
-  get advice(): string | null {
+  /** Returns why the server does not host the group; null if it does. */
+  advice(staysWithServer: boolean): string | null {
     if (this.#verdict.kind === 'fits') return null;
+    const effect = staysWithServer ? 'its commands are delayed' : 'it continues in its browsers only';
     return (
       `this server stores up to ${megabytes(this.#limit)} per group, and this group has ` +
-      `${megabytes(this.#verdict.bytes)}: it continues in its browsers only, until its state shrinks or the server ` +
+      `${megabytes(this.#verdict.bytes)}: ${effect}, until its state shrinks or the server ` +
       'is started with a larger --max-group-mb (maxGroupBytes)'
     );
   }

@@ -301,10 +301,11 @@ export class NameRegistry implements OwnerCaller {
   /**
    * Prepares for the loss of all connections, while the backend stays open. Leaves the names to other processes if
    * there are any, and otherwise transfers leadership as at shutdown.
+   * @param isHeld see `HostedGroups.handOver`
    */
-  async handOver(): Promise<void> {
-    if (this.delegates.length === 0) await Promise.all(this.servers.map(({ core }) => core.handOver()));
-    else this.#abandonAll(shuttingDown());
+  async handOver(isHeld: (name: string, group: string) => boolean = () => false): Promise<void> {
+    if (this.delegates.length > 0) this.#abandonAll(shuttingDown());
+    else await Promise.all(this.servers.map(({ name, core }) => core.handOver((group) => isHeld(name, group))));
   }
 
   /**

@@ -195,7 +195,9 @@ export class NodeServer implements FlotillaServer {
   /** Hands the groups over, unless pages can still connect through another HTTP server. */
   async #handOver(): Promise<void> {
     const isReachable = [...this.#drains.values()].some(({ isOpen }) => isOpen);
-    if (!isReachable && this.#closing === null) await this.names.handOver();
+    if (!isReachable && this.#closing === null) {
+      await this.names.handOver((name, group) => this.backend.isHeld(name, group));
+    }
     // A shutdown needs the sockets for its own handover.
     await this.#closing;
   }

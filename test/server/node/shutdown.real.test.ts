@@ -7,11 +7,14 @@ import { fastify } from 'fastify';
 import { Server as SocketIo } from 'socket.io';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
+import { decodeInvite } from '../../../src/identity/invite.ts';
 import { createServer, type FlotillaServer, type ServerOptions } from '../../../src/server/index.ts';
+import { visitor } from '../../cli/server-process.ts';
 import { list } from '../../host/tabs.ts';
 import { Client, startServer } from '../../signaling-server/client.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
-import { createInPage, portOf } from '../mounted.ts';
+import { createInPage, polling, portOf } from '../mounted.ts';
+import { timerMachine } from '../names/timer-machine.ts';
 
 async function create(options: ServerOptions = {}): Promise<FlotillaServer> {
   const flotilla = await createServer({ store: { directory: temporaryFolder() }, ...options });
@@ -71,12 +74,61 @@ test('a request in progress can still write', async () => {
   const answer = fetch(`http://127.0.0.1:${port}/orders`);
   const [, response] = (await once(http, 'request')) as [unknown, ServerResponse];
   const closed = close();
-  await using group = await flotilla.open({ name: 'board', machine: list });
+  const group = await flotilla.open({ name: 'board', machine: list });
   for (let i = 0; i < 10; i++) await group.propose('order');
   expect(page.status().member.role).toBe('follower');
+  group.close();
   response.end();
   await Promise.all([answer, closed]);
   expect(await page.propose('alone')).toBe(11);
+});
+
+test.for(['open', 'being opened'])('the backend writes after `http.close` to a group that is %s', async (phase) => {
+  const flotilla = await create();
+  const { close } = await attach(flotilla);
+  const page = await createInPage(flotilla.address('board'));
+  const other = await createInPage(flotilla.address('board'));
+  const elsewhere = await createInPage(flotilla.address('chat'));
+  const opening = flotilla.open({ name: 'board', id: page.id, machine: list });
+  if (phase === 'open') await opening;
+  await close();
+  expect(await (await opening).propose('last job')).toBe(1);
+  expect(await other.propose('alone')).toBe(1);
+  expect(await elsewhere.propose('alone')).toBe(1);
+});
+
+test('`keepVote: false` hands over a group that the backend has open', async () => {
+  const flotilla = await create({ keepVote: false });
+  const { close } = await attach(flotilla);
+  const page = await createInPage(flotilla.address('board'));
+  await flotilla.open({ name: 'board', machine: list });
+  await close();
+  expect(await page.propose('alone')).toBe(1);
+});
+
+test('a group that only `onOpen` has open is handed over', async () => {
+  let opened: unknown;
+  const flotilla: FlotillaServer = await create({
+    onOpen: async (name) => (opened = await flotilla.open({ name, machine: list })),
+  });
+  const { close } = await attach(flotilla);
+  const page = await createInPage(flotilla.address('board'));
+  await expect.poll(() => opened !== undefined, polling).toBe(true);
+  await close();
+  expect(await page.propose('alone')).toBe(1);
+});
+
+test("`http.close` keeps a group that follows the server's clock", async () => {
+  const flotilla = await create();
+  const { close } = await attach(flotilla);
+  const options = { name: 'timer', machine: timerMachine() };
+  const created = await flotilla.open(options);
+  const page = await (await visitor()).join(options.machine, decodeInvite(created.invite));
+  created.close();
+  await expect.poll(() => page.members.list.filter(({ kind }) => kind === 'voter').length, polling).toBe(2);
+  await close();
+  await using group = await flotilla.open(options);
+  expect(await group.propose(0)).toBeNull();
 });
 
 test('abandoned pipelined requests do not hold up the shutdown', async () => {
