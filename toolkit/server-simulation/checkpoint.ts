@@ -6,7 +6,7 @@ import type { Browser } from './browser.ts';
 import type { Write } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
 import type { Page } from './page.ts';
-import { dayMs, hourMs } from './plan.ts';
+import { dayMs, hourMs, staysWithServer } from './plan.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
 import { invite } from './steps/access-steps.ts';
@@ -156,6 +156,8 @@ async function reopenAll(stage: Stage, site: Site): Promise<void> {
 
 /** A group beyond `--max-group-mb` continues in its browsers, if they can reach each other. */
 async function continueInBrowsers(stage: Stage, site: Site): Promise<void> {
+  // A group on the server's clock waits for a larger limit instead, and `reunite` checks it then.
+  if (staysWithServer(stage.plan.server, site.plan, site.deployed)) return;
   // A voter may be permanently lost. `reunite` checks such a group, after the operator's recovery.
   if (site.mayNeedOperator) return;
   if (site.ledger.needsMarker || ![...site.visitors.keys()].every(({ hasWebRtc }) => hasWebRtc)) return;
@@ -173,7 +175,8 @@ async function continueInBrowsers(stage: Stage, site: Site): Promise<void> {
 /**
  * Returns whether the server reports that it has no data, and only readers have the group's newest generation, or
  * the browsers that know of it have not received its configuration. The server accepts no entries from a reader (F4) or
- * from an earlier generation, so its log asks the operator to restore a backup.
+ * from an earlier generation, so its log asks the operator to restore a backup. So it does if the group has expired
+ * or was lost on the server, and the last browser that had it has lost its storage.
  */
 async function needsBackup(stage: Stage, site: Site): Promise<boolean> {
   const { id } = site;
@@ -189,6 +192,10 @@ async function needsBackup(stage: Stage, site: Site): Promise<boolean> {
   const newest = Math.max(...copies.map(({ recoveries }) => recoveries));
   const holders = copies.filter(({ recoveries, hasData }) => hasData && recoveries === newest);
   if (holders.length > 0) return holders.every(({ isReader }) => isReader);
+  if (site.kept === null && site.hasLostBrowser) {
+    const stored = await Promise.all([...site.visitors.keys()].map((browser) => hasConfiguration(diskOf(browser, id))));
+    if (!stored.includes(true)) return true;
+  }
   return newest > 0 && copies.some(({ recoveries, isRejoining }) => isRejoining && recoveries === newest);
 }
 

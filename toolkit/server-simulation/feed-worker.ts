@@ -71,10 +71,11 @@ export class FeedWorker {
    */
   #isExplained({ reason, previous }: Resync<State>): boolean {
     const { server, plan } = this.#stage;
-    const { ledger, bytes, wasLedByBrowser } = this.#site;
+    const { ledger, bytes, wasLedByBrowser, mayPageLead } = this.#site;
     if (ledger.rollbacks > 0) return true;
     // The operator may have raised the limit since the feed was dropped.
-    const mayHaveMissedEntries = wasLedByBrowser || server.isNearLimit(bytes, plan.server.maxGroupBytes);
+    const mayHaveMissedEntries =
+      (mayPageLead && wasLedByBrowser) || server.isNearLimit(bytes, plan.server.maxGroupBytes);
     return (
       reason === 'COMPACTED' && (previous === null || plan.server.maxFeedBytes !== undefined || mayHaveMissedEntries)
     );

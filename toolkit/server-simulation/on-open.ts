@@ -23,7 +23,7 @@ async function replicate({ report, scheduler }: Stage, site: Site, { backend }: 
 }
 
 export function installOnOpen(stage: Stage): void {
-  const { server, scheduler, sites, pages } = stage;
+  const { server, scheduler, sites, pages, report } = stage;
   server.onOpen = (api, name, signal) =>
     Promise.all(
       sites
@@ -36,7 +36,11 @@ export function installOnOpen(stage: Stage): void {
     );
   scheduler.director.every(250, () => {
     for (const { site, group } of pages) {
-      site.wasLedByBrowser ||= (site.table?.cursor ?? null) !== null && group?.status().member.role === 'leader';
+      const hasFeedStarted = (site.table?.cursor ?? null) !== null;
+      const isWatched = !site.mayPageLead || (hasFeedStarted && !site.wasLedByBrowser);
+      if (!isWatched || group?.status().member.role !== 'leader') continue;
+      if (site.mayPageLead) site.wasLedByBrowser = true;
+      else report.fail('liveness', `a page leads ${site.name}, which follows the server's clock`);
     }
   });
 }

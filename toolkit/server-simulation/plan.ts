@@ -38,8 +38,8 @@ export interface ServerPlan {
   readonly maxGroupBytes: number;
   readonly backupEveryMs: number;
   readonly backupsKept: number;
-  /** Whether the server keeps its vote across SIGTERM. */
-  readonly keepsVote: boolean;
+  /** Whether the server keeps its vote across SIGTERM. Undefined for the default, which depends on the group. */
+  readonly keepsVote: boolean | undefined;
   /** The number of processes that share a database. Omitted for one process on a directory. */
   readonly processes?: number;
   readonly timing?: TimingOptions | undefined;
@@ -100,6 +100,12 @@ export const smallGroupBytes = 60_000;
 
 export const drawClockError = (dice: Dice): number => dice.pick([hourMs, 3 * dayMs, 400 * dayMs]) * dice.pick([-1, 1]);
 
+/** Returns whether a group that runs this machine version follows the server's clock, and is never handed over (C16). */
+export function staysWithServer({ keepsVote, serverTime }: ServerPlan, group: GroupPlan, version = 1): boolean {
+  const followsClock = serverTime === true || (group.dueFrom ?? Infinity) <= version;
+  return keepsVote !== false && group.isCreatedByBackend && followsClock;
+}
+
 export function drawPlan(dice: Dice): Plan {
   const names = dice.chance(0.15) ? ['board', 'chat'] : ['board'];
   return {
@@ -120,7 +126,7 @@ export function drawPlan(dice: Dice): Plan {
       maxGroupBytes: dice.chance(0.15) ? smallGroupBytes : noSizeLimit,
       backupEveryMs: dice.pick([4000, 4000, dayMs]),
       backupsKept: dice.pick([1, 3]),
-      keepsVote: dice.chance(0.6),
+      keepsVote: dice.chance(0.6) ? true : undefined,
     },
     hasBackend: false,
     browsers: dice.between(2, 4),

@@ -76,12 +76,17 @@ export class Site {
   isRestoring = false;
   /** Whether a voter's store may be gone or rolled back, after which the server's log can ask for `--recover`. */
   mayNeedOperator = false;
+  /** Whether a browser has lost its storage, which may have had the last copy outside the server. */
+  hasLostBrowser = false;
+  /** Whether the server must never hand the group to a page, from its first machine version on. */
+  readonly staysWithServer: boolean;
   /** Whether a browser has forced a recovery that the server's backup folder may not have yet. */
   hasUnseenRecovery = false;
   /** Whether the server is down, and a browser is about to force a recovery. */
   isRecoveryImminent = false;
 
-  constructor(plan: GroupPlan, report: Report) {
+  constructor(plan: GroupPlan, report: Report, staysWithServer = false) {
+    this.staysWithServer = staysWithServer;
     this.plan = plan;
     this.name = plan.name;
     this.ledger = new Ledger(plan.name, report);
@@ -98,6 +103,11 @@ export class Site {
   /** Whether a browser that came by name may have lost its right to write. */
   get mayRejectWriters(): boolean {
     return this.mayBeClosedByName || this.accounts?.hasRestrictions === true;
+  }
+
+  /** Whether a page may be the leader, or have been: after a handover, or after a loss of the server's copy. */
+  get mayPageLead(): boolean {
+    return !this.staysWithServer || this.ledger.rollbacks > 0;
   }
 
   /** The highest role that a browser can have had since `asOf`, as a guest or as any of its users. */
@@ -164,7 +174,8 @@ export class Site {
   loseBrowser(browser: Browser): void {
     this.visitors.delete(browser);
     this.losses.forget(browser.name);
-    this.mayNeedOperator ||= !this.isIndependent || this.ledger.needsMarker;
+    this.hasLostBrowser = true;
+    this.mayNeedOperator ||= (this.mayPageLead && !this.isIndependent) || this.ledger.needsMarker;
   }
 
   #dependOnBrowsers(): void {

@@ -17,6 +17,7 @@ import {
   firstNodeHibernationSeed,
   hourMs,
   type Plan,
+  staysWithServer,
   withAccounts,
   withBackend,
   withCluster,
@@ -82,7 +83,7 @@ export class Stage implements PageContext {
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
     this.server = new SimServer(network, this.plan.server, this.report);
-    this.sites = this.plan.groups.map((plan) => new Site(plan, this.report));
+    this.sites = this.plan.groups.map((plan) => new Site(plan, this.report, staysWithServer(this.plan.server, plan)));
     this.watches = new Map(this.sites.map((site) => [site, new RecoveryWatch(this, site)]));
   }
 
@@ -107,7 +108,8 @@ export class Stage implements PageContext {
     for (const site of this.sites) {
       site.ledger.excuseOutboxes();
       // Without `--keep-vote`, the member of the previous user or guest may have the server's vote, and never returns.
-      site.mayNeedOperator ||= site.accounts !== null && !this.plan.server.keepsVote && !site.isIndependent;
+      const mayHaveVote = !this.plan.server.keepsVote && !site.staysWithServer;
+      site.mayNeedOperator ||= site.accounts !== null && mayHaveVote && !site.isIndependent;
     }
   }
 

@@ -29,7 +29,8 @@ export function installMachines(stage: Stage): void {
 /** If all clocks are right, no timer fires early in real time either. */
 function checkDelays({ report, plan }: Stage, site: Site, { timers = [] }: State): void {
   const { name, rights, recoveries, bytes } = site;
-  const mayPageHaveLed = !plan.server.keepsVote || recoveries.size > 0 || bytes > 0;
+  const mayBeHandedOver = !site.staysWithServer && (!plan.server.keepsVote || bytes > 0);
+  const mayPageHaveLed = mayBeHandedOver || recoveries.size > 0;
   for (const { id, at, delayMs, startedAt, fired } of rights.areClocksTrusted ? timers : []) {
     if (fired === null || fired.at - startedAt >= delayMs - toleranceMs) continue;
     // A page that leads does not count its pauses, and the server then catches up (C16). The date must still hold.
