@@ -100,7 +100,7 @@ export const smallGroupBytes = 60_000;
 
 export const drawClockError = (dice: Dice): number => dice.pick([hourMs, 3 * dayMs, 400 * dayMs]) * dice.pick([-1, 1]);
 
-/** Returns whether a group that runs this machine version follows the server's clock, and is never handed over (C16). */
+/** Returns whether a group at this machine version follows the server's clock, and is never handed over (C16). */
 export function staysWithServer({ keepsVote, serverTime }: ServerPlan, group: GroupPlan, version = 1): boolean {
   const followsClock = serverTime === true || (group.dueFrom ?? Infinity) <= version;
   return keepsVote !== false && group.isCreatedByBackend && followsClock;

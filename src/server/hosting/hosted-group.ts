@@ -116,7 +116,7 @@ export class HostedGroup {
   }
 
   /**
-   * Whether the group follows the server's clock, and must therefore not be handed to a page (C16). The log says whether
+   * Whether the group follows the server's clock, and so must not be handed to a page (C16). The log says whether
    * it has `due`, so the answer does not depend on the machines that this process has.
    */
   get staysWithServer(): boolean {
