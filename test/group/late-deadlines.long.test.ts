@@ -48,6 +48,19 @@ test.each([1, 3])('C13 a backlog among %i members is paced, reported once, and a
   );
 });
 
+test('C13 an upgrade ends an endless backlog', async () => {
+  const cluster = await openCluster({ machine: hourly, members: 1 });
+  onTestFinished(() => cluster.close());
+  const [page] = cluster.members;
+  assert(page);
+  await page.propose(400_000);
+  const { name, initial } = hourly;
+  const machine = defineMachine({ name, initial, version: 2, previous: hourly, apply: hourly.apply.bind(hourly) });
+  await page.reload({ machine });
+  await cluster.wait(page.group.upgrade());
+  expect(await page.propose('count')).toBeLessThan(10_000);
+});
+
 test('the server logs a long backlog and its end, but not a short one', async () => {
   const { log, problems } = newLogs();
   const cluster = await openCluster({ machine: hourly, members: 1, server: { log } });

@@ -46,7 +46,7 @@ export interface DueRequestsInit {
   readonly machine: ReplicatedMachine<unknown, unknown, unknown>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'refusal' | 'lastCommand' | 'lastDueCommand'>;
   readonly peers: PeerReports;
-  readonly proposals: Pick<Proposals<unknown>, 'pending' | 'upgrades'>;
+  readonly proposals: Pick<Proposals<unknown>, 'pending' | 'upgrades' | 'list'>;
   readonly signing: CommandSigning;
   readonly policy: Pick<AttachedPolicy, 'revision'>;
   readonly isReadOnly: () => boolean;
@@ -229,7 +229,15 @@ export class DueRequests implements DueStatus {
       return true;
     }
     this.#repeat(dueSession, duePayload, send);
+    // Only a new machine version can end an endless backlog. An upgrade is sent alone, so no command overtakes.
+    if (this.hasLongBacklog && this.#isUpgradeNext) return true;
     return arrival.kind === 'arrived' && at > arrival.time;
+  }
+
+  get #isUpgradeNext(): boolean {
+    const { proposals } = this.#init;
+    const upgrade = proposals.upgrades.first(this.#running);
+    return upgrade !== undefined && proposals.list.at(0)?.payload === upgrade.payload;
   }
 
   #advance(route: Route): Arrival {
