@@ -68,7 +68,7 @@ async function visitAlone(stage: Stage, site: Site, link: Link): Promise<void> {
   stage.report.count('newcomer served by the server alone');
 }
 
-/** A browser that is back in the group must be told each of its acknowledged writes that is lost. */
+/** A browser that is back in the group must be told each of its writes that is lost or has run again. */
 export async function awaitReports(stage: Stage, site: Site, { name }: Browser, ids: readonly number[]): Promise<void> {
   const { scheduler, report } = stage;
   const { losses } = site;
@@ -77,6 +77,9 @@ export async function awaitReports(stage: Stage, site: Site, { name }: Browser, 
     if (await scheduler.until(() => losses.isReported(write), reportedWithinMs)) continue;
     report.fail('durability', `write ${write.id} to ${site.name} was dropped, and no report to ${name} lists it`);
   }
+  const unreported = (): readonly number[] => losses.reruns.unreportedTo(name);
+  if (unreported().length === 0 || (await scheduler.until(() => unreported().length === 0, reportedWithinMs))) return;
+  report.fail('durability', `no report to ${name} lists the rerun writes ${unreported().join(' ')} to ${site.name}`);
 }
 
 /**
@@ -106,11 +109,13 @@ async function settleLosses(stage: Stage, site: Site, marker: Write): Promise<vo
   await awaitAllReports(stage, site, marker, ids);
 }
 
-/** Checks the reports to each browser that has lost a write, unless the group refuses it, and then the server's log. */
+/** Checks the reports to the author of each lost or rerun write, unless the group refuses it, and then the server's log. */
 async function awaitAllReports(stage: Stage, site: Site, marker: Write, ids: readonly number[]): Promise<void> {
   const { scheduler, report, server } = stage;
   const { losses, visitors } = site;
-  const authors = [...visitors].filter(([{ name }]) => losses.droppedOf(name, ids).length > 0);
+  const authors = [...visitors].filter(
+    ([{ name }]) => losses.droppedOf(name, ids).length + losses.reruns.unreportedTo(name).length > 0,
+  );
   for (const [browser, { mayBeRemoved }] of authors) {
     const pages = (): readonly Page[] => stage.pagesOf(site).filter((page) => page.browser === browser);
     const isBack = (): boolean => pages().some(({ group }) => group !== null && idsIn(group.state).includes(marker.id));
@@ -119,6 +124,9 @@ async function awaitAllReports(stage: Stage, site: Site, marker: Write, ids: rea
     if (isBack() || !(isRefused() || mayBeRemoved)) await awaitReports(stage, site, browser, ids);
     else report.count('author of a lost write refused');
   }
+  const rerun = losses.reruns.missingIn(server.journal).join(' ');
+  if (rerun !== '')
+    report.fail('durability', `the server's log does not name the rerun writes ${rerun} to ${site.name}`);
   const unlogged = (): readonly number[] => losses.unlogged(ids, server.journal);
   if (await scheduler.until(() => unlogged().length === 0, reportedWithinMs)) return;
   report.fail('durability', `the server's log does not name the lost writes ${unlogged().join(' ')} to ${site.name}`);

@@ -186,9 +186,10 @@ export class Page {
     group.on('stopped', (reason) => this.#ended(reason));
     group.on('halted', (reason) => this.#halted(reason));
     group.on('conflict', (conflict) => {
-      const { code, message } = conflict;
+      const { code, message, rerun } = conflict;
       report.tell(`${this.name} reports ${code}: ${message}`);
       if (code === 'COPIED') this.#readReport(conflict);
+      else if (rerun !== undefined) site.losses.reruns.reported(this.browser.name, rerun);
       else if (code === 'RECOVERED_TWICE' && this.#isLeftOut(message)) this.#rejoin();
       else report.fail('one-name', `${this.name} reports ${code} for ${site.name}`);
     });

@@ -5,7 +5,7 @@ import type { Browser } from './browser.ts';
 import type { Disks } from './model/losses.ts';
 import { copiedWithinMs, type Page, type PageContext } from './page.ts';
 import type { Site } from './site.ts';
-import { diskOf, recoveriesOf, writesInLogOf, writesOf, writesOn } from './stored-writes.ts';
+import { diskOf, mergedWritesOf, recoveriesOf, writesInLogOf, writesOf, writesOn } from './stored-writes.ts';
 
 const lookMs = 100;
 /** A page is connecting once its socket has been open for this long: a few round trips, to name its group. */
@@ -44,6 +44,7 @@ export class RecoveryWatch {
     this.#onServer = new Set();
     this.#disks = this.#disksOf(pages);
     this.#site.losses.recovery = null;
+    this.#site.losses.reruns.excuseUndelivered();
     const { id, visitors } = this.#site;
     if (fault === 'lost' || id === null) return;
     this.#atRollbacks.push(new Map([...visitors.keys()].map((browser) => [browser, diskOf(browser, id)])));
@@ -97,6 +98,10 @@ export class RecoveryWatch {
       this.#followBrowser(recovery === losses.recovery && hosted.control.replica().member.role === 'leader');
     } else if (hosted.control.replica().member.role === 'leader') {
       recoveries.add(recovery);
+      for (const write of mergedWritesOf(hosted)) {
+        this.#stage.report.count('write run again by a merge');
+        losses.reruns.all.push({ ...write, author: ledger.authorOf(write.id) });
+      }
       await this.#resume(writesOf(hosted, losses.receipts), recovery);
     }
   }

@@ -81,7 +81,22 @@ function rollBackVolume(disturbances: Disturbances): Scenario {
     if (!Array.isArray(ids) || !ids.includes(write.id) || (isForked && !ids.includes(write.id + 1))) {
       report.fail('durability', `the recovered group lacks a write: ${String(ids)}`);
     } else await awaitReports(stage, site, page.browser, ids);
+    if (isForked) await checkReruns(stage, site, String(result));
   };
+}
+
+/** The authors of the merged writes return. They, the log and the `result` of `--recover` must have the ids. */
+async function checkReruns(stage: Stage, site: Site, result: string): Promise<void> {
+  const { reruns } = site.losses;
+  if (reruns.all.length === 0) throw new Error('no write has run again');
+  const missing = [...reruns.missingIn([result]), ...reruns.missingIn(stage.server.journal)].join(' ');
+  if (missing !== '') stage.report.fail('durability', `the operator has no report of the rerun writes ${missing}`);
+  for (const browser of site.visitors.keys()) {
+    const isReported = (): boolean => reruns.unreportedTo(browser.name).length === 0;
+    if (isReported()) continue;
+    stage.reopen(site, browser);
+    await waitFor(stage, `${browser.name} has the ids of its rerun writes`, isReported);
+  }
 }
 
 /** The page's visit loads the group, and the server leads alone until the page connects. */

@@ -4,6 +4,8 @@ import { GroupGenerations } from '../../src/features/recovery/group-generations.
 import { configurationIn } from '../../src/features/recovery/new-generation.ts';
 import type { Group } from '../../src/group/group.ts';
 import { LocalGroup } from '../../src/host/local-group.ts';
+import type { Generation } from '../../src/identity/group-generation.ts';
+import { isMerge } from '../../src/identity/rights-recovery.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { bodyAt, decodeHeader, decodeLogCommand, isCommand } from '../../src/machine/log-command.ts';
 import { SectionReader, sharedSections } from '../../src/machine/snapshot-stream.ts';
@@ -14,6 +16,7 @@ import { storeOf } from '../../src/storage/database.ts';
 import { MemoryRecords, MemoryTables } from '../../src/storage/memory-records.ts';
 import { idOf, idsIn, type Proposal, type State } from './application.ts';
 import type { Browser } from './browser.ts';
+import type { RerunWrite } from './model/reruns.ts';
 import type { Receipt } from './model/losses.ts';
 
 type AnyGroup = Group<State, Proposal, unknown> | LogOnlyGroup;
@@ -69,11 +72,24 @@ export function writesOf(group: AnyGroup, receipts: readonly Receipt[]): Readonl
 }
 
 /** Returns the ids of the recoveries that have led to a member's generation. */
-export function recoveriesOf(group: AnyGroup): readonly string[] {
+export const recoveriesOf = (group: AnyGroup): readonly string[] => generationOf(group).map(({ id }) => id);
+
+function generationOf(group: AnyGroup): Generation {
   const { owner } = group.control;
   if (!(owner instanceof LocalGroup)) throw new Error('the group has no host');
   const generations = owner.features.find((feature) => feature instanceof GroupGenerations);
-  return generations?.current.map(({ id }) => id) ?? [];
+  return generations?.current ?? [];
+}
+
+/** Returns the writes that the server's latest recovery has appended from another history. */
+export function mergedWritesOf(group: LogOnlyGroup): readonly Omit<RerunWrite, 'author'>[] {
+  const [merge, end] = generationOf(group).slice(-2);
+  if (merge === undefined || end === undefined || !isMerge(merge.id)) return [];
+  const appended = logOf(group).filter(({ index }) => index > merge.index && index <= end.index);
+  return appended.flatMap((entry) => {
+    const id = writeIn(entry);
+    return id === null ? [] : { id, entry: decodeHeader(entry.data) };
+  });
 }
 
 /** Describes a write that a member has just acknowledged. */

@@ -64,6 +64,10 @@ export class Ledger {
     return write;
   }
 
+  authorOf(id: number): string {
+    return this.#writes.get(id)?.browser ?? '';
+  }
+
   proposedAt(id: number): number {
     return this.#writes.get(id)?.proposedAt ?? 0;
   }

@@ -2,14 +2,9 @@
  * Invariant 1 across recoveries. An acknowledged write may be lost only if no reachable disk had it when the group
  * continued without it, or if a person has dropped it on purpose. Each loss must be reported by the write's id.
  */
-import type { SessionId } from '../../../src/machine/log-command.ts';
 import type { Report } from '../report.ts';
-
-/** Identifies the log entry of a write to a server, which cannot decode commands. */
-export interface EntryId {
-  readonly session: SessionId;
-  readonly sequence: number;
-}
+import { type EntryId, namesEntry } from './entry-id.ts';
+import { isRerunReport, Reruns } from './reruns.ts';
 
 /** An acknowledged write. */
 export interface Receipt {
@@ -43,6 +38,7 @@ export interface Resumption {
 
 export class Losses {
   readonly receipts: Receipt[] = [];
+  readonly reruns: Reruns = new Reruns();
   readonly #group: string;
   readonly #report: Report;
   readonly #excused = new Set<number>();
@@ -107,14 +103,7 @@ export class Losses {
 
   /** Returns the writes that a text names as `SESSION#SEQUENCE` or `SESSION#FIRST-LAST`. */
   namedIn(text: string): readonly number[] {
-    return [...text.matchAll(/(\S+)#(\d+)(?:-(\d+))?/g)].flatMap(([, session, first, last = first]) => {
-      const isNamed = ({ entry }: Receipt): boolean =>
-        entry !== null &&
-        entry.session === session &&
-        entry.sequence >= Number(first) &&
-        entry.sequence <= Number(last);
-      return this.receipts.filter(isNamed).map(({ id }) => id);
-    });
+    return this.receipts.filter(({ entry }) => entry !== null && namesEntry(text, entry)).map(({ id }) => id);
   }
 
   /** The server's log must name these writes if they are lost. */
@@ -124,7 +113,7 @@ export class Losses {
 
   /** Returns the writes that a state lacks, and that the server's log should name but does not. */
   unlogged(ids: readonly number[], log: readonly string[]): readonly number[] {
-    const named = this.namedIn(log.join(' '));
+    const named = this.namedIn(log.filter((line) => line.includes('#') && !isRerunReport(line)).join(' '));
     const owed = this.receipts.filter(({ id, entry }) => entry !== null && this.#knowable.has(id));
     return owed.map(({ id }) => id).filter((id) => !ids.includes(id) && !named.includes(id));
   }
