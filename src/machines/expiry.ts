@@ -19,6 +19,8 @@ const due: Expiry = ({ nextEnd }) => (nextEnd === null ? null : { at: nextEnd, c
  * Returns the fields that the options add to a machine's definition.
  * @throws RaftError INVALID_ARGUMENT
  */
-export function expiryOf(options: ExpiryOptions): { readonly due?: Expiry } {
+export function expiryOf(options: ExpiryOptions | number): { readonly due?: Expiry } {
+  // `names.map(lock)` passes an index.
+  if (typeof options === 'number') return {};
   return callOptions<ExpiryOptions>({ autoExpire: flag })(options).autoExpire === true ? { due } : {};
 }

@@ -85,10 +85,11 @@ export interface KeyValueState<Value> {
 /**
  * Creates a sorted key-value store with compare-and-set, leases and range reads. Time advances only with commands, so
  * the keys of an expired lease are deleted by the next command, which `autoExpire` schedules.
+ * @param options a number is ignored, so that `names.map(keyValue)` works
  */
 export function keyValue<Value>(
   name = 'key-value',
-  options: ExpiryOptions = {},
+  options: ExpiryOptions | number = {},
 ): ReducerMachine<KeyValueState<Value>, KeyValueCommand<Value>, KeyValueResult> {
   const initial: KeyValueState<Value> = { entries: emptyTable(), leases: emptyTable(), nextEnd: null };
   return defineMachine({

@@ -78,8 +78,12 @@ export interface LockState {
 /**
  * Creates a machine for named distributed locks with expiry, a wait queue and fencing tokens. Time advances only with
  * commands, so an expired lock is released by the next command, which `autoExpire` schedules.
+ * @param options a number is ignored, so that `names.map(lock)` works
  */
-export function lock(name = 'lock', options: ExpiryOptions = {}): ReducerMachine<LockState, LockCommand, LockResult> {
+export function lock(
+  name = 'lock',
+  options: ExpiryOptions | number = {},
+): ReducerMachine<LockState, LockCommand, LockResult> {
   const initial: LockState = { locks: emptyTable(), token: 0, nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy(check), apply, ...expiryOf(options) });
 }

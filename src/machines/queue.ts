@@ -69,10 +69,11 @@ export interface QueueState<Body> {
 /**
  * Creates a work queue with at-least-once delivery. A worker leases the oldest item, and the item is requeued unless it
  * is acknowledged in time. Time advances only with commands, and `autoExpire` schedules one for each expiry.
+ * @param options a number is ignored, so that `names.map(queue)` works
  */
 export function queue<Body>(
   name = 'queue',
-  options: ExpiryOptions = {},
+  options: ExpiryOptions | number = {},
 ): ReducerMachine<QueueState<Body>, QueueCommand<Body>, QueueResult<Body>> {
   const initial: QueueState<Body> = { waiting: emptyTable(), taken: emptyTable(), nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy<QueueCommand<Body>>(check), apply, ...expiryOf(options) });

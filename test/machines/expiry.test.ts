@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, expectTypeOf, test } from 'vitest';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { keyValue, lock, lockOf, queue } from '../../src/machines/index.ts';
 import { World } from '../member/world.ts';
@@ -37,4 +37,17 @@ describe.each([true, false])('in an idle group with autoExpire: %s', (autoExpire
     const states = aroundExpiry(queue('work', { autoExpire }), { op: 'push', body: 1 }, { op: 'take', leaseMs: 5000 });
     expect(states.map(({ waiting }) => waiting.size)).toEqual([0, autoExpire ? 1 : 0]);
   });
+});
+
+test('the factories ignore the index that `map` and `Array.from` pass', () => {
+  const names = ['edit', 'publish'];
+  for (const machines of [names.map(lock), names.map(queue), names.map(keyValue), Array.from(names, lock)]) {
+    expect(machines).toMatchObject(names.map((name) => ({ name, hasDue: undefined })));
+  }
+  expectTypeOf(names.map(queue<string>)).toEqualTypeOf([queue<string>()]);
+  expectTypeOf(names.map(keyValue)).toEqualTypeOf([keyValue<unknown>()]);
+});
+
+test.each([true, 'autoExpire', { autoExpire: 1 }, { autoexpire: true }])('the options %j are refused', (options) => {
+  expect(() => lock('lock', options as never)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
 });

@@ -284,10 +284,13 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
 
   /**
    * Exports a group's store as a backup file, yielded in chunks.
+   * @param options a number is ignored, so that the bound method can be passed to `map`
    * @throws RaftError NO_SUCH_GROUP, STORAGE_FAILED, STORAGE_CORRUPT
    */
-  async *export(group: GroupId, options: CompressionOption = {}): AsyncGenerator<Uint8Array> {
-    const { compression } = callOptions<CompressionOption>({ compression: flag })(options);
+  async *export(group: GroupId, options: CompressionOption | number = {}): AsyncGenerator<Uint8Array> {
+    const { compression } = callOptions<CompressionOption>({ compression: flag })(
+      typeof options === 'number' ? {} : options,
+    );
     yield* compression === true ? gzip(exportGroup(this, group)) : exportGroup(this, group);
   }
 

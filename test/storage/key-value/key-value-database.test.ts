@@ -51,6 +51,9 @@ test('a group, its member and the host key survive closing the database, which c
 
   const parts: BlobPart[] = [];
   for await (const part of later.export(group.id)) parts.push(new Uint8Array(part));
+  const [mapped] = [group.id].map(later.export.bind(later));
+  expect(await mapped?.next()).toMatchObject({ done: false });
+  await mapped?.return(undefined);
   const other = await open(createMemoryStore());
   await importStore(other, new Blob(parts), 'group');
   expect(await (await reopen(other)).propose('two')).toBe(2);
