@@ -9,6 +9,7 @@ import {
   type Validator,
   type Validators,
   integerInRange,
+  invalid,
 } from '../arguments.ts';
 import { cloneRules } from '../identity/cloned-store.ts';
 import type { AccessKind } from '../identity/derived-keys.ts';
@@ -20,6 +21,7 @@ import {
   defaultMemberOptions,
   defaultProposalLimits,
   defaultVoterPolicy,
+  withoutMinVoters,
 } from '../member/member-options.ts';
 import { validatePresenceDefinition, type PresenceDefinition } from '../group/presence.ts';
 import { validateMinimum } from '../group/proposing.ts';
@@ -92,8 +94,10 @@ export type AutopilotOption = boolean | Partial<VoterPolicy>;
 export function memberOptions(
   { settings, autopilot = true, timing, snapshots }: OpeningOptions<unknown>,
   access: AccessKind,
+  hasServer = false,
 ): Partial<MemberOptions> {
-  const policy = typeof autopilot === 'object' ? { ...defaultVoterPolicy, ...autopilot } : defaultVoterPolicy;
+  const given = typeof autopilot === 'object' ? { ...defaultVoterPolicy, ...autopilot } : defaultVoterPolicy;
+  const policy = hasServer ? withoutMinVoters(given) : given;
   const raft = {
     termSpread: cloneRules.termSpread,
     timing: timing && timingInTicks(timing),
@@ -151,12 +155,19 @@ export const validateRestoreKind: Validator = (given, name) => oneOf(...restoreK
 const validateSettings: Validator = validator('an object of member settings', (given) => typeof given === 'object');
 const voterPolicy = callOptions<Partial<VoterPolicy>>({
   voters: validator('an odd number from 1 to 9', (given) => [1, 3, 5, 7, 9].includes(given as number)),
+  minVoters: validator('an odd number from 3 to 9', (given) => [3, 5, 7, 9].includes(given as number)),
   votersOfTwo: integerInRange(1, 2),
   stableMs: integerInRange(0),
   vanishedMs: integerInRange(0),
   hiddenMs: integerInRange(0),
 });
-const validateAutopilot: Validator = (given, name) => (typeof given === 'object' ? voterPolicy : flag)(given, name);
+const validateAutopilot: Validator = (given, name) => {
+  if (typeof given !== 'object') return flag(given, name);
+  const policy = voterPolicy(given, name);
+  const { voters = defaultVoterPolicy.voters, minVoters = 0 } = policy as Partial<VoterPolicy>;
+  if (minVoters > voters) throw invalid(`\`${name}.minVoters\` must be at most \`${name}.voters\`, which is ${voters}`);
+  return policy;
+};
 export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   presence: validatePresenceDefinition,
   outbox: validateOutbox,

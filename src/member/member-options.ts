@@ -88,3 +88,10 @@ export const defaultMemberOptions: MemberOptions = {
   maxLearners: 32,
   autopilot: null,
 };
+
+/** Returns a policy without `minVoters`; the same object if it has none. */
+export function withoutMinVoters(policy: VoterPolicy | null): VoterPolicy | null {
+  if (policy?.minVoters === undefined) return policy;
+  const { minVoters: _, ...rest } = policy;
+  return rest;
+}

@@ -12,7 +12,7 @@ import { haveSameHost } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
 import { minorWith } from '../transport/wire-minors.ts';
-import { defaultVoterPolicy } from './member-options.ts';
+import { defaultVoterPolicy, withoutMinVoters } from './member-options.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Transport } from '../transport/transport.ts';
 
@@ -116,6 +116,8 @@ export class PeerReports {
   readonly #reports: Map<NodeId, MemberReport> = new Map();
   readonly #clocks: Map<NodeId, ClockComparison> = new Map();
   /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
+  /** The fields of a report are positional, and only servers read its policy, so it has no `minVoters`. */
+  readonly #reportedPolicy: VoterPolicy | null;
   #adoptedPolicy: VoterPolicy | null = null;
   /** The configuration and the value of `changes` for which that policy was chosen. */
   #adoptedFor: { readonly configuration: Configuration; readonly changes: number } | null = null;
@@ -139,6 +141,7 @@ export class PeerReports {
 
   constructor(init: PeerReportsInit) {
     this.#init = init;
+    this.#reportedPolicy = withoutMinVoters(init.voterPolicy);
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
@@ -233,7 +236,7 @@ export class PeerReports {
       isHidden,
       isPhone,
       isInMemory: storage.durability === 'memory' || undefined,
-      voterPolicy: hasOlderPeers ? this.#init.voterPolicy : this.#ownVoterPolicy,
+      voterPolicy: hasOlderPeers ? this.#reportedPolicy : this.#ownVoterPolicy,
       hasOlderPeers,
     };
   }
@@ -251,7 +254,7 @@ export class PeerReports {
 
   get #ownVoterPolicy(): VoterPolicy | null | undefined {
     const { id, voterPolicy } = this.#init;
-    return this.isAlwaysOn(id) || voterPolicy === defaultVoterPolicy ? undefined : voterPolicy;
+    return this.isAlwaysOn(id) || voterPolicy === defaultVoterPolicy ? undefined : this.#reportedPolicy;
   }
 
   /**

@@ -110,6 +110,12 @@ export interface VoterPolicy {
    */
   readonly voters: number;
   /**
+   * The number of voters below which the autopilot demotes nobody: an odd number from 3 to `voters`. An offline voter
+   * then keeps its vote until an online member can replace it. After everybody has left, any majority of the voters can
+   * continue, and a minority cannot write. A group with a server ignores it, and reports omit it. Default: no minimum.
+   */
+  readonly minVoters?: number | undefined;
+  /**
    * How many members vote in a group of two. With 2, the group stalls only if the leader disappears without closing
    * gracefully. With 1, it stalls whenever the voter is offline, and committed data may be on a single disk.
    */

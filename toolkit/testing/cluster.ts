@@ -11,7 +11,7 @@ import type { GroupMetrics } from '../../src/group/metrics.ts';
 import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import { isLogOnly } from '../../src/machine/log-command.ts';
-import { defaultVoterPolicy } from '../../src/member/member-options.ts';
+import { defaultVoterPolicy, type VoterPolicy } from '../../src/member/member-options.ts';
 
 /** An injected fault. It stays active until it is undone. */
 export interface Fault {
@@ -119,9 +119,9 @@ export interface AppliedState<State> {
   readonly state: State;
 }
 
-/** Returns the number of voters that the default policy settles on for `members` members in separate browsers. */
-export function votersAmong(members: number): number {
-  const { voters, votersOfTwo } = defaultVoterPolicy;
+/** Returns the number of voters that a policy settles on for `members` members in separate browsers. */
+export function votersAmong(members: number, policy: Partial<VoterPolicy> = {}): number {
+  const { voters, votersOfTwo } = { ...defaultVoterPolicy, ...policy };
   return members <= 2 ? Math.min(members, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
 }
 
@@ -130,10 +130,10 @@ const serversIn = ({ member }: GroupStatus): GroupStatus['member']['members'] =>
   member.members.filter(({ machineVersion }) => isLogOnly(machineVersion));
 
 /**
- * Returns whether the group has the voters that the default policy settles on. Beside one server, one browser votes.
+ * Returns whether the group has the voters that its policy settles on. Beside one server, one browser votes.
  * @param needsServer whether to wait for the group's server even if it is unreachable or refuses the group
  */
-function hasTargetVoters(status: GroupStatus, needsServer: boolean): boolean {
+function hasTargetVoters(status: GroupStatus, needsServer: boolean, policy?: Partial<VoterPolicy>): boolean {
   const { members } = status.member;
   const servers = serversIn(status).length;
   const mayBeHosted = status.server?.problem === null && status.signalingProblem === undefined;
@@ -141,7 +141,7 @@ function hasTargetVoters(status: GroupStatus, needsServer: boolean): boolean {
   if (status.server?.isKept === false && (needsServer || mayBeHosted)) return false;
   const withServers = Math.min(members.length, defaultVoterPolicy.voters, Math.max(2, 2 * servers - 1));
   const voters = members.filter(({ kind }) => kind === 'voter').length;
-  return voters === (servers === 0 ? votersAmong(members.length) : withServers);
+  return voters === (servers === 0 ? votersAmong(members.length, policy) : withServers);
 }
 
 /**
@@ -195,13 +195,13 @@ export abstract class Cluster<
    * Waits until the initial members have joined, follow one leader, and have the target number of voters.
    * @param needsServer whether the group's server must host it
    */
-  protected async untilFormed(needsServer = false): Promise<void> {
+  protected async untilFormed(needsServer = false, policy?: Partial<VoterPolicy>): Promise<void> {
     await this.#wait('all members have joined and the target number of voters is reached', this.#awake, (statuses) =>
       statuses.every(
         (status) =>
           status.phase === 'running' &&
           status.member.members.length === statuses[0]?.member.members.length &&
-          hasTargetVoters(status, needsServer),
+          hasTargetVoters(status, needsServer, policy),
       ),
     );
     await this.untilLeader();

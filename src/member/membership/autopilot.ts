@@ -1,14 +1,15 @@
 /**
  * Manages the membership while this member is the leader. Promotes and demotes voters one change at a time, as
- * `voter-policy.ts` decides (rules V1 to V8), and adds new members through `learner-admission.ts`.
+ * `voter-policy.ts` decides (rules V1 to V9), and adds new members through `learner-admission.ts`.
  */
-import { isJoint, isOnlyVoter, isVoter, membersOf } from '../../core/configuration.ts';
+import { isJoint, isOnlyVoter, isVoter, membersOf, type MemberStep } from '../../core/configuration.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
 import {
   type Liveness,
   type DecideVoters,
   type KnownMember,
+  type VoterChange,
   alwaysOnPromotion,
   explainDecision,
   votersToSpare,
@@ -126,8 +127,7 @@ export class Autopilot {
     const next = explainDecision(decision);
     let lastChange = this.status?.lastChange ?? null;
     if (decision.kind !== 'none') {
-      const kind = decision.kind === 'promote' ? 'add-voter' : 'add-learner';
-      if (raft.proposeMembership([{ kind, id: decision.id }], { reason: next }).accepted) lastChange = next;
+      if (raft.proposeMembership(stepsOf(decision), { reason: next }).accepted) lastChange = next;
       else this.#decidedFor = null;
     } else if (decision.reason === 'awaiting-candidate' && isOnlyVoter(configuration, id)) {
       this.#decidedFor = null;
@@ -140,7 +140,7 @@ export class Autopilot {
     for (const { id, isVoter: votes } of members) if (votes) this.#manualVoters.add(id);
     const change = alwaysOnPromotion(members.filter((member) => member.isVoter || !this.#manualVoters.has(member.id)));
     if (change === null) return;
-    this.#init.raft.proposeMembership([{ kind: 'add-voter', id: change.id }], { reason: explainDecision(change) });
+    this.#init.raft.proposeMembership(stepsOf(change), { reason: explainDecision(change) });
   }
 
   /**
@@ -159,6 +159,11 @@ export class Autopilot {
   proposeAdmissions(): void {
     this.#admission.propose();
   }
+}
+
+function stepsOf(change: VoterChange): readonly MemberStep[] {
+  const step = { kind: change.kind === 'promote' ? 'add-voter' : 'add-learner', id: change.id } as const;
+  return change.kind === 'replace' ? [step, { kind: 'add-voter', id: change.successor }] : [step];
 }
 
 interface FactsInit extends Omit<PeerDeps, 'transport'> {
@@ -229,6 +234,7 @@ class MemberFacts {
       isLeader: id === own,
       // Current voters stay eligible here. `MembershipPolicy.reconcile` decides when it is safe to demote them.
       mayVote: votes || (!configuration.readers.includes(id) && policy.membership.mayVote(id)),
+      isRevoked: votes && !policy.membership.mayVote(id),
       liveness: { kind, forMs: now - since },
       hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
       isPhone,

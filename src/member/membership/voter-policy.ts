@@ -1,5 +1,5 @@
 /**
- * Decides which members vote, one change at a time (rules V1 to V8). The leader's autopilot calls `nextVoterChange`
+ * Decides which members vote, one change at a time (rules V1 to V9). The leader's autopilot calls `nextVoterChange`
  * with its facts about each member, and proposes the result. The function is pure, and ignores the order of the
  * members.
  *
@@ -39,6 +39,8 @@ export interface KnownMember {
    * current voter.
    */
   readonly mayVote: boolean;
+  /** Whether a voter is about to lose its vote, because its user was removed or has become a reader. */
+  readonly isRevoked?: boolean;
   readonly liveness: Liveness;
   /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
   readonly hiddenMs: number;
@@ -53,7 +55,14 @@ export interface KnownMember {
 
 export type VoterChange =
   | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' | 'always-on' }
-  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' };
+  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' }
+  /** Demotes `id` and promotes `successor` in one joint change. */
+  | {
+      readonly kind: 'replace';
+      readonly id: NodeId;
+      readonly successor: NodeId;
+      readonly reason: 'left' | 'vanished' | 'less-stable';
+    };
 
 export type VoterDecision =
   | VoterChange
@@ -68,23 +77,30 @@ export type VoterDecision =
         | 'awaiting-candidate'
         /** The only vote is moving to an always-on member, which has yet to become the leader. */
         | 'awaiting-handover'
+        /** A voter is offline, and keeps its vote because of `minVoters`. */
+        | 'at-minimum'
         | 'settled';
     };
 
 export type DecideVoters = (members: readonly KnownMember[], policy: VoterPolicy) => VoterDecision;
 
-/** Returns the next promotion or demotion, or the reason why there is none. */
+/** Returns the next change of voters, or the reason why there is none. */
 export const nextVoterChange: DecideVoters = (members, policy) => {
   if (votersToSpare(members) < 0) return { kind: 'none', reason: 'no-majority' };
   const ordered = [...members].sort(byTimeOnline);
   const voters = ordered.filter(({ isVoter }) => isVoter);
-  const lost = offlineVoterDemotion(voters, policy);
-  if (lost !== null) return lost;
+  const floor = voterFloor(ordered, policy);
+  const expected = ordered.filter((member) => isExpected(member, policy));
+  const wanted = Math.max(floor, voterCount(expected, policy));
+  const lost = lostVoter(voters, policy);
+  if (lost !== null) {
+    const succession = floor > 0 && voters.length <= wanted ? successionOf(lost, ordered, policy) : null;
+    if (succession !== null) return succession;
+    if (voters.length > floor) return { kind: 'demote', id: lost.id, reason: absenceOf(lost) };
+    const hasNewcomer = expected.some(({ isVoter }) => !isVoter);
+    return { kind: 'none', reason: hasNewcomer ? 'awaiting-candidate' : 'at-minimum' };
+  }
 
-  const wanted = voterCount(
-    ordered.filter((member) => isExpected(member, policy)),
-    policy,
-  );
   // V8: to move the only vote, the always-on member is promoted, requests leadership, and demotes the page.
   const promotion = wanted === 1 ? alwaysOnPromotion(ordered) : null;
   if (promotion !== null) return promotion;
@@ -106,10 +122,36 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
     return { kind: 'promote', id: next.id, reason: 'free-seat' };
   }
   const better = voters.length === wanted ? betterCandidate(voters, candidates, policy) : null;
-  if (better !== null) return { kind: 'promote', id: better.id, reason: 'better' };
+  if (better !== null && floor === 0) return { kind: 'promote', id: better.id, reason: 'better' };
   if (live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
+  const worst = better && surplusVoter([...voters, better], policy);
+  if (better && worst) return { kind: 'replace', id: worst.id, successor: better.id, reason: 'less-stable' };
   return { kind: 'none', reason: voters.length < wanted ? 'awaiting-candidate' : 'settled' };
 };
+
+/** Returns the number of voters that must remain (V9); 0 if `minVoters` does not apply. */
+function voterFloor(members: readonly KnownMember[], { minVoters = 0 }: VoterPolicy): number {
+  if (minVoters === 0 || members.some(({ isAlwaysOn }) => isAlwaysOn)) return 0;
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const revoked = voters.filter(({ isRevoked }) => isRevoked);
+  const isNeeded = (voter: KnownMember): boolean => 2 * without(voters, voter).filter(isLive).length < voters.length;
+  // P16: commands wait until a removed user has lost the vote, and that change must leave a majority online (V2).
+  if (revoked.length > 0 && revoked.every(isNeeded)) return 0;
+  return Math.min(minVoters, voters.length);
+}
+
+/** Returns the change that gives a lost voter's place to an online member; null if there is no candidate. */
+function successionOf(lost: KnownMember, members: readonly KnownMember[], policy: VoterPolicy): VoterChange | null {
+  const others = members.filter((member) => member.isVoter && member !== lost);
+  const candidates = members.filter((member) => isCandidate(member, policy.stableMs));
+  const successor = best(candidates, (candidate) => cost([...others, candidate], policy));
+  if (successor === null) return null;
+  // A joint change would need both of two voters (M4). Three are also closer to the minimum.
+  if (others.length === 1) return { kind: 'promote', id: successor.id, reason: 'free-seat' };
+  return { kind: 'replace', id: lost.id, successor: successor.id, reason: absenceOf(lost) };
+}
+
+const absenceOf = ({ liveness }: KnownMember): 'left' | 'vanished' => (liveness.kind === 'left' ? 'left' : 'vanished');
 
 /** Returns the promotion of an always-on member if a page is the only voter (V8); otherwise null. */
 export function alwaysOnPromotion(members: readonly KnownMember[]): VoterChange | null {
@@ -147,18 +189,16 @@ function voterCount(members: readonly KnownMember[], { voters: most, votersOfTwo
 }
 
 /**
- * Returns the demotion of a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
+ * Returns a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
  * The voter that has been offline longest goes first.
  */
-function offlineVoterDemotion(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): VoterChange | null {
+function lostVoter(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): KnownMember | null {
   const isLost = ({ liveness: presence, isLeader, isRestoring }: KnownMember): boolean => {
     if (isLeader || presence.kind === 'here') return false;
     // V4: a voter that is receiving a snapshot does not count as offline, however long it is silent.
     return presence.kind === 'left' || (presence.forMs >= vanishedMs && !isRestoring);
   };
-  const lost = best(voters.filter(isLost), ({ liveness: presence }) => -presence.forMs);
-  if (lost === null) return null;
-  return { kind: 'demote', id: lost.id, reason: lost.liveness.kind === 'left' ? 'left' : 'vanished' };
+  return best(voters.filter(isLost), ({ liveness: presence }) => -presence.forMs);
 }
 
 /**
@@ -258,6 +298,8 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   // The simulator's check of rule V4 recognizes this reason by the word "away".
   vanished: 'demoted: away for too long',
   surplus: 'demoted: the group needs fewer voters',
+  'less-stable': 'demoted: a more stable member is online',
+  'at-minimum': 'an offline voter keeps its vote because of `minVoters`',
   'no-majority': 'too few voters are reachable to change the voters',
   'awaiting-return': 'a voter is unreachable, but within its grace period',
   'awaiting-candidate': 'a member will be promoted once it is stable and has caught up',
@@ -268,5 +310,6 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
 /** Describes a decision in one sentence, for the status and the trace. */
 export function explainDecision(decision: VoterDecision): string {
   const sentence = sentences[decision.reason];
+  if (decision.kind === 'replace') return `${decision.id} ${sentence}; ${decision.successor} replaces it`;
   return decision.kind === 'none' ? sentence : `${decision.id} ${sentence}`;
 }

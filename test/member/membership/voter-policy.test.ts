@@ -52,7 +52,11 @@ const decide = (members: readonly KnownMember[], changes: Partial<VoterPolicy> =
 function after(members: readonly KnownMember[], decision: VoterDecision): KnownMember[] {
   if (decision.kind === 'none') return [...members];
   const isVoter = decision.kind === 'promote';
-  return members.map((one) => (one.id === decision.id ? { ...one, isVoter } : one));
+  const successor = decision.kind === 'replace' ? decision.successor : null;
+  return members.map((one) => ({
+    ...one,
+    isVoter: one.id === decision.id ? isVoter : one.isVoter || one.id === successor,
+  }));
 }
 
 /** Applies decisions until no further change is needed, and returns the members. */
@@ -331,4 +335,40 @@ test('a second voter is promoted immediately, but later candidates must first st
   const arrived = { liveness: { kind: 'here', forMs: 0 } } as const;
   expect(decide([leader, member('b', arrived)])).toBe('promote b: free-seat');
   expect(decide([leader, voter('b'), member('c', arrived)])).toBe('awaiting-candidate');
+});
+
+const pages = groups.map((members) => members.map((one) => ({ ...one, isAlwaysOn: false })));
+const withMinimum = fc
+  .tuple(policies, fc.constantFrom(3, 5, 7))
+  .map(([given, minVoters]) => ({ ...given, minVoters, voters: Math.max(given.voters, minVoters) }));
+
+test('V9 no change goes below `minVoters` or loses the majority, and the changes end', () => {
+  fc.assert(
+    fc.property(pages, withMinimum, (members, given) => {
+      const floor = Math.min(given.minVoters, votersOf(members).length);
+      const next = after(members, nextVoterChange(members, given));
+      expect(votersOf(next).length).toBeGreaterThanOrEqual(floor);
+      expect(votersToSpare(next)).toBeGreaterThanOrEqual(Math.min(0, votersToSpare(members)));
+      expect(settled(members, given)[0]?.isVoter).toBe(true);
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+test('V9 an offline or less stable voter is replaced in one change, or else keeps its vote', () => {
+  const voters = [leader, voter('b'), voter('c', { liveness: left })];
+  expect(decide(voters, { minVoters: 3 })).toBe('at-minimum');
+  expect(decide([...voters, member('d', { isCaughtUp: false })], { minVoters: 3 })).toBe('awaiting-candidate');
+  expect(decide([...voters, member('d')], { minVoters: 3 })).toBe('replace c: left');
+  const withPhone = [leader, voter('b', { isPhone: true }), voter('c'), member('d')];
+  expect(decide(withPhone, { minVoters: 5 })).toBe('replace b: less-stable');
+});
+
+test('V9 `minVoters` has no effect beside an always-on member', () => {
+  fc.assert(
+    fc.property(groups, withMinimum, (others, given) => {
+      const members = [...others, member('server', { isAlwaysOn: true })];
+      expect(nextVoterChange(members, given)).toEqual(nextVoterChange(members, { ...given, minVoters: undefined }));
+    }),
+  );
 });

@@ -19,7 +19,13 @@ import { openByAccount } from '../../../src/features/server-client/account-room.
 import type { Group } from '../../../src/group/group.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import type { Host } from '../../../src/host/host.ts';
-import { type OpeningOptions, openingOptionsExcept } from '../../../src/host/opening-options.ts';
+import {
+  type OpeningOptions,
+  openingOptionsExcept,
+  openOptionValidators,
+  type AutopilotOption,
+} from '../../../src/host/opening-options.ts';
+import type { VoterPolicy } from '../../../src/member/member-options.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { validateMachine, type MachineDefinition } from '../../../src/machine/machine.ts';
@@ -35,7 +41,7 @@ import type { VirtualServerOptions } from './server/server-options.ts';
 import { VirtualServer } from './server/virtual-server.ts';
 import { supportedOptions } from './unsupported-options.ts';
 
-/** A cluster has no type for presence values, and waits for the voters that the default autopilot chooses. */
+/** A cluster has no type for presence values, and has its own rule for `autopilot`. */
 const notForClusters = ['presence', 'autopilot'] as const;
 const openingOptions = openingOptionsExcept(notForClusters);
 
@@ -46,6 +52,8 @@ export interface VirtualClusterOptions<State, Command, Result> extends Omit<
 > {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
+  /** The autopilot's policy. It applies only if it has `minVoters`; any other value is ignored, with a warning. */
+  readonly autopilot?: AutopilotOption | undefined;
   /** The machine version of each member, in order. Further members have `machine`. */
   readonly machines?: readonly Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>[];
   /** Runs a server whose backend creates the group. The members open it with their accounts. */
@@ -100,15 +108,21 @@ const validators: Validators<VirtualClusterOptions<unknown, unknown, unknown>> =
   server: (given) => (isServerOption(given) ? given : false) as typeof given,
   users: listOf(validateUser),
   ...openingOptions.validators,
+  // Released tests may pass the policy of their page, and rely on the default one.
+  autopilot: (given, name) => (hasMinVoters(given) ? openOptionValidators.autopilot(given, name) : given),
   trace: validateFunction,
 };
 
 const isServerOption = (given: unknown): boolean => typeof given === 'boolean' || typeof given === 'object';
 
+const hasMinVoters = (given: unknown): given is Partial<VoterPolicy> =>
+  (given as Partial<VoterPolicy> | null | undefined)?.minVoters !== undefined;
+
 function readOptions<State, Command, Result>(given: VirtualClusterOptions<State, Command, Result>): typeof given {
   const read = object(validators, 'machine')(given);
   supportedOptions(given, (name, value) => {
     if (name === 'server') return isServerOption(value);
+    if (name === 'autopilot') return hasMinVoters(value);
     return name === 'users' ? Boolean(read.server) : name in validators;
   });
   return read;
@@ -230,7 +244,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     const members = Array.from({ length: count }, () => this.addMember());
     for (const member of members) await member.reopen();
     // Which browsers vote beside a server depends on their roles.
-    await (this.#server === null ? this.untilFormed() : this.untilLeader());
+    await (this.#server === null ? this.untilFormed(false, this.#autopilot) : this.untilLeader());
   }
 
   /** Adds a member, and resolves when it has joined. */
@@ -249,7 +263,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   /** Opens the group in the page of the member with this index and name. */
   async #enter(host: Host, index: number, name: string): Promise<Group<State, Command, Result>> {
     const machine = (this.#machines[index] ?? this.#options.machine) as MachineDefinition<State, Command, Result>;
-    const options = openingOptions.pick(this.#options);
+    const options = { ...openingOptions.pick(this.#options), autopilot: this.#autopilot };
     if (this.#room !== null) {
       const token = (): string => (this.#users[Math.floor(index / this.#tabs)] ??= name);
       const call = { ...options, ...this.#room, machine, token };
@@ -265,6 +279,11 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     const group = await host.create(machine, signalingUrl, options);
     this.#invite = group.invite;
     return group;
+  }
+
+  get #autopilot(): Partial<VoterPolicy> | undefined {
+    const { autopilot } = this.#options;
+    return hasMinVoters(autopilot) ? autopilot : undefined;
   }
 
   get #tabs(): number {
