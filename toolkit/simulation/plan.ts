@@ -82,6 +82,7 @@ const hiddenStream = 7;
 const peopleStream = 21;
 const bandwidthStream = 22;
 const readyStream = 23;
+const minVotersStream = 24;
 /** The rates of a station's uplink and downlink, in bytes per second: from 64 kbit/s to 100 Mbit/s. */
 const linkRates = [8_000, 16_000, 16_000, 64_000, 250_000, 12_500_000];
 const runsForHidden = 4;
@@ -206,7 +207,7 @@ function drawAnyPlan(seed: number, given: PlanOptions): Plan {
   };
   // The autopilot needs CheckQuorum; without it a leader does not notice unresponsive members.
   if (!chance(40) || isFaultless || options.raft?.checkQuorum === false) return plan;
-  return { ...plan, options: { ...options, autopilot: drawVoterPolicy(chance, between) } };
+  return { ...plan, options: { ...options, autopilot: withMinVoters(seed, drawVoterPolicy(chance, between)) } };
 }
 
 /**
@@ -232,6 +233,12 @@ function drawVoterPolicy(
     vanishedMs: between(1_000, 10_000),
     hiddenMs: defaultVoterPolicy.hiddenMs,
   };
+}
+
+/** Adds `minVoters` to a third of the policies. */
+function withMinVoters(seed: number, policy: VoterPolicy): VoterPolicy {
+  const minVoters = [3, policy.voters][seededRandom(seed, minVotersStream).below(6)];
+  return minVoters === undefined ? policy : { ...policy, minVoters };
 }
 
 /** Draws session limits low enough that sessions in use expire: after seconds without a command, or by count. */

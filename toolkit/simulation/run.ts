@@ -153,6 +153,7 @@ export function runApplication<State, Command, Result>(
   const operator = new Operator(anyGroup, {
     forgetsIncarnation: mutant?.forgetsIncarnation === true,
     hasAutopilot: (plan.options.autopilot ?? null) !== null,
+    hasMinVoters: plan.options.autopilot?.minVoters !== undefined,
     learners: plan.learners,
   });
   const faults = new Faults(anyGroup, operator);

@@ -1,32 +1,36 @@
 /**
- * Checks each voter change that a leader's autopilot proposes (V1 to V5) against the leader's connections and
+ * Checks each voter change that a leader's autopilot proposes (V1 to V5, V9) against the leader's connections and
  * replication progress at that moment.
  */
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { accessChangeReason } from '../../../src/features/access-control/people-votes.ts';
+import { hostOf } from '../../../src/ids.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
 
 export class VotersChecker {
   readonly #fail: Fail;
+  readonly #minVoters: number;
   /** The number of voter changes that autopilots have proposed. */
   changes = 0;
 
-  constructor(fail: Fail) {
+  constructor(fail: Fail, minVoters = 0) {
+    this.#minVoters = minVoters;
     this.#fail = fail;
   }
 
   traced({ id, raft, home }: MemberRun, event: TraceEvent): void {
-    if (event.name !== 'ChangeConf' || event.reason === undefined || event.change.kind !== 'simple') return;
+    if (event.name !== 'ChangeConf' || event.reason === undefined || event.change.kind === 'leave-joint') return;
     this.changes++;
-    const [step] = event.change.steps;
+    const [step, successor] = event.change.steps;
     if (step === undefined || 'prefix' in step) return;
     const { voters } = raft.configuration;
     const others = voters.filter((voter) => voter !== step.id);
     const isPromotion = step.kind === 'add-voter';
     const next = isPromotion ? [...others, step.id] : others;
+    if (successor?.kind === 'add-voter') next.push(successor.id);
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
     // A leader may demote itself if its user has lost write permission.
     const isDueToPeople = event.reason === accessChangeReason;
@@ -39,6 +43,10 @@ export class VotersChecker {
     }
     if (isPromotion && voters.length % 2 === 1 && !voters.every(isLive)) {
       this.#fail('V2', `${id} adds a voter before it demotes an offline voter: ${event.reason}`);
+    }
+    const isRevoked = (voter: NodeId): boolean => home.people?.writerOf(hostOf(voter)) === null;
+    if (next.length < Math.min(this.#minVoters, voters.length) && !voters.some(isRevoked)) {
+      this.#fail('V9', `${id} lowers the number of voters below ${this.#minVoters}: ${event.reason}`);
     }
     const progress = raft.progressOf(step.id);
     if (event.reason.includes('away') && isLive(step.id) && progress?.state === 'snapshot') {

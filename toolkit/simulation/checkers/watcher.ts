@@ -40,6 +40,8 @@ function kindOf(message: MemberMessage): CountedKind {
 
 export interface WatcherInit<State, Command> {
   readonly fail: Fail;
+  /** The autopilot's `minVoters`, if any. */
+  readonly minVoters?: number | undefined;
   readonly initial: State;
   readonly diskOf: (id: NodeId) => DiskView | null;
   readonly limits: SimulationLimits;
@@ -89,7 +91,7 @@ export class Watcher<State, Command, Result> {
     this.leadership = new LeadershipChecker(init.fail, init.limits.raft, init.diskOf, init.now);
     this.bounds = new BoundsChecker(init.fail, init.limits);
     this.time = new TimeChecker(init.fail, init.now);
-    this.voters = new VotersChecker(init.fail);
+    this.voters = new VotersChecker(init.fail, init.minVoters);
     this.feeding = new PullChecker(init.fail);
     this.authors = new AuthorsChecker(init.fail);
     this.#removals = new RemovalChecker(init.fail, init.diskOf);

@@ -120,6 +120,7 @@ export class SimGroup<State, Command, Result> {
     this.network = new SimNetwork(this.queue, seededRandom(init.seed, streams.network), init.network, init.flights);
     this.watcher = new Watcher({
       fail: (invariant, message) => this.fail(invariant, message),
+      minVoters: init.options.autopilot?.minVoters,
       diskOf: (id) => this.#disks.get(id) ?? null,
       limits: this.limits,
       now: () => this.queue.now,

@@ -21,6 +21,8 @@ export interface OperatorOptions {
   readonly forgetsIncarnation: boolean;
   /** Whether the leader's autopilot chooses the voters. The operator's repairs then only remove lost members. */
   readonly hasAutopilot: boolean;
+  /** Whether the autopilot may keep a lost voter until a learner can replace it (V9). */
+  readonly hasMinVoters?: boolean;
   /** The number of learners to add at the start of the run. */
   readonly learners: number;
 }
@@ -155,6 +157,7 @@ export class Operator implements GroupOperator {
       const isSafe = configuration.voters.length > minVoters;
       if (this.#options.hasAutopilot) {
         if (!isVoter(configuration, id)) this.#propose(this.#group.leader, [{ kind: 'remove', id }]);
+        else if (this.#options.hasMinVoters === true && learner === undefined) this.#addNewcomer();
       } else if (learner !== undefined) {
         this.#propose(this.#group.leader, [
           { kind: 'remove', id },
@@ -163,11 +166,15 @@ export class Operator implements GroupOperator {
       } else if (isSafe && this.#isHealing) {
         this.#propose(this.#group.leader, [{ kind: 'remove', id }]);
       } else {
-        const newcomer = this.#idle() ?? this.#newProcess();
-        if (newcomer !== null) this.#propose(this.#group.leader, [{ kind: 'add-learner', id: newcomer.id }]);
+        this.#addNewcomer();
       }
       return;
     }
+  }
+
+  #addNewcomer(): void {
+    const newcomer = this.#idle() ?? this.#newProcess();
+    if (newcomer !== null) this.#propose(this.#group.leader, [{ kind: 'add-learner', id: newcomer.id }]);
   }
 
   /** Returns whether a learner is running and may vote. Readers and the members of removed devices may not. */

@@ -11,13 +11,13 @@ const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId
  * Returns a function that checks `step` as a proposal by the autopilot of n1, one of three voters, while n1 is
  * connected to `linked`.
  */
-function proposes(step: MembershipStep, linked: readonly NodeId[], state = 'replicate') {
+function proposes(step: MembershipStep, linked: readonly NodeId[], state = 'replicate', minVoters = 0) {
   const run = runOf('n1', { home: { linked: new Set(linked) }, raft: { progressOf: () => ({ state }) } });
   const change = { kind: 'simple', steps: [step] };
   return () => {
     const checker = new VotersChecker((invariant, message) => {
       throw new Error(`${invariant}: ${message}`);
-    });
+    }, minVoters);
     checker.traced(run, eventOf(run, { name: 'ChangeConf', change, reason: 'it has been away for a while' }, 1));
   };
 }
@@ -36,4 +36,8 @@ test('V2 the checker catches a change without a live majority, and a promotion w
 test('V4 the checker catches the demotion of a connected voter that is receiving a snapshot', () => {
   expect(proposes({ kind: 'add-learner', id: n2 }, [n2, n3], 'snapshot')).toThrow('V4');
   expect(proposes({ kind: 'add-learner', id: n2 }, [n3], 'snapshot')).not.toThrow();
+});
+
+test('V9 the checker catches a demotion below `minVoters`', () => {
+  expect(proposes({ kind: 'add-learner', id: n2 }, [n3], 'replicate', 3)).toThrow('V9');
 });
