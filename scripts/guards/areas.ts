@@ -55,4 +55,47 @@ export const areas: Readonly<Record<string, Area>> = {
     ],
     tests: ['test/features/persistent-machine/', ...within('test/server/hosting/backup', 'checkpoint', 'backups.test')],
   },
+  'wake-times': {
+    sources: [
+      ...within('src/server/names/due', 'due-replica.ts', 'due-watch.ts', 'name-waker.ts', 'wake-time.ts'),
+      'src/server/edge/object-alarm.ts',
+    ],
+    tests: within('test/server', 'names/due/', 'edge/object-alarm'),
+  },
+  'sign-out': {
+    sources: [
+      ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts'),
+      ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts'),
+    ],
+    tests: within('test', 'host/stored-loss', 'host/signing-out', 'calls/sign-out'),
+  },
+  erasure: {
+    sources: [
+      'src/features/access-control/erase-operations.ts',
+      'src/member/snapshots/history-erasure.ts',
+      ...within('src/server', 'backend/erasure.ts', 'names/erase-call.ts'),
+    ],
+    tests: ['erase-operations', 'history-erasure', 'backend/erasure.long'],
+  },
+  indexeddb: {
+    sources: within('src/storage/indexeddb', 'indexeddb.ts', 'indexeddb-connection.ts', 'indexeddb-records.ts'),
+    tests: within('test/storage', 'indexeddb/', 'databases.test', 'stores.test', 'group-record', 'migration'),
+  },
+  'tab-failover': {
+    sources: within('src/features/tabs', 'tab-failover.ts', 'orphaned-outboxes.ts'),
+    tests: [
+      ...within('test/features/tabs', 'browser-', 'outdated-', 'secondary-', 'stale-', 'tab-'),
+      'test/host/replica-switch',
+    ],
+  },
+  webrtc: {
+    sources: within(
+      'src/transport/webrtc',
+      'candidate-path.ts',
+      'data-channels.ts',
+      'native-connection.ts',
+      'simple-peer-connection.ts',
+    ),
+    tests: ['test/transport/webrtc/'],
+  },
 };

@@ -80,3 +80,17 @@ test('H16 the alarm backs off if the object crashes whenever it is woken', async
   const crash = (alarm: ObjectAlarm) => alarm.markActive(false).then(() => alarm.wakeRecord.write({ at: 'unknown' }));
   expect(await pauses(6, crash)).toEqual([10, 10, 10, 10, 20, 40]);
 });
+
+test('H15 an alarm opens the name only once its wake time has come, and not while it is watched', async () => {
+  const stored = new SimAlarm('board');
+  let now = 0;
+  const alarm = stored.newInstance({ wallTime: () => now, random: () => 0 });
+  const open = vi.fn(() => alarm.wakeRecord.write({ at: 'unknown' }));
+  await alarm.wakeRecord.write({ at: 10_000 });
+  for (; now < 100_000; now += 10_000) {
+    await alarm.fired(open);
+    expect([open.mock.calls.length, stored.dueAt]).toEqual([now === 0 ? 0 : 1, now + 10_000]);
+  }
+  await alarm.wakeRecord.write(null);
+  expect(stored.dueAt).toBeNull();
+});
