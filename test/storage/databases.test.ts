@@ -1,7 +1,7 @@
 /** Every `Database` implementation persists the host identity and the list of groups. */
 import 'fake-indexeddb/auto';
 import { openDB } from 'idb';
-import { describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { hostIdOf, makeIdentity } from '../../src/identity/host-keys.ts';
 import { isHostId } from '../../src/ids.ts';
@@ -10,6 +10,9 @@ import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { codeOf, founding, range, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup, record } from './fixtures.ts';
+import { resetIndexedDb } from './reset-indexeddb.ts';
+
+beforeEach(resetIndexedDb);
 
 let databases = 0;
 

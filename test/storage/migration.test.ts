@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { openDB } from 'idb';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import type { PersistentState } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { IndexedDbConnection } from '../../src/storage/indexeddb/indexeddb-connection.ts';
@@ -32,6 +32,9 @@ import { codeOf, entry, Store } from '../../toolkit/testing/acceptance.ts';
 import { Faults, FaultyRecords } from './faulty-records.ts';
 import { group } from './fixtures.ts';
 import { data, fillSample, snapshot } from './sample.ts';
+import { resetIndexedDb } from './reset-indexeddb.ts';
+
+beforeEach(resetIndexedDb);
 
 const steps: MigrationSteps = new Map([
   [0, (table, [name, ...fields]) => (name === table ? fields : ['not migrated'])],

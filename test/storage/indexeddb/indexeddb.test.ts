@@ -2,7 +2,7 @@
 import 'fake-indexeddb/auto';
 import { forceCloseDatabase } from 'fake-indexeddb';
 import { deleteDB, openDB, unwrap } from 'idb';
-import { describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
 import type { NodeId } from '../../../src/core/types.ts';
@@ -16,6 +16,9 @@ import { RecordStorage } from '../../../src/storage/record-storage.ts';
 import { encodeFencingRecord, encodeRecord } from '../../../src/storage/record-format.ts';
 import { codeOf, founding, range, start, Store } from '../../../toolkit/testing/acceptance.ts';
 import { group } from '../fixtures.ts';
+import { resetIndexedDb } from '../reset-indexeddb.ts';
+
+beforeEach(resetIndexedDb);
 
 let databases = 0;
 

@@ -1,0 +1,116 @@
+/** The IndexedDB adapter when two tabs race, and when the browser fails a request. */
+import 'fake-indexeddb/auto';
+import { openDB } from 'idb';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { NodeId } from '../../../src/ids.ts';
+import type { GroupRecord } from '../../../src/storage/database.ts';
+import { type DatabaseUser, IndexedDbConnection } from '../../../src/storage/indexeddb/indexeddb-connection.ts';
+import { IndexedDbRecords } from '../../../src/storage/indexeddb/indexeddb-records.ts';
+import { IndexedDbDatabase } from '../../../src/storage/indexeddb/indexeddb.ts';
+import { codeOf } from '../../../toolkit/testing/acceptance.ts';
+import { hostId } from '../../host/network.ts';
+import { group, otherGroup } from '../fixtures.ts';
+import { resetIndexedDb } from '../reset-indexeddb.ts';
+
+const name = 'faults';
+const record = { group, member: `${hostId(0)}.AAAAAAAAAAA` } as GroupRecord;
+const journal = (number: number, ...bytes: number[]) =>
+  ({ table: 'hardStates', key: [number], bytes: Uint8Array.from(bytes) }) as const;
+
+beforeEach(resetIndexedDb);
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllGlobals();
+});
+
+function failNextAdd(error: string): void {
+  vi.spyOn(IDBObjectStore.prototype, 'add').mockImplementationOnce(() => {
+    throw new DOMException('injected', error);
+  });
+}
+
+test.each([
+  ['has the same length', [1, 3]],
+  ['is a prefix of its own', [1]],
+])('a retried commit fails with STORAGE_LOST if the record of a new owner %s', async (_, claim) => {
+  const connection = await IndexedDbConnection.open(name);
+  const successor = new IndexedDbRecords(connection, group, 'strict');
+  const interrupted: DatabaseUser = {
+    use: (what, action) =>
+      connection.use(what, (database) =>
+        action(database).catch(async () => {
+          await successor.claim(Uint8Array.from(claim));
+          return action(database);
+        }),
+      ),
+  };
+  failNextAdd('AbortError');
+  const commit = new IndexedDbRecords(interrupted, group, 'strict').commit([journal(1, 1, 2)]);
+  expect(await codeOf(commit)).toBe('STORAGE_LOST');
+});
+
+test('a commit that a lost connection has aborted is written again', async () => {
+  const records = (await IndexedDbDatabase.open(name)).records(group);
+  failNextAdd('AbortError');
+  await records.commit([journal(1, 7)]);
+  expect((await records.read()).hardStates).toEqual([[1, Uint8Array.of(7)]]);
+});
+
+test('D13 an owner whose last record a successor has pruned fails its check', async () => {
+  const records = (await IndexedDbDatabase.open(name)).records(group);
+  await records.commit([journal(2, 7)]);
+  expect(await codeOf(records.check(1))).toBe('STORAGE_LOST');
+});
+
+test('two simultaneous claims get different numbers', async () => {
+  const database = await IndexedDbDatabase.open(name);
+  const claims = await Promise.all([1, 2].map((byte) => database.records(group).claim(Uint8Array.of(byte))));
+  expect(claims.map(({ claimed }) => claimed)).toEqual([1, 2]);
+});
+
+test('a deletion that races with a write succeeds, and fences the writer', async () => {
+  const database = await IndexedDbDatabase.open(name);
+  const records = database.records(group);
+  await database.addGroup(record);
+  await Promise.all([database.removeGroup(group), records.commit([journal(1, 7)])]);
+  expect(await database.groups()).toEqual([]);
+  expect(await codeOf(records.commit([journal(2, 7)]))).toBe('STORAGE_LOST');
+});
+
+test('a retried `addGroup` accepts an existing record only of its own member', async () => {
+  const database = await IndexedDbDatabase.open(name);
+  await database.addGroup(record);
+  failNextAdd('AbortError');
+  await database.addGroup(record);
+  failNextAdd('AbortError');
+  const other = { ...record, member: `${hostId(0)}.BBBBBBBBBBB` as NodeId };
+  await expect(database.addGroup(other)).rejects.toThrow('already stored');
+});
+
+test.each([{ group: otherGroup }, { member: 'no id' }])('a group record with %j is corrupt', async (damage) => {
+  const database = await IndexedDbDatabase.open(name);
+  await (await openDB(name)).put('groups', { ...record, ...damage }, group);
+  expect(await codeOf(database.group(group))).toBe('STORAGE_CORRUPT');
+});
+
+test.each([
+  ['DataCloneError', 'NOT_SUPPORTED'],
+  ['QuotaExceededError', 'QUOTA_EXCEEDED'],
+])('a %s while storing the host keys fails with %s', async (error, code) => {
+  failNextAdd(error);
+  expect(await codeOf(IndexedDbDatabase.open(name))).toBe(code);
+});
+
+test('a browser that cannot read its keys back, or has no IndexedDB, is not supported', async () => {
+  await IndexedDbDatabase.open(name);
+  await (await openDB(name)).put('host', null, 'keys');
+  expect(await codeOf(IndexedDbDatabase.open(name))).toBe('NOT_SUPPORTED');
+  vi.stubGlobal('indexedDB', undefined);
+  expect(await codeOf(IndexedDbDatabase.open(name))).toBe('NOT_SUPPORTED');
+});
+
+test.each([1, 2])("another application's database is refused and left unchanged by version %i", async (version) => {
+  (await openDB(name, 1)).close();
+  expect(await codeOf(IndexedDbConnection.open(name, { version }))).toBe('STORAGE_CORRUPT');
+  expect(await openDB(name)).toMatchObject({ version: 1, objectStoreNames: { length: 0 } });
+});
