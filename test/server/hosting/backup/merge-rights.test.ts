@@ -33,7 +33,14 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
     table.applySystem(body, backend, at(i + 1), 'device');
     const times = { elapsedMs: 0, wallTime: 0 };
     const head = { ...times, versionLimit: 1, proposer: null, known: 0, session, sequence: i + 1, payload: body };
-    return { index: i + 1, head, payload: { kind: 'people', version: 1, body }, author: backend, outcome: 'applied' };
+    return {
+      index: i + 1,
+      head,
+      payload: { kind: 'people', version: 1, body },
+      author: backend,
+      proposer: null,
+      outcome: 'applied',
+    };
   });
   const index = operations.length;
   const start = { ...emptyState([]).start, index, term };
