@@ -2,7 +2,7 @@
  * A group's configuration: its members and their kinds, the excluded ids, and its encoding as a log entry.
  * `next-configuration.ts` computes the configuration that results from a change.
  */
-import type { Configuration, Index, NodeId } from './types.ts';
+import type { Configuration, Index, NodeId, PersistentState } from './types.ts';
 
 /** A `voter` counts toward the quorum. A `learner` only replicates, and can be promoted. A `reader` is read-only. */
 export type MemberKind =
@@ -226,4 +226,11 @@ function parse(data: Uint8Array): unknown {
 
 function isIds(value: unknown): value is readonly NodeId[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
+}
+
+/** Returns the latest configuration in the log, or else that of the snapshot or the start of the log. */
+export function configurationIn({ start, snapshot, entries }: PersistentState): Configuration {
+  const last = entries.findLast(({ kind }) => kind === 'configuration');
+  const changed = last === undefined ? null : decodeConfiguration(last.data, last.index);
+  return changed ?? (snapshot ?? start).configuration;
 }

@@ -1,7 +1,7 @@
 /** Finds the writes in a store or a log, whether or not its member knows that they are committed. */
+import { configurationIn } from '../../src/core/configuration.ts';
 import type { Entry } from '../../src/core/types.ts';
 import { GroupGenerations } from '../../src/features/recovery/group-generations.ts';
-import { configurationIn } from '../../src/features/recovery/new-generation.ts';
 import type { Group } from '../../src/group/group.ts';
 import { LocalGroup } from '../../src/host/local-group.ts';
 import type { Generation } from '../../src/identity/group-generation.ts';

@@ -4,9 +4,9 @@
  * update of the group's record then switches to it. A crash therefore leaves either the old member or the new one. The
  * member must be stopped first.
  */
-import { decodeConfiguration, bootstrapConfiguration } from '../../core/configuration.ts';
+import { bootstrapConfiguration, configurationIn } from '../../core/configuration.ts';
 import { emptyState } from '../../core/initial-state.ts';
-import type { Configuration, Entry, Index, PersistentState } from '../../core/types.ts';
+import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
 import { copiedFrom, type Generation, type Recovery } from '../../identity/group-generation.ts';
@@ -210,11 +210,4 @@ interface Replacement {
   readonly generation: Generation;
   /** Reads the snapshot of `state`. Defaults to reading the old store's snapshot. */
   readonly read?: SnapshotReader;
-}
-
-/** Returns the latest configuration in the log, or else that of the snapshot or the start of the log. */
-export function configurationIn({ start, snapshot, entries }: PersistentState): Configuration {
-  const last = entries.findLast(({ kind }) => kind === 'configuration');
-  const changed = last === undefined ? null : decodeConfiguration(last.data, last.index);
-  return changed ?? (snapshot ?? start).configuration;
 }

@@ -1,8 +1,7 @@
 /** Decides whether the successor of an expired group can be deleted without any loss (O3). */
-import { membersOf } from '../../core/configuration.ts';
+import { configurationIn, membersOf } from '../../core/configuration.ts';
 import type { Entry } from '../../core/types.ts';
 import { decodeOperation } from '../../features/access-control/operations.ts';
-import { configurationIn } from '../../features/recovery/new-generation.ts';
 import type { GroupId } from '../../ids.ts';
 import { decodeProposal, readStore } from './backup/store-replay.ts';
 import type { HostingDeps } from './hosting-context.ts';

@@ -2,9 +2,9 @@
  * `flotilla serve --backup`: exports each group that has changed at a fixed interval and retains the newest files. A
  * group's secrets, rooms and permissions are small, and are copied to its manifest as soon as they change.
  */
+import { configurationIn } from '../../../core/configuration.ts';
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
-import { configurationIn } from '../../../features/recovery/new-generation.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../ids.ts';
 import { SerialQueue } from '../../../queue.ts';

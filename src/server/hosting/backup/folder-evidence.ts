@@ -3,9 +3,9 @@
  * store that is behind it has lost data. Such a store must not lead, admit users or overwrite the folder. It is treated
  * like an imported backup, and recovered with the folder's permissions.
  */
-import { isMember } from '../../../core/configuration.ts';
+import { configurationIn, isMember } from '../../../core/configuration.ts';
 import { RaftError } from '../../../errors.ts';
-import { type Backup, configurationIn, replaceMember } from '../../../features/recovery/new-generation.ts';
+import { type Backup, replaceMember } from '../../../features/recovery/new-generation.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { Host } from '../../../host/host.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';

@@ -5,6 +5,7 @@
  * merged log.
  */
 import { pause } from '../../../clock.ts';
+import { configurationIn } from '../../../core/configuration.ts';
 import type { Entry } from '../../../core/types.ts';
 import { isUnapplied } from '../../../machine/replicated-machine.ts';
 import { RaftError } from '../../../errors.ts';
@@ -12,12 +13,7 @@ import type { Generation } from '../../../identity/group-generation.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';
 import { type GroupId, isGroupId, isHostId } from '../../../ids.ts';
 import { mergeRecoveryId, rightsRecoveryId } from '../../../identity/rights-recovery.ts';
-import {
-  type Backup,
-  configurationIn,
-  forceNewGeneration,
-  type RecoveryStep,
-} from '../../../features/recovery/new-generation.ts';
+import { type Backup, forceNewGeneration, type RecoveryStep } from '../../../features/recovery/new-generation.ts';
 import { newGroupId } from '../../../storage/new-member.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type RightsCheckpoint, latestOf } from './checkpoint.ts';

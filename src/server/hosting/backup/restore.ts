@@ -9,7 +9,7 @@
  * - **A tombstone**: a file undoes the deletion. A folder skips the group.
  */
 import { dirname } from 'node:path';
-import { isMember } from '../../../core/configuration.ts';
+import { configurationIn, isMember } from '../../../core/configuration.ts';
 import { emptyState } from '../../../core/initial-state.ts';
 import { RaftError } from '../../../errors.ts';
 import { type Generation, relationOf } from '../../../identity/group-generation.ts';
@@ -18,7 +18,7 @@ import type { GroupId } from '../../../ids.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
 import type { GroupRecord } from '../../../storage/database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
-import { type Backup, configurationIn, replaceMember } from '../../../features/recovery/new-generation.ts';
+import { type Backup, replaceMember } from '../../../features/recovery/new-generation.ts';
 import { newMemberId, storeNewMember } from '../../../storage/new-member.ts';
 import { BackupFolder, inWriteOrder, type Manifest, openStoreFile } from './backup-folder.ts';
 import { isLoadable, withLogOf } from './damaged-copy.ts';
