@@ -79,6 +79,8 @@ withLibrary('a page that was in the back-forward cache during a sign-out stops @
   const comeBack = await leave(a.page);
   await released.evaluate((requests) => Promise.all(requests));
   await b.evaluate(({ id }) => flotilla.signOut({ id, discard: true }));
+  // Many applications clear it when they end a session.
+  await b.page.evaluate(() => localStorage.clear());
   expect(await comeBack()).toBe('BackForwardCacheRestore');
   await expect.poll(() => a.page.evaluate('group.status().stopped?.code')).toBe('SIGNED_OUT');
   expect(await b.page.evaluate(() => flotilla.listGroups())).toEqual([]);

@@ -29,6 +29,7 @@ import { watchNetwork } from './page-network.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { SignOutListener } from './sign-out-listener.ts';
 import { testingHook } from './testing-hook.ts';
+import { unloadTimes } from './unload-times.ts';
 import { requestLock, WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
 import { WorkerLocks } from './worker-locks.ts';
@@ -180,6 +181,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     estimateStorage,
     page: pageFacts,
     hasSignOut: true,
+    ...(options.storage !== 'memory' && { unloadTimes }),
     ...(options.storage === 'indexeddb' && options.requestPersistence && { proposed: requestPersistenceOnce }),
     fillRandom: (bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>),
     idle: () => listener.idle(),

@@ -5,7 +5,7 @@ import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupId, RandomBytes } from '../ids.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, IdleTime } from '../storage/database.ts';
 import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
@@ -53,6 +53,13 @@ export interface GroupObserver {
   readonly trace: TraceListener;
 }
 
+/** A synchronous store for what a page measures last. */
+export interface UnloadTimes {
+  get(group: GroupId): IdleTime | undefined;
+  /** Returns whether the time is stored. */
+  set(group: GroupId, time: IdleTime): boolean;
+}
+
 export interface Platform {
   /** The host's database. Its owner closes it after closing the host. */
   readonly database: Database;
@@ -64,6 +71,8 @@ export interface Platform {
   readonly estimateStorage?: () => Promise<StorageUse | null>;
   /** Returns the page properties that voter selection uses, such as visibility. Omitted in a process. */
   readonly page?: () => PageFacts;
+  /** Omitted if the last writes to `database` complete when the host closes. */
+  readonly unloadTimes?: UnloadTimes;
   /** Whether `signOut` judges this host's stores, which only a browser offers. */
   readonly hasSignOut?: boolean;
   /** Called for each command proposed on this host, so that a page can request persistent storage once it has data. */

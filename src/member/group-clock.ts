@@ -4,7 +4,7 @@
  * reset. A new leader only needs to know when the last command entered its own log.
  *
  * The measured time can be too short: a new leader counts neither the last command's network delay nor the time before
- * its own start. It is never too long, so the measurement makes no timeout in a machine expire early.
+ * its own start. It is never too long, so the measurement makes no timeout in a machine expire early. `LeaderTime` and
  * `CommandSigning.admit` can add time that was not measured here.
  */
 import type { Clock } from '../clock.ts';

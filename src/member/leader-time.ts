@@ -1,4 +1,4 @@
-/** Computes the group time that a leader gives its next command (C6, C16). */
+/** Computes the group time that a leader gives its next command (C6, C16, C18). */
 import type { Clock } from '../clock.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
@@ -14,6 +14,11 @@ export interface TimeReading {
   readonly at: number;
 }
 
+/** A measurement by an earlier replica of this browser, at its applied `index` (C18). */
+export interface CarriedTime extends TimeReading {
+  readonly index: Index;
+}
+
 export const elapsedAt = ({ elapsedMs, at }: TimeReading, now: number): number =>
   Math.floor(elapsedMs + Math.max(0, now - at));
 
@@ -21,7 +26,8 @@ interface LeaderTimeInit {
   readonly clock: Pick<Clock, 'now' | 'wallTime'>;
   readonly raft: Pick<Raft, 'term' | 'lastIndex' | 'entryAt'>;
   readonly machine: { readonly time: number | null };
-  readonly applier: { readonly appliedIndex: Index };
+  readonly applier: { readonly appliedIndex: Index; readonly lastCommand: Index };
+  readonly carried?: readonly CarriedTime[] | undefined;
   readonly followsWallClock: () => boolean;
 }
 
@@ -34,9 +40,11 @@ export class LeaderTime {
   #scanned: { readonly term: Term; index: Index; time: number | null } = { term: 0, index: 0, time: null };
   /** The last reading of an earlier leader, which may have been running for longer than this member. */
   inherited: TimeReading | null = null;
+  #carried: readonly CarriedTime[];
 
   constructor(init: LeaderTimeInit) {
     this.#init = init;
+    this.#carried = init.carried ?? [];
   }
 
   /** The group time of the last command in the leader's log; null if there is none, or during a restore. */
@@ -65,7 +73,15 @@ export class LeaderTime {
     // After a later command, the inherited interval would expire what that command has started.
     if (this.inherited !== null && this.inherited.lastTime !== this.lastTime) this.inherited = null;
     const inheritedMs = this.inherited === null ? 0 : elapsedAt(this.inherited, clock.now());
-    return Math.min(Math.max(countedMs, inheritedMs), maxElapsedMs);
+    const carriedMs = this.#carried.length === 0 ? 0 : this.carriedSince(this.lastTime);
+    return Math.min(Math.max(countedMs, inheritedMs, carriedMs), maxElapsedMs);
+  }
+
+  /** Returns the milliseconds since the command at `lastTime`, continuing the count of earlier replicas; else 0. */
+  carriedSince(lastTime: number | null): number {
+    const { applier, clock } = this.#init;
+    this.#carried = this.#carried.filter(({ index }) => index >= applier.lastCommand);
+    return Math.max(0, ...this.#carried.map((time) => (time.lastTime === lastTime ? elapsedAt(time, clock.now()) : 0)));
   }
 }
 

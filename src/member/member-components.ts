@@ -25,7 +25,7 @@ import { Driver, type DriverDeps } from './driver.ts';
 import { DueRequests } from './commands/due-requests.ts';
 import { Forwarding } from './commands/forwarding.ts';
 import { GroupClock } from './group-clock.ts';
-import { LeaderTime } from './leader-time.ts';
+import { type CarriedTime, LeaderTime } from './leader-time.ts';
 import { type StoredOffset, TimeEstimate } from './time-estimate.ts';
 import { replayLog } from './commands/history-replay.ts';
 import type { MemberListener } from './member-status.ts';
@@ -86,6 +86,7 @@ export interface MemberInit<State, Command, Result> {
   /** Returns whether this member is a server whose backend owns the group. Default: it is not. */
   readonly isOwner?: (() => boolean) | undefined;
   readonly timeOffset?: StoredOffset | undefined;
+  readonly carriedTimes?: readonly CarriedTime[] | undefined;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
   /** Creates the Raft core. Simulations use this to observe the core or to inject bugs. */
@@ -200,6 +201,7 @@ export function createComponents<State, Command, Result>(
     raft,
     machine,
     applier,
+    carried: init.carriedTimes,
     followsWallClock: () => init.isOwner?.() === true && (machine.isDueEnabled || settings.serverTime === true),
   });
   const timeEstimate = new TimeEstimate({

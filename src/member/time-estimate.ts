@@ -7,7 +7,7 @@ import type { NodeId, Term } from '../core/types.ts';
 import type { GroupTime } from '../transport/messages.ts';
 import { minorWith } from '../transport/wire-minors.ts';
 import type { GroupClock } from './group-clock.ts';
-import { elapsedAt, type LeaderTime, type TimeReading } from './leader-time.ts';
+import { type CarriedTime, elapsedAt, type LeaderTime, type TimeReading } from './leader-time.ts';
 import type { PeerDeps } from './peer-reports.ts';
 
 /** Persists the group time minus the wall-clock time, from which a member estimates until it reaches a leader. */
@@ -57,18 +57,28 @@ export class TimeEstimate {
 
   /** The estimate in milliseconds; null before the first command. */
   get time(): number | null {
-    const { clock, raft, machine, groupClock } = this.#init;
+    const { clock, raft, machine, groupClock, leaderTime } = this.#init;
     const measured = groupClock.time;
     if (measured === null || machine.time === null) return null;
     const reading = this.#current;
     if (reading === null) {
-      return this.#offsetMs === undefined
-        ? measured
-        : Math.max(measured, Math.floor(clock.wallTime()) + this.#offsetMs);
+      const byWallClock = this.#offsetMs === undefined ? 0 : Math.floor(clock.wallTime()) + this.#offsetMs;
+      return Math.max(measured, machine.time + leaderTime.carriedSince(machine.time), byWallClock);
     }
     if (machine.time <= reading.lastTime) return Math.max(reading.lastTime, this.#timeOf(reading));
     // A later leader may have counted less, and one of an earlier release sends no reading.
     return reading.term < raft.lastTerm ? measured : Math.max(measured, this.#timeOf(reading));
+  }
+
+  /** The time since the last applied command, by monotonic clocks alone; null without one, or while catching up. */
+  get idleTime(): Omit<CarriedTime, 'at'> | null {
+    const { clock, raft, machine, groupClock, leaderTime } = this.#init;
+    const { time: lastTime } = machine;
+    if (lastTime === null || raft.appliedIndex < raft.commit) return null;
+    const measuredMs = (groupClock.time ?? lastTime) - lastTime;
+    const reportedMs = this.#reading?.lastTime === lastTime ? elapsedAt(this.#reading, clock.now()) : 0;
+    const elapsedMs = Math.max(measuredMs, reportedMs, leaderTime.carriedSince(lastTime));
+    return { index: raft.appliedIndex, lastTime, elapsedMs };
   }
 
   /** For how many more milliseconds `time` stands still, after a server's clock was set back (C16). */

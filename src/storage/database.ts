@@ -79,6 +79,8 @@ export interface GroupRecord {
   readonly times?: GroupTimes;
   /** The group time minus this host's wall-clock time, in milliseconds, when it last had a leader. @internal */
   readonly timeOffset?: number;
+  /** Recorded in a group without a server (C18). @internal */
+  readonly idleTime?: IdleTime;
   /** The name of the member's store; absent if it equals the group id. */
   readonly store?: GroupId;
   /**
@@ -118,6 +120,15 @@ export interface GroupRecord {
   readonly usedAt?: number;
   /** The application's user for whom this host has joined the group; absent without an account. @internal */
   readonly account?: PersonId;
+}
+
+/** For how long a group has been open since its last command. */
+export interface IdleTime {
+  /** The applied index at the measurement. */
+  readonly index: number;
+  /** The group time of that command. */
+  readonly lastTime: number;
+  readonly elapsedMs: number;
 }
 
 export const validateGroupRecord: Validator = validator('a group record, as returned by `groups()`', (given) => {

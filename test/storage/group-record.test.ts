@@ -46,6 +46,8 @@ const full: Required<GroupRecord> = {
   isIncomplete: true,
   origin: { group: otherGroup, serverKey: 'K'.repeat(43) },
   timeOffset: -90_000_000_000,
+  idleTime: { index: 23, lastTime: 1_800_000_000_000, elapsedMs: 45_000 },
+  reportedRecoveries: 1,
   formerAddresses: [0, 2 ** 32 - 1],
   room: otherGroup,
   rooms: [{ id: otherGroup, access: fullAccess(new Uint8Array(32)), changes: 1 }],

@@ -36,7 +36,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
   fields.push((record.retainedLogs ?? []).map(retainedLogFields));
   fields.push(record.formerAddresses ?? []);
-  const { account = null, staleLog, origin } = record;
+  const { account = null, staleLog, origin, idleTime } = record;
   fields.push(account, staleLog === undefined ? null : [staleLog.member, staleLog.recoveries]);
   fields.push(record.isIncomplete === true ? true : null);
   const ledTerms = Object.values(seen).map(({ ledTerm = null }) => ledTerm);
@@ -44,6 +44,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(record.timeOffset ?? null);
   fields.push(origin === undefined ? null : [origin.group, origin.serverKey]);
   fields.push(record.reportedRecoveries ?? null);
+  fields.push(idleTime === undefined ? null : [idleTime.index, idleTime.lastTime, idleTime.elapsedMs]);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -91,6 +92,9 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ? undefined
     : fields.record((of) => ({ group: of.text(isGroupId), serverKey: of.textOrNull(isText) }));
   const reportedRecoveries = isAbsent() ? undefined : fields.integer();
+  const idleTime = isAbsent()
+    ? undefined
+    : fields.record((of) => ({ index: of.integer(), lastTime: of.integer(), elapsedMs: of.integer() }));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -122,6 +126,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(timeOffset !== undefined && { timeOffset }),
     ...(origin && { origin }),
     ...(reportedRecoveries !== undefined && { reportedRecoveries }),
+    ...(idleTime && { idleTime }),
   };
 }
 

@@ -1,0 +1,106 @@
+/** C18: without a server, the time for which a group was open survives reloads, takeovers and crashes. */
+import { assert, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { seededRandom } from '../../src/core/random.ts';
+import { type ApplyContext, defineMachine } from '../../src/index.ts';
+import { openCluster } from '../../toolkit/testing/index.ts';
+import { cases } from '../cases.ts';
+import { Tabs } from './tabs.ts';
+
+/** Each command returns the group time since the previous one. */
+const rules = {
+  name: 'stopwatch',
+  initial: 0,
+  apply: (last: number, _: null, { time }: ApplyContext) => ({ state: time, result: time - last }),
+};
+const due = (last: number) => (last === 0 ? null : { at: last + 600_000, command: null });
+const plain = defineMachine(rules);
+const scheduled = defineMachine({ ...rules, due });
+
+async function start(machine: typeof plain, members: number, tabs = 1, seed = 1) {
+  const cluster = await openCluster({ machine, members, tabs, seed });
+  onTestFinished(() => cluster.close());
+  const [first] = cluster.members;
+  assert(first);
+  await first.propose(null);
+  const startedAt = cluster.now();
+  await first.propose(null);
+  /** Returns by how much the group time is behind the real time. */
+  const lag = async (page = first): Promise<number> => {
+    const measured = await page.propose(null, { timeoutMs: 60_000 });
+    const lagMs = cluster.now() - startedAt - measured;
+    expect(lagMs).toBeGreaterThanOrEqual(0);
+    return lagMs;
+  };
+  return { cluster, first, lag };
+}
+
+describe.each([
+  ['without `due`', plain],
+  ['with `due`', scheduled],
+  ['with `due` and `may`', defineMachine({ ...rules, due, may: 'editor' })],
+])('C18 %s', (_, machine) => {
+  test.each([1, 3])('reloads of all %d browsers lose no time', async (members) => {
+    const { cluster, lag } = await start(machine, members);
+    for (const ms of [20_000, 700, 700, 11_000]) {
+      await cluster.advance(ms);
+      for (const page of cluster.members) await page.close();
+      for (const page of cluster.members) await page.reopen();
+    }
+    expect(await lag()).toBeLessThan(200);
+  });
+
+  test.each(['close', 'crash'] as const)('a tab that takes over after a %s continues the time, once', async (end) => {
+    const { cluster, first, lag } = await start(machine, 2, 2);
+    await cluster.advance(44_000);
+    await cluster.members[1]?.reload();
+    await cluster.advance(3000);
+    await first[end]();
+    await cluster.advance(5000);
+    expect(await lag(cluster.members[1])).toBeLessThan(200);
+  });
+
+  test('a crash loses a few seconds', async () => {
+    const { cluster, first, lag } = await start(machine, 1);
+    await cluster.advance(44_900);
+    await first.crash();
+    await first.reopen();
+    expect(await lag()).toBeLessThan(machine === plain ? 5700 : 3100);
+  });
+
+  test('the time counts neither while the group is closed, nor by the wall clock, nor for a later command', async () => {
+    const { cluster, first } = await start(machine, 1);
+    await cluster.advance(10_000);
+    await first.close();
+    await cluster.advance(60_000);
+    await first.jumpClock(3_600_000);
+    await first.reopen();
+    expect(await first.propose(null)).toBeCloseTo(10_000, -3);
+    await first.crash();
+    await first.reopen();
+    expect(await first.propose(null)).toBeLessThan(200);
+  });
+});
+
+test.each(Array.from({ length: cases(40) }, (_, i) => i + 1))('C18 time never runs ahead (seed %d)', async (seed) => {
+  const random = seededRandom(seed);
+  const { cluster, lag } = await start(scheduled, 4, 2, seed);
+  for (let step = 0; step < 12; step++) {
+    const page = cluster.members[random.below(4)];
+    assert(page);
+    await (page.isOpen ? page[random.below(2) === 0 ? 'close' : 'crash']() : page.reopen());
+    await cluster.advance(random.below(5000));
+  }
+  for (const page of cluster.members) await page.reopen();
+  expect(await lag()).toBeGreaterThanOrEqual(0);
+});
+
+test('C18 an idle page without a scheduled command stores the time less and less often', async () => {
+  const tabs = new Tabs();
+  const [group] = (await tabs.gather(1)).groups;
+  const [database] = tabs.databases;
+  assert(group && database);
+  await tabs.outcome(group.propose('last'));
+  const { mock } = vi.spyOn(database, 'updateGroup');
+  await tabs.pass(600_000);
+  expect(mock.calls.filter(([, change]) => change.idleTime).length).toBeLessThan(35);
+});
