@@ -96,6 +96,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'FetchRefused':
     case 'StateDigest':
     case 'StateOrigin':
+    case 'Resign':
     case 'Secrets':
     case 'LogPart':
     case 'LostCommands':

@@ -243,6 +243,11 @@ export interface GroupDigest extends Route, DigestAt {
   readonly digest: number;
 }
 
+/** Announces that the sender is about to delete its store, and must lose its vote (V10). */
+export interface Resign extends Route {
+  readonly kind: 'Resign';
+}
+
 /** Where access control has started in a state. See `member/snapshots/origin-check.ts`. */
 export interface Origin {
   /** It has not started before this index; 0 if the state does not show that. */
@@ -315,6 +320,7 @@ export type MemberMessage =
   | StateDigest
   | GroupDigest
   | StateOrigin
+  | Resign
   | RunJobs
   | JobOffer
   | Stalled

@@ -35,4 +35,6 @@ export const minorWith = {
   rerunReports: 8,
   /** Knows the `StateOrigin` message (S15). */
   stateOrigins: 8,
+  /** Knows the `Resign` message (V10). */
+  resignations: 8,
 } as const;

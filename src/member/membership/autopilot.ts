@@ -1,10 +1,11 @@
 /**
  * Manages the membership while this member is the leader. Promotes and demotes voters one change at a time, as
- * `voter-policy.ts` decides (rules V1 to V9), and adds new members through `learner-admission.ts`.
+ * `voter-policy.ts` decides (rules V1 to V10), and adds new members through `learner-admission.ts`.
  */
 import { isJoint, isOnlyVoter, isVoter, membersOf, type MemberStep } from '../../core/configuration.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
+import { Resignations, type ResignationsInit } from './resignations.ts';
 import {
   type Liveness,
   type DecideVoters,
@@ -12,6 +13,7 @@ import {
   type VoterChange,
   alwaysOnPromotion,
   explainDecision,
+  resignationChange,
   votersToSpare,
 } from './voter-policy.ts';
 import type { Clock } from '../../clock.ts';
@@ -21,7 +23,7 @@ import type { AttachedPolicy } from '../member-policy.ts';
 
 export type { LearnerKind };
 
-export interface AutopilotInit extends FactsInit {
+export interface AutopilotInit extends FactsInit, ResignationsInit {
   readonly maxLearners: number;
   readonly decide: DecideVoters;
 }
@@ -36,6 +38,7 @@ export interface AutopilotStatus {
 
 export class Autopilot {
   readonly #init: AutopilotInit;
+  readonly resignations: Resignations;
   readonly #facts: MemberFacts;
   readonly #admission: LearnerAdmission;
   /**
@@ -58,12 +61,14 @@ export class Autopilot {
 
   constructor(init: AutopilotInit) {
     this.#init = init;
-    this.#facts = new MemberFacts(init);
+    this.resignations = new Resignations(init);
+    this.#facts = new MemberFacts(init, this.resignations);
     this.#admission = new LearnerAdmission(init);
   }
 
   tick(ticks: number): void {
     this.#admission.tick(ticks);
+    this.resignations.tick();
     this.#ticksAsNextVoter = this.#isNextVoter ? this.#ticksAsNextVoter + ticks : 0;
     this.#changeVoters();
   }
@@ -118,11 +123,11 @@ export class Autopilot {
     const policy = peers.voterPolicy;
     if (members === null || policy === null) {
       this.status = null;
-      if (members !== null) this.#promoteAlwaysOn(members);
+      if (members !== null) this.#changeWithoutPolicy(members);
       return;
     }
     if (isJoint(configuration)) return;
-    const decision = decide(members, policy);
+    const decision = resignationChange(members) ?? decide(members, policy);
     this.isWaiting = decision.reason === 'awaiting-return' || decision.reason === 'awaiting-candidate';
     const next = explainDecision(decision);
     let lastChange = this.status?.lastChange ?? null;
@@ -135,10 +140,11 @@ export class Autopilot {
     if (next !== this.status?.next || lastChange !== this.status.lastChange) this.status = { next, lastChange };
   }
 
-  /** Applies V8, which also holds without a policy: a server that never votes could not host the group. */
-  #promoteAlwaysOn(members: readonly KnownMember[]): void {
+  /** Applies V8 and V10: a server that never votes could not host the group, and a deleted voter never returns. */
+  #changeWithoutPolicy(members: readonly KnownMember[]): void {
     for (const { id, isVoter: votes } of members) if (votes) this.#manualVoters.add(id);
-    const change = alwaysOnPromotion(members.filter((member) => member.isVoter || !this.#manualVoters.has(member.id)));
+    const eligible = members.filter((member) => member.isVoter || !this.#manualVoters.has(member.id));
+    const change = resignationChange(members) ?? alwaysOnPromotion(eligible);
     if (change === null) return;
     this.#init.raft.proposeMembership(stepsOf(change), { reason: explainDecision(change) });
   }
@@ -191,11 +197,13 @@ interface LivenessRecord {
  */
 class MemberFacts {
   readonly #init: FactsInit;
+  readonly #resignations: Resignations;
   #term = 0;
   #records: Map<NodeId, LivenessRecord> = new Map();
 
-  constructor(init: FactsInit) {
+  constructor(init: FactsInit, resignations: Resignations) {
     this.#init = init;
+    this.#resignations = resignations;
   }
 
   /**
@@ -218,6 +226,7 @@ class MemberFacts {
     const now = clock.now();
     const progress = raft.progressOf(id);
     const votes = isVoter(configuration, id);
+    const hasResigned = this.#resignations.has(id);
     const lastActiveAt = id === own || progress?.recentlyActive === true ? now : (before?.lastActiveAt ?? now);
     const kind = this.#kindOf(id, now - lastActiveAt);
     // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An
@@ -233,7 +242,8 @@ class MemberFacts {
       isVoter: votes,
       isLeader: id === own,
       // Current voters stay eligible here. `MembershipPolicy.reconcile` decides when it is safe to demote them.
-      mayVote: votes || (!configuration.readers.includes(id) && policy.membership.mayVote(id)),
+      mayVote: votes || (!hasResigned && !configuration.readers.includes(id) && policy.membership.mayVote(id)),
+      hasResigned,
       isRevoked: votes && !policy.membership.mayVote(id),
       liveness: { kind, forMs: now - since },
       hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,

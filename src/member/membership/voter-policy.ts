@@ -1,5 +1,5 @@
 /**
- * Decides which members vote, one change at a time (rules V1 to V9). The leader's autopilot calls `nextVoterChange`
+ * Decides which members vote, one change at a time (rules V1 to V10). The leader's autopilot calls `nextVoterChange`
  * with its facts about each member, and proposes the result. The function is pure, and ignores the order of the
  * members.
  *
@@ -41,6 +41,8 @@ export interface KnownMember {
   readonly mayVote: boolean;
   /** Whether a voter is about to lose its vote, because its user was removed or has become a reader. */
   readonly isRevoked?: boolean;
+  /** Whether the member is signing out (V10). */
+  readonly hasResigned?: boolean;
   readonly liveness: Liveness;
   /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
   readonly hiddenMs: number;
@@ -55,7 +57,7 @@ export interface KnownMember {
 
 export type VoterChange =
   | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' | 'always-on' }
-  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' }
+  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' | 'resigned' }
   /** Demotes `id` and promotes `successor` in one joint change. */
   | {
       readonly kind: 'replace';
@@ -152,6 +154,17 @@ function successionOf(lost: KnownMember, members: readonly KnownMember[], policy
 }
 
 const absenceOf = ({ liveness }: KnownMember): 'left' | 'vanished' => (liveness.kind === 'left' ? 'left' : 'vanished');
+
+/** Returns the next change that takes the vote from a member that signs out (V10); null if none is due or possible. */
+export function resignationChange(members: readonly KnownMember[]): VoterChange | null {
+  const resigned = members.filter(({ isVoter, hasResigned }) => isVoter && hasResigned);
+  const next = best(resigned, ({ isLeader }) => Number(isLeader));
+  if (next === null || votersToSpare(members) < 0) return null;
+  const hasSuccessor = members.some((member) => member.isVoter && member !== next && isLive(member));
+  if (hasSuccessor) return { kind: 'demote', id: next.id, reason: 'resigned' };
+  const candidate = members.toSorted(byTimeOnline).find((member) => isCandidate(member, 0));
+  return candidate === undefined ? null : { kind: 'promote', id: candidate.id, reason: 'free-seat' };
+}
 
 /** Returns the promotion of an always-on member if a page is the only voter (V8); otherwise null. */
 export function alwaysOnPromotion(members: readonly KnownMember[]): VoterChange | null {
@@ -298,6 +311,7 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   // The simulator's check of rule V4 recognizes this reason by the word "away".
   vanished: 'demoted: away for too long',
   surplus: 'demoted: the group needs fewer voters',
+  resigned: 'demoted: it is signing out',
   'less-stable': 'demoted: a more stable member is online',
   'at-minimum': 'an offline voter keeps its vote because of `minVoters`',
   'no-majority': 'too few voters are reachable to change the voters',

@@ -265,6 +265,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
     number: 53,
     properties: { ...route, earliest: integer, latest: integerOrNull, id: textOrNull(isOriginId) },
   },
+  Resign: { number: 54, properties: route },
   RunJobs: { number: 29, properties: { ...header, turn: integerFrom(1) } },
   JobOffer: { number: 48, properties: { ...header, hasJobs: boolean, returnedTurn: integer } },
   Stalled: { number: 30, properties: { ...route, cause: oneOf(stallCauses) } },

@@ -1,0 +1,51 @@
+/**
+ * Takes the vote from a member that is about to delete its store (V10). That member tells all its peers, because any of
+ * them may lead next. A leader demotes it whatever its policy says, and does not promote it again. If the member is
+ * still connected after `validMs`, its sign-out was refused, and it may vote again.
+ */
+import type { Clock } from '../../clock.ts';
+import { isVoter } from '../../core/configuration.ts';
+import type { NodeId } from '../../core/types.ts';
+import { minorWith } from '../../transport/wire-minors.ts';
+import type { PeerDeps } from '../peer-reports.ts';
+
+const validMs = 10_000;
+
+export interface ResignationsInit extends PeerDeps {
+  readonly clock: Pick<Clock, 'now'>;
+}
+
+export class Resignations {
+  readonly #init: ResignationsInit;
+  /** When each member has last resigned, on the monotonic clock. */
+  readonly #times = new Map<NodeId, number>();
+
+  constructor(init: ResignationsInit) {
+    this.#init = init;
+  }
+
+  /** Gives up this member's vote. Repeat the call while waiting, because messages can be lost. */
+  resign(): void {
+    const { id: from, peers, transport } = this.#init;
+    this.receive(from);
+    for (const to of peers.linked) {
+      if (peers.minorOf(to) >= minorWith.resignations) transport.send(to, { kind: 'Resign', from, to }, 'control');
+    }
+  }
+
+  receive(from: NodeId): void {
+    this.#times.set(from, this.#init.clock.now());
+  }
+
+  has(id: NodeId): boolean {
+    return this.#times.has(id);
+  }
+
+  tick(): void {
+    const { clock, raft, peers } = this.#init;
+    for (const [id, at] of this.#times) {
+      const isAbsentVoter = !peers.isConnected(id) && isVoter(raft.configuration, id);
+      if (!isAbsentVoter && clock.now() - at >= validMs) this.#times.delete(id);
+    }
+  }
+}
