@@ -3,7 +3,7 @@
  * knows whose answers to wait for. A page in the back-forward cache can do neither, and reads `localStorage` instead.
  */
 import type { Host } from '../host/host.ts';
-import { type Loss, lossesInMemory, type SignOutTarget, stopGroups } from '../host/signing-out.ts';
+import { type Loss, lossesInMemory, resignVotes, type SignOutTarget, stopGroups } from '../host/signing-out.ts';
 import { StoredCopy } from '../host/stored-copy.ts';
 import type { Database } from '../storage/database.ts';
 
@@ -15,6 +15,8 @@ export interface SignOutRequest {
   readonly id: string;
   readonly target: SignOutTarget;
   readonly discard: boolean;
+  /** Whether a `check` also makes the host give up its votes. Tabs with an earlier release ignore it. */
+  readonly resigns?: boolean;
 }
 
 export interface SignOutAnswer {
@@ -80,8 +82,9 @@ export class SignOutListener {
     channel.postMessage({ kind: 'answer', id: request.id, from: this.#name, ...outcome } satisfies SignOutAnswer);
   }
 
-  async #perform({ kind, target, discard }: SignOutRequest): Promise<Loss[]> {
+  async #perform({ kind, target, discard, resigns }: SignOutRequest): Promise<Loss[]> {
     const inMemory = lossesInMemory(this.#host, target);
+    if (resigns === true) inMemory.push(...resignVotes(this.#host, target));
     if (kind === 'stop') await stopGroups(this.#host, target);
     const copies = this.#custom === null ? [] : await StoredCopy.find(this.#custom, target);
     const stored = await Promise.all(copies.map((copy) => (kind === 'stop' ? copy.delete(discard) : copy.loss())));

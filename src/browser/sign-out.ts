@@ -1,6 +1,6 @@
 /**
- * Implements `signOut`: checks that nothing would be lost, stops the groups in all tabs, and deletes them from every
- * database of this origin. A group is deleted only if the locks show that no tab has it open.
+ * Implements `signOut`: checks that nothing would be lost, hands over votes, stops the groups in all tabs, and deletes
+ * them from every database of this origin. A group is deleted only if the locks show that no tab has it open.
  */
 import { type Outcome, RaftError } from '../errors.ts';
 import { throwIfAborted } from '../group/calls.ts';
@@ -19,6 +19,8 @@ import { nameOf, requestLock } from './web-locks.ts';
 
 /** How long each step waits: for commands in flight, for the answers of the tabs, and for a lock. */
 const waitMs = 3000;
+/** A handover takes two membership changes and an election. */
+const handOverMs = 5000;
 const answerPollMs = 20;
 const lossPollMs = 200;
 /** The number of sign-outs that a page can learn of when it returns from the back-forward cache. */
@@ -97,10 +99,17 @@ async function storedLosses(copies: readonly PlacedCopy[]): Promise<Loss[]> {
 function refuseIfAny(losses: readonly Loss[], outcome: Outcome): void {
   const [first] = losses;
   if (first === undefined) return;
-  const { code, group } = first;
+  const { code, group, vote } = first;
+  const details = { outcome, cause: [...new Set(losses.map((loss) => loss.group))] };
+  if (vote !== undefined) {
+    const remedy = 'open it while another member with write access is online, or pass `discard: true`';
+    const userMessage = 'The others cannot continue without this device. Sign out while one of them is online.';
+    const message = `the group ${group} cannot write without this browser's vote: ${remedy}`;
+    throw new RaftError(code, message, { ...details, userMessage });
+  }
   const what = code === 'ONLY_COPY' ? 'may have the only complete copy' : 'has unsent commands';
-  const message = `this browser ${what} of the group ${group}: open it while online, or pass \`discard: true\``;
-  throw new RaftError(code, message, { outcome, cause: [...new Set(losses.map((loss) => loss.group))] });
+  const remedy = 'open it while its server or another member is online, or pass `discard: true`';
+  throw new RaftError(code, `this browser ${what} of the group ${group}: ${remedy}`, details);
 }
 
 function throwIfFailed({ failures }: Answers, outcome: Outcome): void {
@@ -140,15 +149,24 @@ class SignOut {
     return { kind, id: crypto.randomUUID(), target: this.#target, discard: this.#discard };
   }
 
-  /** Waits briefly until nothing would be lost, and otherwise throws. */
-  async check(): Promise<void> {
-    const deadline = AbortSignal.timeout(waitMs);
+  /**
+   * Waits briefly until nothing would be lost, and otherwise throws.
+   * @param resigns whether to give up this browser's votes, and to wait for that too
+   */
+  async check(resigns: boolean): Promise<void> {
+    const deadline = AbortSignal.timeout(resigns ? handOverMs : waitMs);
     for (;;) {
-      const answers = await askTabs(this.#locks, this.#request('check'));
+      const answers = await askTabs(this.#locks, { ...this.#request('check'), resigns });
       throwIfFailed(answers, 'not-done');
-      const losses = [...answers.losses, ...(await storedLosses(await copiesIn(this.#places, this.#target)))];
-      if (losses.length === 0) return;
-      if (deadline.aborted) refuseIfAny(losses, 'not-done');
+      const all = [...answers.losses, ...(await storedLosses(await copiesIn(this.#places, this.#target)))];
+      const losses = all.filter(({ vote }) => resigns || vote === undefined);
+      if (losses.length === 0 || deadline.aborted) {
+        refuseIfAny(
+          losses.filter(({ vote }) => vote !== 'spare'),
+          'not-done',
+        );
+        return;
+      }
       await pause(lossPollMs);
     }
   }
@@ -204,7 +222,9 @@ export async function signOutOfTabs(init: SignOutInit): Promise<void> {
     const copies = await copiesIn(places, { group, serverKey: null, rooms: [] });
     const rooms = copies.flatMap(({ copy }) => copy.room ?? []);
     const signOut = new SignOut(locks, places, { group, serverKey, rooms }, discard);
-    if (!discard) await signOut.check();
+    if (!discard) await signOut.check(false);
+    throwIfAborted(signal);
+    if (!discard && serverKey === null) await signOut.check(true);
     throwIfAborted(signal);
     await signOut.stopAndDelete();
   } finally {

@@ -1,9 +1,11 @@
 /** A host's part in a sign-out, which `browser/sign-out.ts` coordinates between the tabs. */
+import { isVoter, votersOf } from '../core/configuration.ts';
 import { RaftError } from '../errors.ts';
 import { serverKeyOf } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
+import type { GroupReplica } from './group-replica.ts';
 import type { Host } from './host.ts';
 import { deleteMember } from './stored-member.ts';
 
@@ -19,6 +21,8 @@ export interface SignOutTarget {
 export interface Loss {
   readonly code: 'ONLY_COPY' | 'UNSENT_COMMANDS';
   readonly group: GroupId;
+  /** Set if no data would be lost, but a vote: one that the others need in order to write, or one that they can spare. */
+  readonly vote?: 'needed' | 'spare';
 }
 
 export function covers(
@@ -43,6 +47,34 @@ export function lossesInMemory(host: Host, target: SignOutTarget): Loss[] {
   return losses;
 }
 
+/** Starts or continues to give up this host's votes (V10), and returns those that it still has. */
+export function resignVotes(host: Host, target: SignOutTarget): Loss[] {
+  return [...host.internals().groups.byId.values()].flatMap(({ record, replicas }) => {
+    const vote = covers(target, record) ? resign(replicas.networked) : null;
+    return vote === null ? [] : { code: 'ONLY_COPY', group: record.group, vote };
+  });
+}
+
+function resign(replica: GroupReplica): NonNullable<Loss['vote']> | null {
+  if (serverKeyOf(replica.record.signaling) !== null) return null;
+  const { id, role, configuration, hasQuorum, isConfigurationDurable, components } = replica.member;
+  const { driver, peers, peerServices } = components;
+  const { resignations } = peerServices.autopilot;
+  const voters = votersOf(configuration).length;
+  if (!isVoter(configuration, id)) {
+    // M20: a voter that restarts without the change would wait for this member.
+    if (!resignations.has(id) || isConfigurationDurable) return null;
+    return voters === 1 ? 'needed' : 'spare';
+  }
+  // An election needs both of two voters. Only their leader continues alone (W1).
+  const isNeeded = voters <= 2 && (role === 'leader' || !hasQuorum);
+  // Without a minimum, the autopilot demotes a voter that has left (V5).
+  if (!isNeeded && peers.voterPolicy?.minVoters === undefined) return null;
+  driver.react(() => resignations.resign());
+  if (isNeeded) return 'needed';
+  return hasQuorum ? 'spare' : null;
+}
+
 /** Stops the covered groups and the calls that open them. Resolves after their last writes. */
 export async function stopGroups(host: Host, target: SignOutTarget): Promise<void> {
   const { groups, opener, tasks } = host.internals();
@@ -52,6 +84,8 @@ export async function stopGroups(host: Host, target: SignOutTarget): Promise<voi
     const open = groups.get(id);
     if (open !== undefined && covers(target, open.record)) open.replicas.networked.stop(reason);
   };
+  // With `discard` nobody has waited for this, but the remaining voters may still take the vote.
+  resignVotes(host, target);
   const openings = opener.opened.map(async (opening) => stop((await opening).id));
   // The groups come first, because a search that ends closes its group with another error.
   for (const id of [...groups.byId.keys()]) stop(id);

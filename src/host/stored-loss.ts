@@ -1,5 +1,7 @@
-/** Decides from a store alone whether deleting it could lose commands. Used by `signOut`. */
-import type { Entry } from '../core/types.ts';
+/** Decides from a store alone whether deleting it could lose commands, or a needed vote. Used by `signOut`. */
+import { configurationIn, isVoter, membersOf } from '../core/configuration.ts';
+import type { Entry, NodeId, PersistentState } from '../core/types.ts';
+import { serverKeyOf } from '../identity/invite.ts';
 import { decodeHeader } from '../machine/log-command.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
@@ -38,10 +40,10 @@ async function hasUnsent(database: Database, record: GroupRecord): Promise<boole
   return false;
 }
 
-async function isOnlyCopy(database: Database, record: GroupRecord): Promise<boolean> {
+/** @param log null if the store is empty, and undefined if the database cannot read it */
+function isOnlyCopy(record: GroupRecord, log: { readonly state: PersistentState } | null | undefined): boolean {
   const seen = Object.values(record.seen ?? {});
   const otherDisks = seen.filter(({ isSameBrowser, kept }) => !isSameBrowser && kept !== -1);
-  const log = await database.wholeLog?.(storeOf(record));
   if (log === null) return false;
   if (log === undefined) return otherDisks.length === 0;
   const { hardState, start, entries } = log.state;
@@ -56,11 +58,22 @@ async function isOnlyCopy(database: Database, record: GroupRecord): Promise<bool
   return otherDisks.every(({ kept = -1 }) => kept < lastCommand.index);
 }
 
+/** Returns whether the members in other browsers cannot elect a leader without this one. */
+function hasNeededVote({ member, seen = {}, signaling, isCopy, keys }: GroupRecord, state: PersistentState): boolean {
+  if (serverKeyOf(signaling) !== null || isCopy === true || keys?.isOut === true) return false;
+  const configuration = configurationIn(state);
+  const isLocal = (id: NodeId): boolean => id === member || seen[id]?.isSameBrowser === true;
+  if (!isVoter(configuration, member) || membersOf(configuration).every(isLocal)) return false;
+  return configuration.voters.every(isLocal) || state.hardState.mayLeadAlone === true;
+}
+
 /** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT */
 export async function storedLoss(database: Database, record: GroupRecord): Promise<Loss | null> {
   const { group, origin, retainedLogs = [] } = record;
   if (await hasUnsent(database, record)) return { code: 'UNSENT_COMMANDS', group };
   // A retained log may have commands that a recovery has dropped.
   const isRetained = origin !== undefined || retainedLogs.length > 0;
-  return isRetained || (await isOnlyCopy(database, record)) ? { code: 'ONLY_COPY', group } : null;
+  const log = await database.wholeLog?.(storeOf(record));
+  if (isRetained || isOnlyCopy(record, log)) return { code: 'ONLY_COPY', group };
+  return log && hasNeededVote(record, log.state) ? { code: 'ONLY_COPY', group, vote: 'needed' } : null;
 }
