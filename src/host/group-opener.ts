@@ -7,6 +7,7 @@ import { RaftError } from '../errors.ts';
 import { accessKindOf, deriveCredentials, newAccess } from '../identity/derived-keys.ts';
 import { type DecodedInvite, serverKeyOf } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
+import { isLogOnly } from '../machine/log-command.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import { newGroupId, storeNewMember } from '../storage/new-member.ts';
@@ -36,6 +37,14 @@ interface StoredMember {
 /** Returns whether an account's page has stopped as removed, which fails its commands, and has not signed in since. */
 const hasFailedCommands = ({ account, keys, isCopy }: GroupRecord): boolean =>
   account !== undefined && keys?.isOut === true && isCopy !== true;
+
+/** Adds the call that ends the failure to the error for a corrupt store, whichever layer has found the damage. */
+function withRemedy(error: unknown, group: GroupId): unknown {
+  if (!(error instanceof RaftError) || error.code !== 'STORAGE_CORRUPT') return error;
+  const { code, message, outcome, cause } = error;
+  const remedy = `If nothing else repairs it, delete this copy of the group ${group} with forgetGroup, and join again`;
+  return new RaftError(code, `${message}. ${remedy}`, { outcome, cause });
+}
 
 export class GroupOpener {
   readonly #platform: Platform;
@@ -119,7 +128,7 @@ export class GroupOpener {
     const shared = await opened;
     if (!shared.control.retain()) return null;
     try {
-      const stored = given.address === null ? null : await this.#platform.database.group(shared.id);
+      const stored = given.address === null && !given.move ? null : await this.#platform.database.group(shared.id);
       if (stored !== null) await this.#storeChange(stored, this.#groups.features.chooseAddress(stored, null, given));
       await this.#groups.get(shared.id)?.mergeOptions(machine, options);
       return shared;
@@ -192,7 +201,7 @@ export class GroupOpener {
         // Delete the new member, which no other host knows yet. Ignore a cleanup failure: the caller needs the original
         // error, and a leftover record is harmless.
         if (isNew && !this.#groups.isClosed) await this.forget(group).catch(() => undefined);
-        throw error;
+        throw isLogOnly(request.machine.version) ? error : withRemedy(error, group);
       }
     };
     const opened = open();

@@ -23,6 +23,7 @@ import {
   type ServerOption,
   type TokenOption,
   validateAddress,
+  validateMove,
   validateOpenOptions,
   validateServer,
 } from './opening-options.ts';
@@ -56,7 +57,7 @@ export interface HostInternals {
   readonly addTask: (task: HostTask) => () => void;
 }
 
-const validateServerOption = object<ServerOption>({ server: validateServer });
+const validateServerOption = object<ServerOption>({ server: validateServer, movedSignaling: validateMove });
 
 /** Validates the application's arguments, and erases their types. @internal */
 export function openRequest<State, Command, Result, Value>(
@@ -67,10 +68,10 @@ export function openRequest<State, Command, Result, Value>(
     machine: validateMachine(machine, 'machine') as unknown as AnyMachine,
     options: validateOpenOptions(options),
   };
-  const { server } = validateServerOption(options);
+  const { server, movedSignaling: move } = validateServerOption(options);
   const address = server === undefined ? null : signalingOf(server);
   if (address !== null) Object.assign(request.options, { signaling: address });
-  return { ...request, given: { address, isRoom: false } };
+  return { ...request, given: { address, isRoom: false, move } };
 }
 
 /** Restores the types that `openRequest` has erased. @internal */

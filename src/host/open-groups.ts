@@ -98,8 +98,7 @@ export class OpenGroups implements GroupContainer {
         throw new RaftError('WRONG_MACHINE', `the group replicates the machine ${record.machine}, not ${machine.name}`);
       }
       if (hostOf(record.member) !== database.host) {
-        const message = `member ${record.member} has no host key in this database; rejoin as a new member`;
-        throw new RaftError('STORAGE_CORRUPT', message);
+        throw new RaftError('STORAGE_CORRUPT', `member ${record.member} has no host key in this database`);
       }
       open = await LocalGroup.load(this, request, lock);
     } catch (error) {

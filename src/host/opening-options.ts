@@ -77,7 +77,7 @@ export interface TokenOption {
   readonly token?: (() => string | Promise<string>) | undefined;
 }
 
-/** Connects to a `flotilla serve` server instead of a plain signaling server. */
+/** Connects to a `flotilla serve` server instead of a plain signaling server, or follows the move of either. */
 export interface ServerOption {
   /**
    * The address that `flotilla serve` prints, such as `wss://sync.example.org#KEY`. The server provides signaling,
@@ -86,6 +86,17 @@ export interface ServerOption {
    * after its server has moved: an address with the same key then replaces the stored one and the invite's.
    */
   readonly server?: string;
+  /**
+   * The old and the new address of a signaling server that has moved. The new one replaces exactly the old one, in the
+   * invite and in the stored group. Groups with any other address are not affected.
+   */
+  readonly movedSignaling?: SignalingMove | undefined;
+}
+
+/** The addresses of a signaling server before and after a move. */
+export interface SignalingMove {
+  readonly from: string;
+  readonly to: string;
 }
 
 export type AutopilotOption = boolean | Partial<VoterPolicy>;
@@ -147,6 +158,11 @@ export const validateAddress: Validator = validator('an address like ws://localh
 export const validateServer: Validator = validator(
   'an address like wss://HOST#KEY, as `flotilla serve` prints it',
   isServerAddress,
+);
+export const validateMove: Validator = callOptions<SignalingMove>(
+  { from: validateAddress, to: validateAddress },
+  'from',
+  'to',
 );
 // These two have no side effects, so that bundlers drop them from pages that restore no backups.
 export const validateFile: Validator = /* @__PURE__ */ validator('a Blob, or a File', (given) => given instanceof Blob);

@@ -15,6 +15,7 @@ import { BackupFile } from '../storage/read-backup.ts';
 import type { Host } from './host.ts';
 import {
   validateFile,
+  validateMove,
   validateRestoreKind,
   validateServer,
   type OpeningOptions,
@@ -83,6 +84,7 @@ export const groupValidators: Validators<
   machine: validateMachine,
   signal: validateSignal,
   server: validateServer,
+  movedSignaling: validateMove,
   waiting: validateFunction,
   immediate: flag,
   atOnce: flag,

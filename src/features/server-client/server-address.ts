@@ -28,11 +28,34 @@ function followInvite(stored: GroupRecord, { signaling, access }: DecodedInvite)
   return isWeaker && serverKeyOf(signaling) !== serverKeyOf(stored.signaling) ? stored.signaling : signaling;
 }
 
+/** Returns the address fields of a group's record. */
+export function chooseAddress(stored: GroupRecord | null, invite: DecodedInvite | null, given: GivenAddress): Address {
+  const { move } = given;
+  const isOld = (address: string | null = null): address is string =>
+    address !== null && move !== undefined && new URL(address).href === new URL(move.from).href;
+  const old = [stored?.signaling, invite?.signaling].filter(isOld);
+  if (move === undefined || old.length === 0) return compareAddresses(stored, invite, given);
+  const moved = <Source extends Address>(source: Source | null): Source | null =>
+    source && isOld(source.signaling) ? { ...source, signaling: move.to } : source;
+  const former = new Set([...(stored?.formerAddresses ?? []), ...old.map(checksumOf)]);
+  former.delete(checksumOf(move.to));
+  // An old bookmark then leads to the new address even without the option.
+  const formerAddresses = [...former].slice(-maxFormerAddresses);
+  return { formerAddresses, ...compareAddresses(moved(stored), moved(invite), given) };
+}
+
+/** Returns whether a stored record has the address to which the server at `before` has moved. */
+export function hasMovedFrom(before: string, { signaling, formerAddresses = [] }: GroupRecord): boolean {
+  const key = serverKeyOf(before);
+  if (signaling === before || serverKeyOf(signaling) !== key) return false;
+  return key !== null || formerAddresses.includes(checksumOf(before));
+}
+
 /**
- * Returns the address fields of a group's record. Logs a warning if `given` names another server than the group's.
+ * Chooses among the addresses. Logs a warning if `given` names another server than the group's.
  * That is not an error, because an application may pass the same options for groups of several servers.
  */
-export function chooseAddress(stored: GroupRecord | null, invite: DecodedInvite | null, given: GivenAddress): Address {
+function compareAddresses(stored: GroupRecord | null, invite: DecodedInvite | null, given: GivenAddress): Address {
   const { signaling = null } = stored ?? invite ?? {};
   if ([invite?.signaling, given.address].every((other) => (other ?? signaling) === signaling)) return { signaling };
   const known = (stored && invite ? followInvite(stored, invite) : (stored ?? invite)?.signaling) ?? null;
