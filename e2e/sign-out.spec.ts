@@ -317,3 +317,47 @@ for (const end of ['close', 'reload']) {
     expect(await signOut(page, { id })).toBe('done');
   });
 }
+
+test('signOut keeps the only vote until another browser can take it @long', async ({
+  browser,
+  context,
+  harness,
+  signaling,
+}) => {
+  await using elsewhere = await browser.newContext();
+  const manual = { signaling: signaling.url, autopilot: false };
+  const page = await visit(context, harness);
+  const { id, invite } = await open(page, null, manual);
+  const friend = await visit(elsewhere, harness);
+  await open(friend, invite, manual);
+  await expect.poll(() => page.evaluate(() => group.status().copies)).toBe(2);
+  await friend.reload();
+  const caller = await visit(context, harness);
+  expect(await signOut(caller, { id })).toBe('ONLY_COPY');
+  expect(await stopped(page)).toBeNull();
+
+  await open(friend, invite, manual);
+  expect(await signOut(caller, { id })).toBe('done');
+  expect(await stopped(page)).toBe('SIGNED_OUT');
+  await friend.reload();
+  await open(friend, invite, manual);
+  expect(await friend.evaluate(() => group.state)).toHaveLength(4);
+});
+
+test('a saved session without usable keys starts anew, and deletes nothing unasked @long', async ({
+  browser,
+  context,
+  harness,
+  signaling,
+}) => {
+  const { id, invite } = await open(await visit(context, harness), null, { signaling: signaling.url });
+  await using copy = await browser.newContext({ storageState: await context.storageState({ indexedDB: true }) });
+  const [page, other] = [await visit(copy, harness), await visit(copy, harness)];
+  const [, created] = await Promise.all([open(page, null), open(other, null)]);
+  await open(page, created.invite);
+  await expect(open(page, invite)).rejects.toThrow(`${id} with forgetGroup`);
+  expect(await stored(page)).toContain(id);
+  await page.evaluate((given) => flotilla.forgetGroup(given), id);
+  await open(page, invite);
+  expect(await page.evaluate(() => group.state)).toEqual(['a', 'a']);
+});

@@ -8,7 +8,7 @@
  */
 import { unwrap } from 'idb';
 import { RaftError } from '../../errors.ts';
-import { type HostIdentity, hostIdOfKey, type HostKeys, isKeyPair, makeIdentity } from '../../identity/host-keys.ts';
+import { type HostIdentity, type HostKeys } from '../../identity/host-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../database.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
@@ -19,6 +19,7 @@ import {
   readAtOnce,
   writeAtOnce,
 } from './indexeddb-connection.ts';
+import { loadIdentity } from './stored-identity.ts';
 import { acceptedDurability, IndexedDbRecords } from './indexeddb-records.ts';
 import { encodeFencingRecord } from '../record-format.ts';
 import { corruptGroupError, RecordDatabase } from '../record-storage.ts';
@@ -86,7 +87,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     const connection = await IndexedDbConnection.open(name, { mayCreate: !mustExist });
     try {
       const what = `opening the database ${name}`;
-      const identity = (await readIdentity(connection, what)) ?? (await storeIdentity(connection, what));
+      const identity = await loadIdentity(connection, name);
       const given = await connection.use(what, (database) => Promise.resolve(durabilityOf(database, durability)));
       return new IndexedDbDatabase(name, connection, identity, durability, given);
     } catch (cause) {
@@ -234,47 +235,4 @@ async function removeAll(database: IdbDatabase, group: GroupId): Promise<boolean
     if (isDuplicateKey(error)) return false;
     throw error;
   }
-}
-
-/**
- * Creates the error for browsers that generate `CryptoKey`s but cannot store them: Firefox 129 to 135, and Safari in
- * private windows or Lockdown Mode.
- */
-const cannotStoreKeysError = (cause?: unknown): RaftError =>
-  new RaftError(
-    'NOT_SUPPORTED',
-    'this browser cannot store keys, so the group is lost when the page closes: update it, or leave private mode',
-    { cause },
-  );
-
-/** Reads and verifies the host's identity; null if the database is new. */
-async function readIdentity(connection: IndexedDbConnection, what: string): Promise<HostIdentity | null> {
-  const [host, keys] = await connection.use(what, (database) =>
-    readAtOnce(database, 'host', (store) => Promise.all([store.get('id'), store.get('keys')])),
-  );
-  if (keys === undefined) return null;
-  // Null means that the browser stored the keys but cannot deserialize them.
-  if (keys === null) throw cannotStoreKeysError();
-  if (!isKeyPair(keys) || host !== (await hostIdOfKey(keys.publicKey))) {
-    throw new RaftError('STORAGE_CORRUPT', 'the stored host keys do not match the host id; delete the database');
-  }
-  return { host: host as HostId, keys };
-}
-
-/** Generates and stores a host identity. If another tab stored one first, returns that identity instead. */
-async function storeIdentity(connection: IndexedDbConnection, what: string): Promise<HostIdentity> {
-  const made = await makeIdentity();
-  await connection.use(what, async (database) => {
-    try {
-      await writeAtOnce(database, ['host'], (transaction) => {
-        const host = transaction.objectStore('host');
-        host.add(made.host, 'id');
-        host.add(made.keys, 'keys');
-      });
-    } catch (error) {
-      if (error instanceof DOMException && error.name === 'DataCloneError') throw cannotStoreKeysError(error);
-      if (!isDuplicateKey(error)) throw error;
-    }
-  });
-  return (await readIdentity(connection, what)) ?? made;
 }

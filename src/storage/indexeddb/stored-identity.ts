@@ -1,0 +1,67 @@
+/** Reads, creates and replaces the host identity in an IndexedDB database. */
+import { RaftError } from '../../errors.ts';
+import { type HostIdentity, hostIdOfKey, isKeyPair, makeIdentity } from '../../identity/host-keys.ts';
+import type { HostId } from '../../ids.ts';
+import { type IndexedDbConnection, isDuplicateKey, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
+
+interface StoredIdentity {
+  readonly host: unknown;
+  readonly keys: unknown;
+}
+
+/**
+ * Creates the error for browsers that generate `CryptoKey`s but cannot store them: Firefox 129 to 135, and Safari in
+ * private windows or Lockdown Mode.
+ */
+const cannotStoreKeysError = (cause?: unknown): RaftError =>
+  new RaftError(
+    'NOT_SUPPORTED',
+    'this browser cannot store keys, so the group is lost when the page closes: update it, or leave private mode',
+    { cause },
+  );
+
+/**
+ * Returns the host's identity. A new database gets a new one. So does a copy whose keys are no keys, such as
+ * Playwright's `storageState` makes. Its groups stay stored, and can be exported or deleted, but not opened.
+ */
+export async function loadIdentity(connection: IndexedDbConnection, name: string): Promise<HostIdentity> {
+  const what = `opening the database ${name}`;
+  let stored = await readIdentity(connection, what);
+  if (!isKeyPair(stored.keys)) {
+    await storeIdentity(connection, what, stored);
+    stored = await readIdentity(connection, what);
+  }
+  const { host, keys } = stored;
+  if (isKeyPair(keys) && host === (await hostIdOfKey(keys.publicKey))) return { host: host as HostId, keys };
+  const remedy = `to start as a new browser, delete all its groups with indexedDB.deleteDatabase('${name}')`;
+  throw new RaftError('STORAGE_CORRUPT', `the stored host keys do not match the host id; ${remedy}`);
+}
+
+async function readIdentity(connection: IndexedDbConnection, what: string): Promise<StoredIdentity> {
+  const [host, keys] = await connection.use(what, (database) =>
+    readAtOnce(database, 'host', (store) => Promise.all([store.get('id'), store.get('keys')])),
+  );
+  // Null means that the browser stored the keys but cannot deserialize them.
+  if (keys === null) throw cannotStoreKeysError();
+  return { host, keys };
+}
+
+/** Generates and stores a host identity in place of `before`, unless another tab has done so first. */
+async function storeIdentity(connection: IndexedDbConnection, what: string, before: StoredIdentity): Promise<void> {
+  const made = await makeIdentity();
+  await connection.use(what, async (database) => {
+    try {
+      await writeAtOnce(database, ['host'], (transaction) => {
+        const host = transaction.objectStore('host');
+        // Either `add` fails in the second of two tabs.
+        if (before.keys === undefined) host.add(made.keys, 'keys');
+        else host.add(before.keys, `keys of ${String(before.host)}`);
+        host.put(made.host, 'id');
+        host.put(made.keys, 'keys');
+      });
+    } catch (error) {
+      if (error instanceof DOMException && error.name === 'DataCloneError') throw cannotStoreKeysError(error);
+      if (!isDuplicateKey(error)) throw error;
+    }
+  });
+}
