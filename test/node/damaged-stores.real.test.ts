@@ -3,9 +3,10 @@ import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test } from 'vitest';
 import { encryptedStore } from '../../examples/encrypted-storage/encrypted-store.ts';
 import { exportStore, inspectStoreFile } from '../../src/index.ts';
-import { createGroup, joinGroup } from '../../src/node/index.ts';
+import { createGroup, importStore, joinGroup } from '../../src/node/index.ts';
 import { createMemoryStore, type KeyValueStore, openDatabase } from '../../src/storage/key-value/index.ts';
 import { createTransport, type CustomTransport } from '../../src/transport/custom/index.ts';
+import { sayings } from '../features/access-control/people.ts';
 import { bytes, LedgerFile, ledgerOn } from '../features/persistent-machine/ledger.ts';
 import { list } from '../host/tabs.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
@@ -129,3 +130,17 @@ test.each(['relaxed', 'strict'] as const)(
     expect(file.contents.items).toEqual(['flushed']);
   },
 );
+
+test('a member that is imported from a file rejoins with a new invite over a custom transport', async () => {
+  const first = await on(newDisk());
+  const owner = await closing(createGroup({ ...first, machine: sayings }));
+  await owner.propose('saved');
+  const file = await exportStore(first.database, owner.id);
+  await owner.propose('later');
+  const invite = await owner.invites.create({ role: 'editor' });
+  const second = await on(newDisk());
+  await importStore(second.database, file, 'member');
+  const restored = await closing(joinGroup({ ...second, machine: sayings, invite }));
+  await expect.poll(() => restored.status().stopped ?? restored.state.length, polling).toBe(2);
+  expect(await restored.propose('again')).toBe(3);
+});

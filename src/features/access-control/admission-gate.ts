@@ -109,6 +109,8 @@ const readRetryMs = 200;
 const maxWaiting = 256;
 /** How many denials are answered with our invite. Several may be in flight before the first answer arrives. */
 const maxRetries = 4;
+/** Each peer may still deny several requests that this browser had sent before it began to rejoin. */
+const maxStaleDenials = 64;
 
 const unavailable = {
   reason: 'no-such-group',
@@ -146,6 +148,7 @@ export class AdmissionGate implements Gate {
   #isSuperseded = false;
   /** The number of denials that were answered with our invite. */
   #retries = 0;
+  #staleDenials = 0;
   readonly #signals = new SignalGate(this);
 
   constructor(init: AdmissionGateInit) {
@@ -198,7 +201,10 @@ export class AdmissionGate implements Gate {
    * Returns whether to ask again after a denial by a host that does not know this browser, as after a recovery or a
    * rollback. We present our invite if it grants the role that we have, so that a demotion is not undone.
    */
-  async retriesAfter({ reason, pass }: AdmissionDenial): Promise<boolean> {
+  async retriesAfter({ reason, detail, pass }: AdmissionDenial): Promise<boolean> {
+    // A denial does not name the request that it answers, and these two answer one without an invite.
+    const mayBeStale = this.#init.isRejoining() && (detail === uninvited.detail || detail === removed.detail);
+    if (mayBeStale && this.#staleDenials++ < maxStaleDenials) return true;
     const theirs = (pass === undefined ? null : readToken(pass))?.recoveries.total ?? 0;
     if (reason !== uninvited.reason || theirs < this.#init.generation().length) return false;
     if (this.#init.hasAccount === true && !this.#init.member().isEmpty) {
