@@ -55,7 +55,7 @@ test('a waiting page tells a missing member, a dead server and being offline apa
   await first.close();
   await guest.goto(invite);
   const notice = guest.getByRole('alert');
-  await expect(notice).toContainText('No member is online');
+  await expect(notice).toContainText('Too few members are online');
   await signaling.close();
   await expect(notice).toContainText('server');
   await guest.context().setOffline(true);

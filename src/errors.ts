@@ -223,11 +223,12 @@ const userTexts: Partial<Record<RaftErrorCode, string>> = {
   STORAGE_FAILED: cannotSave,
   STORAGE_IN_USE: 'This is already open somewhere else. Close it there and try again.',
   STORAGE_LOST: cannotSave,
-  TIMEOUT: 'This took too long. Check your connection and try again.',
+  TIMEOUT: 'This took too long. Try again in a moment.',
   TOO_LARGE: 'This is too large to send.',
   UNSENT_COMMANDS: 'Some of your changes have not been sent yet.',
   UPGRADE_REQUIRED: 'A newer version is available. Reload the page to continue.',
-  VERSION_NOT_IN_FORCE: 'This will be available once the others have reloaded the page.',
+  UPGRADE_TOO_EARLY: 'The update is waiting for others to open or reload the app.',
+  VERSION_NOT_IN_FORCE: 'This will be available once the update of the app is complete.',
   WRONG_MACHINE: 'This link belongs to a different app.',
 };
 
@@ -317,5 +318,6 @@ export function errorFactoryFor({ code, message, userMessage, cause }: RaftError
 export function notLoaded(cause: unknown): never {
   throw new RaftError('NOT_SUPPORTED', "part of Flotilla's code failed to load: go online and reload the page", {
     cause,
+    userMessage: 'Part of this page failed to load. Go online and reload it.',
   });
 }

@@ -36,7 +36,7 @@ const room = new URLSearchParams(location.search).get('room');
 /** Replacements for the library's sentences while a group is opening. */
 const ownSentences: Partial<Record<Cause['kind'], string>> = {
   loading: 'Loading the latest data…',
-  'no-members-online': 'No member is online. Ask a member to open it, and this page will continue automatically.',
+  'no-members-online': 'Too few members are online. Ask them to open it, and this page will continue automatically.',
 };
 
 type OpenedGroup<State, Command, Result> = Group<State, Command, Result, Here>;

@@ -3,7 +3,7 @@
  */
 import { validateSignal, callOptions, milliseconds, type Validator, type Validators } from '../arguments.ts';
 import type { Clock } from '../clock.ts';
-import { type Outcome, RaftError } from '../errors.ts';
+import { type Outcome, RaftError, type RaftErrorOptions } from '../errors.ts';
 import type { SomeReplica } from './replica.ts';
 
 /** Timeout and cancellation options, accepted by the asynchronous methods of a group. */
@@ -29,6 +29,21 @@ export interface Cancellation {
   readonly reason: string;
   /** The `reason` of the abort signal; absent for a timeout. */
   readonly cause?: unknown;
+  /** For a timeout, `status().noLeader` at that moment. */
+  readonly waitsFor?: string | null;
+}
+
+/** Creates the error of a cancelled call. Its `userMessage` says what the group is waiting for. */
+export function cancelledError(
+  { code, cause, waitsFor }: Cancellation,
+  message: string,
+  options: RaftErrorOptions = {},
+): RaftError {
+  const error = new RaftError(code, message, { cause, ...options });
+  if (!waitsFor) return error;
+  const result = error.outcome === 'unknown' ? error.userMessage : 'This did not go through.';
+  const userMessage = `${result} ${waitsFor.replace(/^./, (first) => first.toUpperCase())}.`;
+  return new RaftError(code, message, { userMessage, ...options });
 }
 
 /** The timeout of calls that do not specify `timeoutMs`. */
@@ -60,6 +75,7 @@ interface WaitingCondition {
 export class Calls {
   /** Called when a call starts. */
   readonly #started: () => void;
+  readonly #waitsFor: () => string | null;
   readonly #clock: Clock;
   readonly #replica: () => SomeReplica<'refusal'>;
   readonly #waiting = new Set<WaitingCall>();
@@ -68,7 +84,13 @@ export class Calls {
   #polledAt = 0;
 
   /** @param replica returns the current replica, which can be replaced while the group is open */
-  constructor(clock: Clock, replica: () => SomeReplica<'refusal'>, started: () => void) {
+  constructor(
+    clock: Clock,
+    replica: () => SomeReplica<'refusal'>,
+    started: () => void,
+    waitsFor: () => string | null = () => null,
+  ) {
+    this.#waitsFor = waitsFor;
     this.#started = started;
     this.#clock = clock;
     this.#replica = replica;
@@ -98,7 +120,7 @@ export class Calls {
       isPaused: timeoutMs === undefined ? isPaused : undefined,
       expire: (waitedMs) => {
         end();
-        cancel({ code: 'TIMEOUT', reason: `timed out after ${waitedMs} ms` });
+        cancel({ code: 'TIMEOUT', reason: `timed out after ${waitedMs} ms`, waitsFor: this.#waitsFor() });
       },
     };
     const end = (): void => {
@@ -126,7 +148,7 @@ export class Calls {
     return new Promise<Value>((resolve, reject) => {
       let end: ReturnType<typeof begin> = () => undefined;
       const ended = this.watch(options, (why) => {
-        const error = new RaftError(why.code, why.reason, { cause: why.cause });
+        const error = cancelledError(why, why.reason);
         end(error, why);
         reject(error);
       });

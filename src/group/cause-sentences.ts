@@ -75,6 +75,8 @@ export function describeCause(cause: Cause, now: number): string {
         cause.mayNeedPermission ? 'if this browser asks for access to your local network, allow it. Otherwise ' : ''
       }try another network, or ask the site to add a relay (TURN) server`;
     case 'no-members-online':
+      if (cause.needsQuorum)
+        return 'joining: waiting until enough of the people who have access are online to let you in';
       return cause.isLocalOnly
         ? 'joining: this link only works while the page is open in another tab of this browser'
         : 'joining: waiting for someone who already has access to open this page';
@@ -95,7 +97,7 @@ export function describeCause(cause: Cause, now: number): string {
     case 'stalled':
       return stalls[cause.reason];
     case 'stale-data':
-      return "this browser's data is out of date: waiting for a trusted device; recover only if all others are lost";
+      return "this browser's data is out of date: waiting for the current data from the others or the server";
     case 'awaits-recovery':
       return 'the server is restoring its data: the latest changes may be missing';
     case 'no-webrtc':

@@ -33,9 +33,10 @@ export type Cause =
   | { readonly kind: 'peers-unreachable'; readonly mayNeedPermission: boolean }
   /**
    * This tab is joining, and no member is online to supply the state. If `isLocalOnly` is true, the group has no
-   * signaling server, so only another tab of this browser can supply it.
+   * signaling server, so only another tab of this browser can supply it. With `needsQuorum`, members may be online, but
+   * too few: under access control, they ignore a newcomer until they can commit its admission.
    */
-  | { readonly kind: 'no-members-online'; readonly isLocalOnly: boolean }
+  | { readonly kind: 'no-members-online'; readonly isLocalOnly: boolean; readonly needsQuorum?: true }
   /** This tab is receiving a snapshot or a long log. `progress` rises from 0 to 1 in steps of 0.01; null if unknown. */
   | { readonly kind: 'loading'; readonly progress: number | null }
   /** Too few voters are online: `needed` of those in `missing` must return. */

@@ -90,7 +90,7 @@ export function groupCause(
  * @param unreachable the `peers-unreachable` cause, if it holds
  */
 function missingVoterCause(
-  { lastSeen }: CauseReplica,
+  { lastSeen, record }: CauseReplica,
   { member, absent, signaling }: GroupFacts,
   unreachable: Cause | undefined,
   serverProblem: string | null | undefined,
@@ -105,6 +105,10 @@ function missingVoterCause(
   if (awaitsServer && mayNeedServer && voters.length > 0) return { kind: 'not-admitted' };
   if (isServerMissing) return { kind: 'server-unreachable' };
   if (unreachable !== undefined) return unreachable;
-  if (voters.length === 0) return { kind: 'no-members-online', isLocalOnly: signaling === 'none' };
+  if (voters.length === 0) {
+    const isLocalOnly = signaling === 'none';
+    const needsQuorum = !isLocalOnly && record?.keys !== undefined;
+    return { kind: 'no-members-online', isLocalOnly, ...(needsQuorum && { needsQuorum }) };
+  }
   return { kind: 'no-quorum', missing, needed: missing.length - Math.ceil(voters.length / 2) + 1 };
 }

@@ -60,7 +60,12 @@ export class GroupControl<State, Command, Result> {
     this.#replica = init.replica;
     this.#quorum = new QuorumWatch(clock);
     const { replica } = this;
-    const calls = new Calls(clock, replica, () => owner.demandLeader());
+    const calls = new Calls(
+      clock,
+      replica,
+      () => owner.demandLeader(),
+      () => this.status().noLeader,
+    );
     this.calls = calls;
     this.proposing = new Proposing({
       replica,

@@ -49,6 +49,10 @@ const supplyTimeouts = 6;
 /** How long an undecided comparison counts as work: enough to replace a vanished voter with a connected learner. */
 const undecidedTicks = 160;
 
+const causes =
+  'check that the reducer is deterministic (`context.time` and `context.random`, not `Date.now()` or ' +
+  '`Math.random()`), and that no tab runs different code under the same version';
+
 type IndexedDigest = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
 type PeerDigest = Pick<StateDigest, 'index' | 'form' | 'digest'>;
 
@@ -320,8 +324,8 @@ export class StateComparison {
     this.#hasAgreed = true;
     if (own.digest === digest) return;
     const message = isStored
-      ? `this tab's state diverged from the group's at entry ${index}: loading the group's state`
-      : `this tab runs different code from the group: at entry ${index} its state diverged; reload the page`;
+      ? `this tab's state diverged from the group's at entry ${index}: loading the group's state. If this recurs, ${causes}`
+      : `this tab's state diverged from the group's at entry ${index}: ${causes}; then reload the page`;
     this.#init.diverged(new RaftError('DIVERGED', message + editHint), isStored);
   }
 }
