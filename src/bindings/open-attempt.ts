@@ -1,18 +1,36 @@
-/** One opening of a group by `useOpenGroup` in any framework, from the mount or a new key until the group is closed. */
+/** The group of one `useOpenGroup` in any framework, from the mount or a new key until the unmount or the next key. */
 import { validateFunction } from '../arguments.ts';
 import type { BrowserHostOptions } from '../browser/browser-host.ts';
+import type { RaftError } from '../errors.ts';
 import type { Cause } from '../group/cause.ts';
 import type { Group } from '../group/group.ts';
 import type { Waiting } from '../group/status.ts';
 import { type AnyGroup, validateGroup } from './group-stores.ts';
 import { IgnoredChanges } from './ignored-changes.ts';
 
-/** The result of `useOpenGroup`, discriminated by `status`. */
+/** A group that is opening, is open, or has failed to open, discriminated by `status`. */
 export type OpenGroup<State, Command, Result, Value> =
   /** If the hook was called with `options`, `waiting` and `cause` give the reason for the wait. */
   | { readonly status: 'opening'; readonly waiting?: Waiting; readonly cause?: Cause }
   | { readonly status: 'open'; readonly group: Group<State, Command, Result, Value> }
   | { readonly status: 'failed'; readonly error: unknown };
+
+interface Reopening {
+  /** Opens the group again, with the component's latest options. `status` returns to `opening`. */
+  readonly reopen: () => void;
+}
+
+/** The result of `useOpenGroup`. */
+export type OpenGroupResult<State, Command, Result, Value> = OpenGroup<State, Command, Result, Value> &
+  (
+    | { readonly status: 'opening'; readonly stopped?: undefined }
+    | ({ readonly status: 'failed'; readonly stopped?: undefined } & Reopening)
+    | ({
+        readonly status: 'open';
+        /** Why the group has stopped, as after a sign-out or a removal; null while it runs. Hide its data then. */
+        readonly stopped: RaftError | null;
+      } & Reopening)
+  );
 
 /**
  * The options of any function that opens a group. This constraint lets TypeScript infer literals such as `'memory'`.
@@ -27,7 +45,7 @@ export interface OpeningProgress {
 
 export const stillOpening = { status: 'opening' } as const;
 
-export type AnyOpenGroup = OpenGroup<unknown, unknown, unknown, unknown>;
+export type AnyOpenGroup = OpenGroupResult<unknown, unknown, unknown, unknown>;
 export type Opener = (options: never) => Promise<unknown>;
 
 interface Authentication {
@@ -46,25 +64,81 @@ export interface OpenAttemptInit {
   readonly changed: (outcome: AnyOpenGroup) => void;
 }
 
+/** What the component passes in each render. */
+type Arguments = Omit<OpenAttemptInit, 'changed'>;
+
 export class OpenAttempt {
   outcome: AnyOpenGroup = stillOpening;
+  readonly #changed: OpenAttemptInit['changed'];
+  #latest: Arguments;
+  /** Null after `end`. */
+  #opening: Opening | null;
+
+  constructor({ changed, ...given }: OpenAttemptInit) {
+    this.#changed = changed;
+    this.#latest = given;
+    this.#opening = this.#start();
+  }
+
+  #start(): Opening {
+    return new Opening({ ...this.#latest, changed: (outcome) => this.#report(outcome), reopen: this.#reopen });
+  }
+
+  readonly #reopen = (): void => {
+    if (this.#opening === null || this.outcome.status === 'opening') return;
+    this.#opening.end();
+    this.#report(stillOpening);
+    this.#opening = this.#start();
+  };
+
+  #report(outcome: AnyOpenGroup): void {
+    this.outcome = outcome;
+    this.#changed(outcome);
+  }
+
+  /** Takes the component's latest arguments. Until `reopen`, only `token` has an effect. */
+  update(given: Arguments): void {
+    this.#latest = given;
+    this.#opening?.update(given);
+  }
+
+  /** Aborts the opening, or closes the group once its pending commands have settled. */
+  end(): void {
+    this.#opening?.end();
+    this.#opening = null;
+  }
+}
+
+/** One call of `open`, and its group. */
+class Opening {
   readonly #init: OpenAttemptInit;
   readonly #ending = new AbortController();
   readonly #ignored: IgnoredChanges;
   readonly #opened: Promise<AnyGroup>;
+  #isSettled = false;
   #token: unknown;
 
-  constructor(init: OpenAttemptInit) {
+  constructor({ reopen, ...init }: OpenAttemptInit & Reopening) {
     this.#init = init;
     this.#token = init.options?.token;
     this.#ignored = new IgnoredChanges(init.options, init.edition);
     this.#opened = this.#open();
     this.#opened.then(
       (group) => {
+        const { signal } = this.#ending;
+        const report = (stopped: RaftError | null): void => this.#report({ status: 'open', group, stopped, reopen });
         this.#ignored.opened(group);
-        this.#report({ status: 'open', group });
+        // An application's stand-in for a group may have no events.
+        const unsubscribe = signal.aborted ? undefined : (group as Partial<AnyGroup>).on?.('stopped', report);
+        signal.addEventListener('abort', () => unsubscribe?.());
+        report(null);
       },
-      (error: unknown) => this.#report({ status: 'failed', error }),
+      (error: unknown) => {
+        // A failure stays plain data for released code that compares or clones it.
+        this.#report(
+          Object.defineProperty({ status: 'failed', error, reopen } as const, 'reopen', { enumerable: false }),
+        );
+      },
     );
   }
 
@@ -82,20 +156,19 @@ export class OpenAttempt {
   }
 
   #report(outcome: AnyOpenGroup): void {
-    if (this.#ending.signal.aborted || this.outcome.status !== 'opening') return;
-    this.outcome = outcome;
+    if (this.#ending.signal.aborted || (this.#isSettled && outcome.status === 'opening')) return;
+    this.#isSettled = outcome.status !== 'opening';
     this.#init.changed(outcome);
   }
 
-  /** Takes the component's latest options. Only `token` has an effect, and only if they name the same server. */
-  update(options: Authentication | null, edition: object = this.#init.edition): void {
+  /** Takes a new `token`, if the options name the same server. */
+  update({ options, edition }: Arguments): void {
     const first = this.#init.options;
     const isSameServer = options?.server === first?.server && options?.signaling === first?.signaling;
     if (typeof options?.token === 'function' && isSameServer) this.#token = options.token;
     this.#ignored.rendered(options, edition);
   }
 
-  /** Aborts the opening, or closes the group once its pending commands have settled. */
   end(): void {
     this.#ending.abort();
     void this.#opened.then(close, () => undefined);

@@ -138,7 +138,7 @@ export class ReactiveHooks {
     reactivity.watch(read, (given) => {
       const { key, options } = given;
       if (current !== null && Object.is(current.key, key)) {
-        current.attempt.update(options);
+        current.attempt.update({ open: given.open, options, edition: this });
         return;
       }
       current?.attempt.end();

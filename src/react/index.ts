@@ -32,6 +32,7 @@ import {
   OpenAttempt,
   type Opener,
   type OpenGroup,
+  type OpenGroupResult,
   type OpeningProgress,
   type SomeOptions,
   stillOpening,
@@ -42,7 +43,7 @@ import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
 import { useSyncExternalStore } from './external-store.ts';
 
-export type { OpenGroup, OpeningProgress, UsersView };
+export type { OpenGroup, OpenGroupResult, OpeningProgress, UsersView };
 
 const GroupContext = createContext<AnyGroup | null>(null);
 
@@ -217,17 +218,17 @@ export function useOpenGroup<Options extends SomeOptions, State, Command, Result
   open: (options: Options & OpeningProgress) => Promise<Group<State, Command, Result, Value>>,
   options: Options,
   key?: string,
-): OpenGroup<State, Command, Result, Value>;
+): OpenGroupResult<State, Command, Result, Value>;
 /** Overload for an `open` function that supplies its own options. The result never includes `waiting`. */
 export function useOpenGroup<State, Command, Result, Value>(
   open: () => Promise<Group<State, Command, Result, Value>>,
   key?: string,
-): OpenGroup<State, Command, Result, Value>;
+): OpenGroupResult<State, Command, Result, Value>;
 export function useOpenGroup<State, Command, Result, Value>(
   open: Opener,
   given: object | string = '',
   ofOptions = '',
-): OpenGroup<State, Command, Result, Value> {
+): OpenGroupResult<State, Command, Result, Value> {
   const [options, key] = typeof given === 'object' ? [given, ofOptions] : [null, given];
   // Store the key with the outcome: after a key change, the component renders once before the effect resets it.
   const [known, setKnown] = useState<{ readonly key: string; readonly outcome: AnyOpenGroup } | null>(null);
@@ -237,7 +238,7 @@ export function useOpenGroup<State, Command, Result, Value>(
   const newest = useRef({ open, options });
   useEffect(() => {
     newest.current = { open, options };
-    attempts.current.get(key)?.attempt.update(options, edition);
+    attempts.current.get(key)?.attempt.update({ open, options, edition });
   });
   useEffect(() => {
     const all = attempts.current;
@@ -260,7 +261,7 @@ export function useOpenGroup<State, Command, Result, Value>(
       });
     };
   }, [key]);
-  return known?.key === key ? (known.outcome as OpenGroup<State, Command, Result, Value>) : stillOpening;
+  return known?.key === key ? (known.outcome as OpenGroupResult<State, Command, Result, Value>) : stillOpening;
 }
 
 /** @deprecated Renamed to `UsersView`. */

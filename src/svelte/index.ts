@@ -2,7 +2,7 @@
 import { getContext, setContext } from 'svelte';
 import { invalid } from '../arguments.ts';
 import { noUsers, pendingStore, usersStore, type UsersView, statusStore } from '../bindings/group-stores.ts';
-import type { OpenGroup, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
+import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
 import { type MaybeGroup, type PresenceActions, ReactiveHooks, type StateOptions } from '../bindings/reactive-hooks.ts';
 import type { Group } from '../group/group.ts';
 import type { PresenceSnapshot } from '../group/presence.ts';
@@ -10,7 +10,7 @@ import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
 import { ReactiveValue, reactivity } from './reactivity.ts';
 
-export type { MaybeGroup, OpenGroup, OpeningProgress, UsersView, PresenceActions, StateOptions };
+export type { MaybeGroup, OpenGroup, OpenGroupResult, OpeningProgress, UsersView, PresenceActions, StateOptions };
 
 /** A reactive value, like those of `svelte/reactivity`. */
 export interface Current<Value> {
@@ -40,19 +40,19 @@ export function useOpenGroup<Options extends SomeOptions, State, Command, Result
   open: (options: Options & OpeningProgress) => Promise<Group<State, Command, Result, Value>>,
   options: () => Options,
   key?: MaybeGetter<string>,
-): Current<OpenGroup<State, Command, Result, Value>>;
+): Current<OpenGroupResult<State, Command, Result, Value>>;
 /** Overload for options that are not a getter. */
 export function useOpenGroup<Options extends SomeOptions, State, Command, Result, Value>(
   open: (options: Options & OpeningProgress) => Promise<Group<State, Command, Result, Value>>,
   // oxlint-disable-next-line typescript/unified-signatures -- a union would let a getter be inferred as `Options`
   options: Options,
   key?: MaybeGetter<string>,
-): Current<OpenGroup<State, Command, Result, Value>>;
+): Current<OpenGroupResult<State, Command, Result, Value>>;
 /** Overload for an `open` function that supplies its own options. */
 export function useOpenGroup<State, Command, Result, Value>(
   open: (progress: OpeningProgress) => Promise<Group<State, Command, Result, Value>>,
   key?: MaybeGetter<string>,
-): Current<OpenGroup<State, Command, Result, Value>>;
+): Current<OpenGroupResult<State, Command, Result, Value>>;
 export function useOpenGroup(
   open: (options: never) => Promise<unknown>,
   options?: unknown,

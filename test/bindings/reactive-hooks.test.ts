@@ -149,3 +149,25 @@ test('Svelte renders the initial state on a server, and opens nothing', () => {
   expect(seen).toEqual(['opening', 1, null, [], undefined]);
   expect(invite).not.toHaveBeenCalled();
 });
+
+test('a stop keeps the status, and `reopen` opens the group again, also after a failure', async () => {
+  const { tabs, leader, group } = await twoMembers();
+  const open = vi
+    .fn(() => Promise.resolve(leader))
+    .mockResolvedValueOnce(group)
+    .mockRejectedValueOnce('refused');
+  const { opened } = mount(() => ({ opened: vue.useOpenGroup(open) }));
+  const reopen = async (): Promise<void> => {
+    if (opened.value.status !== 'opening') opened.value.reopen();
+    expect(opened.value.status).toBe('opening');
+    await tabs.until(() => opened.value.status !== 'opening', 'the outcome');
+  };
+  await tabs.until(() => opened.value.stopped === null, 'the group to open');
+  await tabs.outcome(leader.members.remove(group.memberId));
+  await tabs.until(() => opened.value.stopped?.code === 'REMOVED', 'the stop');
+  expect(opened.value.status).toBe('open');
+  await reopen();
+  expect(opened.value.status).toBe('failed');
+  await reopen();
+  expect(opened.value).toMatchObject({ status: 'open', stopped: null });
+});

@@ -1,8 +1,8 @@
 /** The hooks never render with a group, or a value, that belongs to another key or has been closed. */
 import { act, Activity, createElement, Fragment, type ReactNode, StrictMode, useEffect } from 'react';
 import { createRoot } from 'react-dom/client';
-import { describe, expect, test, vi } from 'vitest';
-import { GroupProvider, useOpenGroup, useReplicated } from '../../src/react/index.ts';
+import { assert, describe, expect, test, vi } from 'vitest';
+import { GroupProvider, type OpenGroupResult, useOpenGroup, useReplicated } from '../../src/react/index.ts';
 import { RecordingLogger } from '../features/logging/recording-logger.ts';
 import { list, type List, listCalled, signalingUrl, Tabs } from '../host/tabs.ts';
 import { collectWarnings } from '../warnings.ts';
@@ -33,6 +33,30 @@ describe.each([
   ['without', Fragment],
   ['in', StrictMode],
 ])('%s StrictMode', (_, Mode) => {
+  test('useOpenGroup reports a stop, and reopens with the latest options', async () => {
+    const tabs = new Tabs();
+    const { groups } = await tabs.gather(2);
+    const open = ({ number }: { readonly number: number }) => Promise.resolve(groups[number] ?? expect.fail());
+    const seen: OpenGroupResult<string[], string, number, unknown>[] = [];
+    function App({ number }: { readonly number: number }): ReactNode {
+      seen.push(useOpenGroup(open, { number }));
+      return null;
+    }
+    const render = newRenderer();
+    const show = (number: number) => render(createElement(Mode, null, createElement(App, { number })));
+    collectWarnings();
+    await show(0);
+    groups[0]?.close();
+    await act(() => tabs.pass(10));
+    await show(1);
+    const stopped = seen.at(-1);
+    assert(stopped?.status === 'open');
+    expect(stopped.stopped?.code).toBe('CLOSED');
+    await act(() => Promise.resolve().then(stopped.reopen));
+    const reopened = seen.at(-1);
+    expect(reopened?.status === 'open' && reopened.group === groups[1] && reopened.stopped).toBeNull();
+  });
+
   test('useOpenGroup only returns an open group of the current key', async () => {
     const spare = [await newGroup(), await newGroup(), await newGroup(), await newGroup()];
     const names = new Map<List, string>();
