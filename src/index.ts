@@ -1,6 +1,7 @@
 /**
  * The browser entry of Flotilla: one consistent state, replicated across tabs and browsers with Raft. Define a state
- * machine with `defineMachine`, then open a group with `openRoom`, `createGroup`, `joinGroup` or `openGroup`.
+ * machine with `defineMachine`, then open a group with `openFromUrl`, `openRoom`, `createGroup`, `joinGroup` or
+ * `openGroup`.
  */
 import {
   validateSignal,
@@ -17,6 +18,7 @@ import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './br
 import { preload } from './browser/preload.ts';
 import { signOutOfTabs } from './browser/sign-out.ts';
 import { type ExportOptions, exportWithApplied } from './browser/storage-inspection.ts';
+import { openByUrl } from './browser/url-invite.ts';
 import { RaftError } from './errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.ts';
 import type { Group } from './group/group.ts';
@@ -167,6 +169,10 @@ export type CreateOptions<State, Command, Result, Value = unknown> = OpenOptions
 export type JoinOptions<State, Command, Result, Value = unknown> = TabOptions &
   InviteOptions<State, Command, Result, Value>;
 
+/** Options of `openFromUrl`. */
+export type UrlOptions<State, Command, Result, Value = unknown> = CreateOptions<State, Command, Result, Value> &
+  WaitOptions;
+
 /** Options of `openRoom`. */
 export type RoomOptions<State, Command, Result, Value = unknown> = TabOptions &
   NamedRoomOptions<State, Command, Result, Value>;
@@ -290,6 +296,23 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
   const invite = readInvite(read.invite);
   preload(read, invite.signaling ?? signalingIn(read));
   return joinByInvite(read, (action) => useHost(read, action));
+}
+
+/**
+ * Joins the group whose invite is in the page's URL, or else creates a group and puts its invite there, without a
+ * history entry. While the group is open, the invite stays in the fragment beside a heading or a route, as in
+ * `#/route?flotilla=...`. If the user pastes another invite, the page reloads.
+ * @throws RaftError any error of `createGroup` and `joinGroup`; NOT_SUPPORTED outside a page
+ */
+export async function openFromUrl<State, Command, Result, Value = unknown>(
+  options: UrlOptions<State, Command, Result, Value>,
+): Promise<Group<State, Command, Result, Value>> {
+  const read = validateCreateOptions(options);
+  return openByUrl({
+    create: () => createGroup(read),
+    join: (invite) => joinGroup({ ...read, invite }),
+    open: (id) => openGroup({ ...read, id }),
+  });
 }
 
 /**
@@ -483,7 +506,7 @@ export interface SignOutOptions {
   readonly id?: GroupId;
   /** Any address of a server. The call covers the groups of all its names. */
   readonly server?: string;
-  /** Whether to delete unsent commands, and groups of which this browser has the only copy. Default: false. */
+  /** Whether to delete unsent commands, and groups of which this browser has the only copy or vote. Default: false. */
   readonly discard?: boolean;
   /** A custom database to delete the groups from, besides IndexedDB and those in which a tab has a group open. */
   readonly database?: Database | undefined;
@@ -494,7 +517,7 @@ export interface SignOutOptions {
 /**
  * Stops a group, or all groups of a server, in every tab of this browser, and deletes their stored data. The groups
  * stop with SIGNED_OUT. Succeeds if there are none. Call it before you end the user's session, because it waits up to
- * 3 s for pending commands.
+ * 3 s for pending commands. Without a server, a voter whom the others need first hands over its vote.
  * @throws RaftError UNSENT_COMMANDS or ONLY_COPY, unless `discard` is set; STORAGE_IN_USE if a tab cannot be stopped,
  *   because it does not respond or runs an earlier release. Their `cause` lists the ids of the groups, and the outcome
  *   is `unknown` if tabs have stopped. INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED

@@ -24,6 +24,7 @@ declare global {
   const defineMachine: typeof flotilla.defineMachine;
   const joinGroup: typeof flotilla.joinGroup;
   const listGroups: typeof flotilla.listGroups;
+  const openFromUrl: typeof flotilla.openFromUrl;
   const openGroup: typeof flotilla.openGroup;
   const openRoom: typeof flotilla.openRoom;
   type Lesson = LabLesson;
