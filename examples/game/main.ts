@@ -1,11 +1,9 @@
-import { createGroup, hasInvite, joinGroup, type RaftError } from 'flotilla';
+import { openFromUrl, type RaftError } from 'flotilla';
 import { beats, type Command, game, hashOf, isOver, type Move, moves, type Round, type Secret } from './game.ts';
 
 const signaling = 'ws://127.0.0.1:8787';
 
-const group = hasInvite(location.href)
-  ? await joinGroup({ machine: game, invite: location.href })
-  : await createGroup({ machine: game, signaling });
+const group = await openFromUrl({ machine: game, signaling });
 
 const status = document.querySelector('[role=status]')!;
 const again = document.querySelector<HTMLButtonElement>('#again')!;
@@ -56,7 +54,7 @@ for (const move of moves) {
   document.querySelector('div')!.append(button);
 }
 again.onclick = () => send({ op: 'restart' });
-location.hash = document.querySelector('a')!.href = group.invite;
+document.querySelector('a')!.href = group.invite;
 
 group.subscribe((round) => {
   status.textContent = describe(round);

@@ -1,21 +1,19 @@
-import { createGroup, hasInvite, joinGroup, type RaftError } from 'flotilla';
+import { openFromUrl, type RaftError } from 'flotilla';
 import { GroupProvider, useGroup, useOpenGroup, useReplicated } from 'flotilla/react';
 import { type SubmitEvent, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { films, type Votes } from './films.ts';
 
-async function open() {
-  const group = hasInvite(location.href)
-    ? await joinGroup({ machine: films, invite: location.href })
-    : await createGroup({ machine: films, signaling: 'ws://127.0.0.1:8787' });
-  location.hash = group.invite;
-  return group;
-}
-
 function App() {
-  const opened = useOpenGroup(open);
+  const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
   if (opened.status !== 'open')
     return <p>{opened.status === 'failed' ? (opened.error as RaftError).userMessage : 'Opening…'}</p>;
+  if (opened.stopped)
+    return (
+      <p>
+        {opened.stopped.userMessage} <button onClick={opened.reopen}>Open again</button>
+      </p>
+    );
   return (
     <GroupProvider group={opened.group}>
       <Films />

@@ -1,4 +1,4 @@
-import { createGroup, hasInvite, inspectInvite, joinGroup, type RaftError } from 'flotilla';
+import { hasInvite, inspectInvite, openFromUrl, type RaftError } from 'flotilla';
 import { type Command, names, seats } from './seats.ts';
 
 const signaling = 'ws://127.0.0.1:8787';
@@ -12,10 +12,7 @@ if (hasInvite(location.href) && inspectInvite(location.href).hasLimitedUses) {
   find('#join').hidden = true;
 }
 
-const group = hasInvite(location.href)
-  ? await joinGroup({ machine: seats, invite: location.href })
-  : await createGroup({ machine: seats, signaling });
-location.hash = group.invite;
+const group = await openFromUrl({ machine: seats, signaling });
 
 const status = find('[role=status]');
 
@@ -67,3 +64,10 @@ find('#phone').onclick = () => attempt(showLink('Open on my phone', group.users.
 status.textContent = '';
 group.on('status', show);
 group.subscribe(show);
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => {
+  status.textContent = userMessage;
+  for (const element of document.querySelectorAll<HTMLElement>('body > :not(h1, [role=status])'))
+    element.style.display = 'none';
+});

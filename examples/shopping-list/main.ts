@@ -1,11 +1,8 @@
-import { createGroup, hasInvite, joinGroup } from 'flotilla';
+import { openFromUrl } from 'flotilla';
 import { list } from './list.ts';
 
 const signaling = new URLSearchParams(location.search).get('signaling') ?? 'ws://127.0.0.1:8787';
-const group = hasInvite(location.href)
-  ? await joinGroup({ machine: list, invite: location.href })
-  : await createGroup({ machine: list, signaling });
-location.hash = group.invite;
+const group = await openFromUrl({ machine: list, signaling });
 
 const items = document.querySelector('ul');
 group.subscribe((state) => {

@@ -1,12 +1,10 @@
-import { createGroup, hasInvite, joinGroup, type RaftError } from 'flotilla';
+import { openFromUrl, type RaftError } from 'flotilla';
 import { type Change, plan } from './plan.ts';
 
 const signaling = 'ws://127.0.0.1:8787';
 const days = ['Friday', 'Saturday', 'Sunday'];
 
-const group = hasInvite(location.href)
-  ? await joinGroup({ machine: plan, invite: location.href })
-  : await createGroup({ machine: plan, signaling });
+const group = await openFromUrl({ machine: plan, signaling });
 
 /** The undo and redo stacks of this tab. */
 const undo: Change[] = [];
@@ -38,7 +36,7 @@ const inputs = days.map((day) => {
 document.querySelector('form')!.append(...inputs);
 document.querySelector<HTMLButtonElement>('#undo')!.onclick = () => send(undo.pop(), redo);
 document.querySelector<HTMLButtonElement>('#redo')!.onclick = () => send(redo.pop(), undo);
-location.hash = document.querySelector('a')!.href = group.invite;
+document.querySelector('a')!.href = group.invite;
 
 group.subscribe((state) => {
   inputs.forEach((label, i) => (label.querySelector('input')!.value = state[days[i]!]?.text ?? ''));

@@ -31,8 +31,11 @@
   }
 </script>
 
-<h1>{lot.item}</h1>
-{#if lot.closedAt === null}
+<h1>{opened.current.stopped ? 'Auction' : lot.item}</h1>
+{#if opened.current.stopped}
+  <p role="status">{opened.current.stopped.userMessage}</p>
+  <button onclick={opened.current.reopen}>Open again</button>
+{:else if lot.closedAt === null}
   <p role="timer">{Math.max(0, Math.ceil((lot.endsAt - time) / 1000))} s left</p>
   <p role="status">{lot.bidder ? `${lot.bidder} leads with $${lot.price}` : 'No bids yet'}</p>
   <button disabled={!group} onclick={bid}>Bid ${lot.price + 10}</button>

@@ -15,6 +15,13 @@ export function LiveBoard({ server, rendered }: { server: string; rendered: Tabl
   const opened = useOpenGroup(openRoom, options, server);
   if (opened.status === 'opening') return <Table {...rendered} status={opened.waiting?.reason ?? 'Connecting…'} />;
   if (opened.status === 'failed') return <Table {...rendered} status={sentenceOf(opened.error)} />;
+  if (opened.stopped)
+    return (
+      <>
+        <p role="status">{opened.stopped.userMessage}</p>
+        <button onClick={opened.reopen}>Open again</button>
+      </>
+    );
   return (
     <GroupProvider group={opened.group}>
       <LiveTable rendered={rendered} />
@@ -26,7 +33,7 @@ function LiveTable({ rendered }: { rendered: TableView }) {
   const group = useGroup<Round, Command>();
   const round = useReplicated<Round>();
   const { me, users } = useUsers();
-  const { noLeader, stopped } = useConnection();
+  const { noLeader } = useConnection();
   const [problem, setProblem] = useState('');
   const [isCurrent, setCurrent] = useState(false);
   useEffect(() => {
@@ -36,7 +43,6 @@ function LiveTable({ rendered }: { rendered: TableView }) {
       () => undefined,
     );
   }, [group]);
-  if (stopped) return <p role="status">{stopped.userMessage}</p>;
   if (!isCurrent || me === null) return <Table {...rendered} status={noLeader ?? 'Connecting…'} />;
   const propose = (command: Command): void => {
     setProblem('');
