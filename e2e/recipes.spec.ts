@@ -11,6 +11,7 @@ import { createServer, type ViteDevServer } from 'vite';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
+import { PokerTeam } from './planning-poker.ts';
 
 const recipes = ['game', 'seats', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
 
@@ -33,7 +34,7 @@ function run(command: string, ...args: readonly string[]): void {
 test.beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-recipes-'));
   run('npm', 'pack', '--silent', at(''));
-  const versions = [...recipes, ...adapters].flatMap((recipe) => {
+  const versions = [...recipes, ...adapters, 'planning-poker'].flatMap((recipe) => {
     cpSync(at(`examples/${recipe}`), join(folder, recipe), { recursive: true });
     const manifest = JSON.parse(readFileSync(join(folder, recipe, 'package.json'), 'utf8')) as {
       readonly dependencies: object;
@@ -200,6 +201,25 @@ for (const recipe of recipes) {
     }
   });
 }
+
+test('planning poker outlasts a reload and its host, and three of five continue later @long', async ({
+  profile,
+  signaling,
+}) => {
+  test.setTimeout(600_000);
+  const server = await start('planning-poker', signaling.url);
+  await server.listen();
+  const team = new PokerTeam(profile, server.resolvedUrls?.local[0] ?? '');
+  try {
+    await team.firstMeeting();
+    // Each meeting lacks the browser that has closed last.
+    await team.laterMeeting([2, 0, 3]);
+    await team.laterMeeting([0, 1, 4]);
+  } finally {
+    await team.close();
+    await server.close();
+  }
+});
 
 test('the examples of custom adapters compile against the packed package @long', () => {
   const compilerOptions = {
