@@ -3,6 +3,7 @@
  * votes. Users come and go independently and write at an even rate while online. Every connection succeeds, the server
  * never fails, and no user returns because another one asked.
  */
+import { blockedMeetings, meetings } from './meetings.ts';
 import type { Measure } from './measure.ts';
 
 /** All times are in seconds. */
@@ -111,5 +112,12 @@ export const availability: Measure = (report) => {
     const { paused } = simulate(usage, true, random);
     report({ name: `availability.${name}.blocked`, value: blocked, unit: '% of writes, no server', n: days });
     report({ name: `availability.${name}.paused`, value: paused, unit: '% of writes, with a server', n: days });
+  }
+  for (const team of [5, 8]) {
+    for (const minVoters of [undefined, 3, 5]) {
+      const value = blockedMeetings({ team, attendance: 0.8, minVoters }, random);
+      const name = `availability.meetings-${team}.min-voters-${minVoters ?? 'none'}`;
+      report({ name, value, unit: '% of meetings that cannot write', n: meetings });
+    }
   }
 };

@@ -35,6 +35,7 @@ const sidebar = [
       'react',
       'vue-and-svelte',
       'rooms',
+      'meetings',
       'access-control',
       'presence',
       'offline',
