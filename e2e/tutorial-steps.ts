@@ -1,0 +1,156 @@
+/**
+ * Performs the code blocks of docs/tutorial.md. Only what lies outside this machine is replaced: ports, domains, the
+ * system's folders, the certificate authority, the service manager, and GitHub by a local repository.
+ */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { dirname, join, resolve } from 'node:path';
+import { freePort } from '../scripts/shared/free-port.ts';
+import { at } from '../scripts/shared/pages.ts';
+import { certificateOfOne } from '../test/signaling-server/certificates.ts';
+import { expect } from './fixtures.ts';
+
+type Ports = Readonly<Record<'files' | 'signaling' | 'turn' | 'tls' | 'site', number>>;
+
+/** The test's machine has the packages, and `startServices` starts them. */
+const sudo = 'sudo() { case $1 in apt-get|systemctl) ;; *) "$@" ;; esac; }';
+
+const isListening = (port: number): Promise<boolean> =>
+  new Promise((done) => {
+    const socket = connect(port, '127.0.0.1', () => socket.end(() => done(true)));
+    socket.on('error', () => done(false));
+  });
+
+export class TutorialSteps {
+  readonly ports: Ports;
+  readonly tarball: string;
+  /** The working directory of the reader's terminal. */
+  folder: string;
+  readonly #root: string;
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #servers: { readonly child: ChildProcess; readonly closed: Promise<unknown> }[] = [];
+
+  static async open(root: string): Promise<TutorialSteps> {
+    const ports = {
+      files: await freePort(),
+      signaling: await freePort(),
+      turn: await freePort(),
+      tls: await freePort(),
+      site: await freePort(),
+    };
+    return new TutorialSteps(root, ports);
+  }
+
+  private constructor(root: string, ports: Ports) {
+    this.#root = root;
+    this.folder = root;
+    this.ports = ports;
+    const gitConfig = join(root, 'gitconfig');
+    writeFileSync(gitConfig, '[user]\nname = Test\nemail = test@example.org\n');
+    this.#env = {
+      ...process.env,
+      // Vite has set NODE_ENV when it built the pages of the tests.
+      NODE_ENV: 'development',
+      npm_config_prefer_offline: 'true',
+      GIT_CONFIG_GLOBAL: gitConfig,
+      XDG_DATA_HOME: root,
+      XDG_CONFIG_HOME: root,
+    };
+    this.tarball = join(root, this.run(`npm pack --silent ${at('')}`));
+    this.run('git init --bare github.git');
+  }
+
+  /** Runs commands, and returns their last line of output. */
+  run(commands: string): string {
+    const options = { cwd: this.folder, encoding: 'utf8', env: this.#env } as const;
+    const { status, stdout, stderr } = spawnSync('sh', ['-ec', `${sudo}\n${commands}`], options);
+    if (status !== 0) throw new Error(`${commands} has failed:\n${stdout}${stderr}`);
+    return stdout.trim().split('\n').at(-1) ?? '';
+  }
+
+  /** Starts a server in a process group of its own, because `npx` passes no signal on. */
+  async start(command: string, port: number): Promise<void> {
+    const child = spawn('sh', ['-c', command], {
+      cwd: this.folder,
+      env: this.#env,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    child.stdout.resume();
+    this.#servers.push({ child, closed: once(child, 'close') });
+    await expect.poll(() => isListening(port), command).toBe(true);
+  }
+
+  async stopServers(): Promise<void> {
+    for (const { child, closed } of this.#servers.splice(0)) {
+      if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL');
+      await closed;
+    }
+  }
+
+  /** Performs the numbered sections from `first` to `last`. */
+  async follow(first: number, last: number): Promise<void> {
+    const sections = readFileSync(at('docs/tutorial.md'), 'utf8').split(/^## /m);
+    const text = this.#adapted(sections.slice(first, last + 1).join(''));
+    for (const [, words = '', language, code = ''] of text.matchAll(/(.*)\n\n```(\w+)\n([\s\S]*?)```/g)) {
+      const port = /^npx .* -(?:p|-port) (\d+)/.exec(code)?.[1];
+      if (language !== 'sh') this.#save(/`(.+?)`/.exec(words)?.[1] ?? `no name in "${words}"`, code);
+      else if (port === undefined) this.folder = this.run(`${code}\npwd`);
+      else await this.start(code, Number(port));
+    }
+  }
+
+  #adapted(text: string): string {
+    const { files, signaling, turn, tls, site } = this.ports;
+    const replacements: Readonly<Record<string, string | number>> = {
+      'install flotilla': `install ${this.tarball}`,
+      'signal.example.org:3478': `127.0.0.1:${turn}`,
+      'signal.example.org': `127.0.0.1:${tls}`,
+      'https://github.com/you/shopping.git': join(this.#root, 'github.git'),
+      'you.github.io': `pages.test:${site}`,
+      '/etc/': `${this.#root}/etc/`,
+      '/opt/': `${this.#root}/opt/`,
+      8080: files,
+      8787: signaling,
+      3478: turn,
+    };
+    return text.replaceAll(new RegExp(Object.keys(replacements).join('|'), 'g'), (found) =>
+      String(replacements[found]),
+    );
+  }
+
+  #save(name: string, text: string): void {
+    const path = resolve(this.folder, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+  }
+
+  /** Starts the deployed services from their saved files, on loopback. Caddy also serves the pushed site. */
+  async startServices(): Promise<void> {
+    const root = this.#root;
+    const { signaling, turn, tls, site } = this.ports;
+    const unit = readFileSync(`${root}/etc/systemd/system/signaling.service`, 'utf8');
+    await this.start(/ExecStart=(.*)/.exec(unit)?.[1] ?? 'false', signaling);
+
+    const loopback = ['listening-ip=127.0.0.1', 'relay-ip=127.0.0.2', 'allow-loopback-peers', 'cli-password=unused'];
+    const files = [`userdb=${root}/turndb`, `pidfile=${root}/turn.pid`, 'log-file=stdout'];
+    appendFileSync(`${root}/etc/turnserver.conf`, [...loopback, ...files].join('\n'));
+    await this.start(`turnserver -c ${root}/etc/turnserver.conf`, turn);
+
+    this.run(`git clone --branch gh-pages ${root}/github.git ${root}/site/shopping`);
+    this.#save(`${root}/cert.pem`, certificateOfOne.cert);
+    this.#save(`${root}/key.pem`, certificateOfOne.key);
+    const local = `{\nbind 127.0.0.1\ntls ${root}/cert.pem ${root}/key.pem`;
+    const caddyfile = `${root}/etc/caddy/Caddyfile`;
+    const blocks = [
+      '{\nadmin off\nauto_https off\nlog {\nlevel ERROR\n}\n}',
+      readFileSync(caddyfile, 'utf8').replace('{', local),
+      `https://pages.test:${site} ${local}\nroot * ${root}/site\nfile_server\n}`,
+    ];
+    this.#save(caddyfile, blocks.join('\n'));
+    await this.start(`caddy run --adapter caddyfile --config ${caddyfile}`, tls);
+    await expect.poll(() => isListening(site)).toBe(true);
+  }
+}
