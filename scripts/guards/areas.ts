@@ -75,7 +75,7 @@ export const areas: Readonly<Record<string, Area>> = {
       'src/member/snapshots/history-erasure.ts',
       ...within('src/server', 'backend/erasure.ts', 'names/erase-call.ts'),
     ],
-    tests: ['erase-operations', 'history-erasure', 'backend/erasure.long'],
+    tests: ['erase-operations', 'erasure.test', 'backend/erasure.long'],
   },
   indexeddb: {
     sources: within('src/storage/indexeddb', 'indexeddb.ts', 'indexeddb-connection.ts', 'indexeddb-records.ts'),

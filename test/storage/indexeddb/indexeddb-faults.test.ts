@@ -77,6 +77,15 @@ test('a deletion that races with a write succeeds, and fences the writer', async
   expect(await codeOf(records.commit([journal(2, 7)]))).toBe('STORAGE_LOST');
 });
 
+test('a deletion leaves no entry, snapshot chunk or outbox command', async () => {
+  const database = await IndexedDbDatabase.open(name);
+  const tables = ['entries', 'chunks', 'commands'] as const;
+  await database.records(group).commit(tables.map((table) => ({ table, key: [1], bytes: Uint8Array.of(7) })));
+  await database.removeGroup(group);
+  const raw = await openDB(name);
+  for (const table of tables) expect(await raw.count(table)).toBe(0);
+});
+
 test('a retried `addGroup` accepts an existing record only of its own member', async () => {
   const database = await IndexedDbDatabase.open(name);
   await database.addGroup(record);

@@ -2,7 +2,7 @@
 import 'fake-indexeddb/auto';
 import { forceCloseDatabase } from 'fake-indexeddb';
 import { deleteDB, openDB, unwrap } from 'idb';
-import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
 import type { NodeId } from '../../../src/core/types.ts';
@@ -303,8 +303,8 @@ describe('the IndexedDB store with damaged records', () => {
     ) {
       return Object.assign(original.apply(this, of), { durability: undefined });
     });
+    onTestFinished(() => ignoring.mockRestore());
     expect((await open()).durability).toBe('unknown');
-    ignoring.mockRestore();
   });
 
   test('D7 a change that the browser rejects rolls back its whole commit', async () => {
