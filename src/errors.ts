@@ -209,7 +209,7 @@ const userTexts: Partial<Record<RaftErrorCode, string>> = {
   MIGRATION_FAILED: 'This version of the app cannot show the latest data.',
   NOT_RECOVERABLE: 'Recovery is not needed on this device.',
   NOT_SUPPORTED: 'This is not available in this browser or on this page.',
-  NO_SUCH_GROUP: 'This is not saved on this device. Open it with an invite link.',
+  NO_SUCH_GROUP: 'This is not saved on this device. Open it from its link.',
   ONLY_COPY: 'Some of your data is saved only on this device.',
   QUOTA_EXCEEDED: 'This device is out of storage space. Free some space and reload the page.',
   READ_ONLY: 'You can view this, but not change it.',

@@ -130,6 +130,7 @@ function decodeAt(version: string, text: string): DecodedInvite {
     throw new RaftError(
       'INVALID_INVITE',
       `the invite has version ${version}; this code supports up to ${peopleVersion}`,
+      { userMessage: 'This link may need a newer version of the app. Reload the page, or ask for a new link.' },
     );
   }
   const found: readonly (string | undefined)[] = form.exec(text) ?? [];

@@ -54,7 +54,9 @@ export class RecoveryPolicy {
     const people = await this.#tableAtLogEnd(source);
     if (people?.isEnabled !== true || people.mayRecover(device)) return;
     if (people.backend !== null) {
-      throw new RaftError('NOT_ALLOWED', 'only its server can recover a group with accounts: ask the operator');
+      throw new RaftError('NOT_ALLOWED', 'only its server can recover a group with accounts: ask the operator', {
+        userMessage: 'This cannot be recovered from your device. Contact the people who run this site.',
+      });
     }
     people.check(people.authorOf(device)?.role ?? null, 'manage');
   }

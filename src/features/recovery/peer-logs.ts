@@ -60,7 +60,8 @@ export class PeerLogs {
       return endOf(decodeOutline(outline ?? new Uint8Array(0)));
     } catch (cause) {
       const message = `connected member ${to} has not reported its data: retry, or close its page`;
-      throw new RaftError('NOT_RECOVERABLE', message, { cause });
+      const userMessage = 'Another device is not responding. Try again, or close this page there.';
+      throw new RaftError('NOT_RECOVERABLE', message, { cause, userMessage });
     }
   }
 
