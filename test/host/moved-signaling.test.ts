@@ -1,9 +1,12 @@
 /** The option `movedSignaling`. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
+import { deriveRoomKey } from '../../src/features/rooms/room-key.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { list, type List, signalingUrl, Tabs } from './tabs.ts';
 
 const to = 'ws://moved.example';
+const key = await deriveRoomKey('lobby');
 const moved = { movedSignaling: { from: `${signalingUrl}/`, to } };
 const addressOf = ({ invite }: List): string | null => decodeInvite(invite).signaling;
 
@@ -42,6 +45,21 @@ test('moves a group that is already open', async () => {
   const newcomer = await tabs.opened(tabs.open(1).join(list, group.invite, moved));
   expect(await tabs.outcome(newcomer.propose('met'))).toBe(1);
   expect(addressOf(group)).toBe(to);
+});
+
+test.each(['stored', 'open'])('offers a room that is %s at the new address', async (state) => {
+  const tabs = new Tabs();
+  const host = tabs.open(0);
+  const joins = vi.spyOn(host.internals().groups.connector, 'join');
+  const before = await tabs.outcome(resolveRoom(host, list, key, { signaling: signalingUrl, wanted: null }));
+  if (state === 'stored') before.close();
+  const request = { signaling: to, wanted: null };
+  const options = { ...moved, outbox: false };
+  const after = await tabs.outcome(resolveRoom(host, list, key, request, options));
+  const visitor = await tabs.outcome(resolveRoom(tabs.open(1), list, key, request));
+  expect([after.id, visitor.id]).toEqual([before.id, before.id]);
+  const latest = new Map(joins.mock.calls.map(([entry]) => [entry.member, entry.signalingUrl]));
+  expect([...latest.values()]).toEqual([to, to]);
 });
 
 test.each([to, { to }, { from: 'https://old.example', to }])('refuses %o', async (movedSignaling) => {
