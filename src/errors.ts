@@ -278,7 +278,7 @@ export class RaftError extends Error {
    */
   readonly groups?: readonly RoomGroup[];
   /**
-   * For RECOVERED in a `conflict` event, the ids of this browser's commands that a server's recovery has run again, each
+   * For RECOVERED in a `conflict` event, the ids of this browser's commands that a recovery has run again, each
    * `SESSION#SEQUENCE` or `SESSION#FIRST-LAST`. Their outcomes may have changed. Do not propose them again. Undefined
    * for all other errors.
    */

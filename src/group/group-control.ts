@@ -200,8 +200,8 @@ export class GroupControl<State, Command, Result> {
   }
 
   /**
-   * Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history, or of the
-   * recovery that has merged it.
+   * Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history, or of
+   * the recovery that has merged it.
    */
   reportConflict(other: GroupId, error: RaftError): void {
     if (this.#conflicts.has(other)) return;

@@ -109,7 +109,7 @@ async function settleLosses(stage: Stage, site: Site, marker: Write): Promise<vo
   await awaitAllReports(stage, site, marker, ids);
 }
 
-/** Checks the reports to the author of each lost or rerun write, unless the group refuses it, and then the server's log. */
+/** Checks the reports to the author of each lost or rerun write, unless the group refuses it, and then the log. */
 async function awaitAllReports(stage: Stage, site: Site, marker: Write, ids: readonly number[]): Promise<void> {
   const { scheduler, report, server } = stage;
   const { losses, visitors } = site;
