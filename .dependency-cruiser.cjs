@@ -106,6 +106,7 @@ const inMember = featureFiles(
   'people-votes',
   'removed-peers',
   'signed-commands',
+  'table-origins',
 );
 
 /** The presence protocol, without the file that connects it to a host. */
