@@ -1,6 +1,9 @@
 /** `openFromUrl` and what users do with the address bar. */
+import { basename } from 'node:path';
+import { build } from 'esbuild';
 import type { Page } from 'playwright/test';
 import { freePort } from '../scripts/shared/free-port.ts';
+import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
 
@@ -54,6 +57,79 @@ test('openFromUrl shares the fragment and the history with a router', async ({ p
 
   await page.goto(address);
   expect(await open(page)).not.toBe(id);
+});
+
+test('a route finds the open group at once, also after a call that was aborted', async ({ page, harness }) => {
+  await page.goto(`${harness}library.html?{}#/board`);
+  const id = await open(page);
+  const inRoute = await page.evaluate(async () => {
+    await flotilla.openFromUrl({ ...options, signal: AbortSignal.abort() }).catch(() => undefined);
+    history.pushState(null, '', '#/settings');
+    return (await flotilla.openFromUrl(options)).id;
+  });
+  expect(inRoute).toBe(id);
+});
+
+test('a pasted link opens its group although a router redirects it', async ({ page, harness }) => {
+  const address = `${harness}library.html?{}`;
+  await page.goto(address);
+  await open(page);
+  const other = await page.evaluate(async () => {
+    addEventListener('popstate', () => history.replaceState(null, '', '#/'));
+    const { id, invite } = await flotilla.createGroup(options);
+    return { id, invite };
+  });
+  const loaded = page.waitForEvent('load');
+  await page.evaluate(({ invite }) => location.assign(invite), other);
+  await loaded;
+  expect(await open(page)).toBe(other.id);
+});
+
+test('useOpenGroup keeps one group across a reload and routes in StrictMode, and reports a sign-out @long', async ({
+  page,
+}) => {
+  // StrictMode repeats effects only in a development build.
+  const { outputFiles } = await build({
+    entryPoints: [at('e2e/pages/url-hook.tsx')],
+    bundle: true,
+    splitting: true,
+    outdir: 'bundle',
+    write: false,
+    format: 'esm',
+    jsx: 'automatic',
+    external: ['simple-peer'],
+    define: { 'process.env.NODE_ENV': '"development"' },
+  });
+  const requests: string[] = [];
+  await page.route('http://127.0.0.1/**', (route) => {
+    const request = route.request();
+    requests.push(JSON.stringify([request.url(), request.headers()]));
+    const script = outputFiles.find(({ path }) => basename(path) === basename(request.url()));
+    return request.isNavigationRequest()
+      ? route.fulfill({ contentType: 'text/html', body: '<body><script type="module" src="/url-hook.js"></script>' })
+      : route.fulfill({ contentType: 'text/javascript', body: script?.text ?? '' });
+  });
+  await page.goto('http://127.0.0.1/');
+  const output = page.locator('output');
+  await page.getByRole('button', { name: 'Add' }).click();
+  await expect(output).toHaveText('first: note');
+
+  const loaded = page.waitForEvent('load');
+  await page.evaluate(() => {
+    history.replaceState = () => undefined;
+    location.hash = 'help';
+    location.reload();
+  });
+  await loaded;
+  await expect(output).toHaveText('first: note');
+  await page.getByRole('button', { name: 'Next' }).click();
+  await expect(output).toHaveText('second: note');
+
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await expect(output).toHaveText('SIGNED_OUT');
+  await page.getByRole('button', { name: 'New group' }).click();
+  await expect(output).toHaveText('second:');
+  expect(requests.join()).not.toContain('flotilla=');
 });
 
 test('an old link finds its group after the signaling server has moved, beside an old tab @long', async ({

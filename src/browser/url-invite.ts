@@ -41,7 +41,14 @@ function currentInvite(): string | null {
 
 const fieldOf = (text: string): string => invitePattern.exec(text)?.[0] ?? text;
 
-/** Follows the URL for one call, from its start until the group is closed or another call replaces it. */
+/** In the order of their calls. Only the last one acts, so an earlier one resumes if a later call fails. */
+const watches = /* @__PURE__ */ new Set<UrlWatch>();
+const latestWatch = (): UrlWatch | undefined => [...watches].at(-1);
+
+/**
+ * Follows the URL for one call, from its start until the group is closed. After a failure or any other stop, it waits
+ * for a pasted link until the next call.
+ */
 class UrlWatch {
   readonly #path = location.pathname;
   readonly #fragment = location.hash;
@@ -50,10 +57,13 @@ class UrlWatch {
   readonly #known = new Set([fieldOf(this.#fragment)]);
   /** Null unless the group is open. */
   #invite: string | null = null;
+  #hasFailed = false;
 
   constructor() {
+    for (const earlier of watches) if (earlier.#hasFailed) earlier.#end();
+    watches.add(this);
     const { signal } = this.#ending;
-    addEventListener('hashchange', () => this.#fragmentChanged(), { signal });
+    addEventListener('hashchange', ({ newURL }) => this.#fragmentChanged(newURL), { signal });
     // A router's `pushState` causes no `hashchange`.
     const { navigation } = globalThis as { navigation?: EventTarget };
     navigation?.addEventListener('currententrychange', () => this.#restoreLater(), { signal });
@@ -68,10 +78,24 @@ class UrlWatch {
       () => undefined,
     );
     group.on('stopped', ({ code }) => {
-      this.#invite = null;
-      if (code === 'CLOSED') this.end();
+      if (code === 'CLOSED') {
+        this.restoreInRoute();
+        this.#end();
+      } else this.failed();
     });
     if (this.#isActive) rememberGroup(group.id);
+  }
+
+  failed(error?: unknown): void {
+    this.#invite = null;
+    this.#hasFailed = true;
+    const isAborted = error instanceof RaftError && error.code === 'ABORTED';
+    if (isAborted || watches.size > 1) this.#end();
+  }
+
+  /** Puts the invite back at once, for the component of a new route that opens the group as it mounts. */
+  restoreInRoute(): void {
+    if (location.hash !== '') this.#restore();
   }
 
   #show(invite: string): void {
@@ -81,17 +105,21 @@ class UrlWatch {
   }
 
   get #isActive(): boolean {
-    return !this.#ending.signal.aborted && location.pathname === this.#path;
+    return this === latestWatch() && location.pathname === this.#path;
   }
 
-  get #hasOtherInvite(): boolean {
-    return hasInvite(location.hash) && !this.#known.has(fieldOf(location.hash));
+  #hasOtherInvite(fragment: string): boolean {
+    return hasInvite(fragment) && !this.#known.has(fieldOf(fragment));
   }
 
   /** A browser loads no page for a pasted link that differs only in its fragment. */
-  #fragmentChanged(): void {
-    if (this.#isActive && this.#hasOtherInvite) location.reload();
-    else this.#restoreLater();
+  #fragmentChanged(newUrl: string): void {
+    // A router may have redirected already, and dropped the invite.
+    const url = new URL(hasInvite(location.hash) ? location.href : newUrl, location.href);
+    if (this.#isActive && this.#hasOtherInvite(url.hash)) {
+      history.replaceState(history.state, '', url);
+      location.reload();
+    } else this.#restoreLater();
   }
 
   /** Waits until the browser has scrolled to a heading, and the page's own listeners have seen the new fragment. */
@@ -100,13 +128,14 @@ class UrlWatch {
   }
 
   #restore(): void {
-    if (this.#invite === null || !this.#isActive || this.#hasOtherInvite) return;
+    if (this.#invite === null || !this.#isActive || this.#hasOtherInvite(location.hash)) return;
     const url = new URL(location.href);
     url.hash = withInvite(url.hash, this.#invite);
     if (url.href !== location.href) history.replaceState(history.state, '', url);
   }
 
-  end(): void {
+  #end(): void {
+    watches.delete(this);
     this.#ending.abort();
   }
 }
@@ -144,7 +173,7 @@ async function reopenOrCreate<Opened>(calls: OpeningCalls<Opened>, id: GroupId |
 
 /** Lets a call find the invite of the group that a concurrent one creates. */
 const creations = /* @__PURE__ */ new SerialQueue();
-let latestWatch: UrlWatch | null = null;
+let hasOpened = false;
 
 /** Opens the group that the page's URL names, or a new one. */
 export async function openByUrl<Opened extends OpenedGroup>(calls: OpeningCalls<Opened>): Promise<Opened> {
@@ -152,8 +181,9 @@ export async function openByUrl<Opened extends OpenedGroup>(calls: OpeningCalls<
     throw new RaftError('NOT_SUPPORTED', 'openFromUrl needs a page: elsewhere, call createGroup or joinGroup');
   }
   const { opening } = await creations.run(async () => {
+    latestWatch()?.restoreInRoute();
     const invite = currentInvite();
-    const remembered = latestWatch === null ? rememberedGroup() : null;
+    const remembered = hasOpened ? null : rememberedGroup();
     const opening = watchWhile(invite === null ? reopenOrCreate(calls, remembered) : calls.join(invite));
     // A join can wait for ever, and must not hold up later calls.
     if (invite === null) await opening;
@@ -163,16 +193,14 @@ export async function openByUrl<Opened extends OpenedGroup>(calls: OpeningCalls<
 }
 
 async function watchWhile<Opened extends OpenedGroup>(opening: Promise<Opened>): Promise<Opened> {
-  latestWatch?.end();
   const watch = new UrlWatch();
-  latestWatch = watch;
   try {
     const group = await opening;
+    hasOpened = true;
     watch.opened(group);
     return group;
   } catch (error) {
-    // After any other failure, the user may paste a better link.
-    if (error instanceof RaftError && error.code === 'ABORTED') watch.end();
+    watch.failed(error);
     throw error;
   }
 }

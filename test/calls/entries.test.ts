@@ -36,6 +36,7 @@ const file = new Blob(['no store']);
 
 const calls: Readonly<Record<string, Call>> = {
   createGroup: { right: [{ ...opening, signaling }], isAsync: true },
+  openFromUrl: { right: [{ ...opening, signaling }], isAsync: true },
   joinGroup: {
     right: [
       {
