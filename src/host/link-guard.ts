@@ -87,6 +87,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'Stalled':
     case 'Copies':
     case 'GroupTime':
+    case 'MeasuredTime':
     case 'Presence':
     case 'PresenceRoute':
     case 'AppendEntriesResponse':

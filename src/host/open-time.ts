@@ -11,8 +11,10 @@ import type { GroupFeature, OpeningGroup } from './feature.ts';
 
 /** The most that a crash can postpone a scheduled command. */
 const scheduledMs = 3000;
-/** Without a scheduled command, the writes become rarer: a crash loses this long, or `idleShare` of the pause. */
+/** The same for a deadline that only the reducer knows, which any command may have started. */
 const unscheduledMs = 5000;
+/** After this long without a command, the writes become rarer: a crash loses `idleShare` of the further pause. */
+const longPauseMs = 3_600_000;
 const idleShare = 1 / 8;
 const maxIntervalMs = 3_600_000;
 
@@ -62,7 +64,8 @@ export class OpenTime implements GroupFeature {
 
   #planWrite(): void {
     const { lastCommandAt: lastTime, due } = this.#visible().member;
-    const shareMs = lastTime === null ? Infinity : Math.ceil(idleShare * (this.#measured?.elapsedMs ?? 0));
+    const furtherMs = (this.#measured?.elapsedMs ?? 0) - longPauseMs;
+    const shareMs = lastTime === null ? Infinity : Math.ceil(idleShare * furtherMs);
     const delayMs = due.at === null ? Math.min(Math.max(unscheduledMs, shareMs), maxIntervalMs) : scheduledMs;
     this.#timer?.cancel();
     const cancel = this.#group.platform.clock.after(delayMs, () => {

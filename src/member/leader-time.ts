@@ -14,7 +14,7 @@ export interface TimeReading {
   readonly at: number;
 }
 
-/** A measurement by an earlier replica of this browser, at its applied `index` (C18). */
+/** A measurement by an earlier replica of this browser or by a peer, at its applied `index` (C18). */
 export interface CarriedTime extends TimeReading {
   readonly index: Index;
 }
@@ -75,6 +75,12 @@ export class LeaderTime {
     const inheritedMs = this.inherited === null ? 0 : elapsedAt(this.inherited, clock.now());
     const carriedMs = this.#carried.length === 0 ? 0 : this.carriedSince(this.lastTime);
     return Math.min(Math.max(countedMs, inheritedMs, carriedMs), maxElapsedMs);
+  }
+
+  /** Continues a peer's measurement in place of the shorter ones from the same command. */
+  carry(time: CarriedTime): void {
+    if (time.index < this.#init.applier.lastCommand) return;
+    this.#carried = [...this.#carried.filter(({ lastTime }) => lastTime !== time.lastTime), time];
   }
 
   /** Returns the milliseconds since the command at `lastTime`, continuing the count of earlier replicas; else 0. */

@@ -215,6 +215,8 @@ export function createComponents<State, Command, Result>(
     leaderTime,
     missedMs: () => (isLogOnly(init.machine.version) ? (signing.admit(id, []) ?? 0) : 0),
     offset: init.timeOffset,
+    membership: policy.membership,
+    carriesTime: init.carriedTimes !== undefined,
   });
   const optimisticState = new OptimisticState({
     id,

@@ -8,7 +8,9 @@ import type { GroupTime } from '../transport/messages.ts';
 import { minorWith } from '../transport/wire-minors.ts';
 import type { GroupClock } from './group-clock.ts';
 import { type CarriedTime, elapsedAt, type LeaderTime, type TimeReading } from './leader-time.ts';
+import type { MembershipPolicy } from './member-policy.ts';
 import type { PeerDeps } from './peer-reports.ts';
+import { TimeExchange } from './time-exchange.ts';
 
 /** Persists the group time minus the wall-clock time, from which a member estimates until it reaches a leader. */
 export interface StoredOffset {
@@ -24,6 +26,9 @@ interface TimeEstimateInit extends PeerDeps {
   /** Returns the unmeasured time that this member would add as leader. */
   readonly missedMs: () => number;
   readonly offset: StoredOffset | undefined;
+  readonly membership: Pick<MembershipPolicy, 'mayVote'>;
+  /** False if a server keeps the time (C18). */
+  readonly carriesTime: boolean;
 }
 
 interface Reading extends TimeReading {
@@ -39,6 +44,7 @@ const retryMs = 2000;
 const longPauseMs = 3000;
 
 export class TimeEstimate {
+  readonly exchange: TimeExchange | null;
   readonly #init: TimeEstimateInit;
   #reading: Reading | null = null;
   /** The last reading of each peer. It can arrive before that peer is known as the leader. */
@@ -53,6 +59,7 @@ export class TimeEstimate {
   constructor(init: TimeEstimateInit) {
     this.#init = init;
     this.#offsetMs = init.offset?.ms;
+    this.exchange = init.carriesTime ? new TimeExchange(init, this) : null;
   }
 
   /** The estimate in milliseconds; null before the first command. */
@@ -130,6 +137,7 @@ export class TimeEstimate {
     const { raft, peers } = this.#init;
     if (raft.role !== 'leader') this.#follow();
     else if (raft.knowsCommit && this.#reading?.term !== raft.term) this.#adopt(this.#read());
+    this.exchange?.update(this.#reading);
     if (this.#sentAt !== peers.changes) this.#send();
   }
 

@@ -202,6 +202,16 @@ export interface GroupTime extends Route {
   readonly pauseMs?: number;
 }
 
+/** A lower bound of the time since the last command that the sender has applied, in a group without a server (C18). */
+export interface MeasuredTime extends Route {
+  readonly kind: 'MeasuredTime';
+  /** The sender's applied index. */
+  readonly index: Index;
+  /** The group time of that command. */
+  readonly lastTime: number;
+  readonly elapsedMs: number;
+}
+
 /** Requests the next chunk of another member's latest snapshot. See `member/snapshots/snapshot-copier.ts`. */
 export interface CopySnapshot extends Route {
   readonly kind: 'CopySnapshot';
@@ -315,6 +325,7 @@ export type MemberMessage =
   | ChangeRefused
   | Report
   | GroupTime
+  | MeasuredTime
   | CopySnapshot
   | SnapshotCopy
   | StateDigest

@@ -37,4 +37,6 @@ export const minorWith = {
   stateOrigins: 8,
   /** Knows the `Resign` message (V10). */
   resignations: 8,
+  /** Knows the `MeasuredTime` message (C18). */
+  measuredTime: 8,
 } as const;

@@ -49,6 +49,38 @@ describe.each([
     expect(await lag()).toBeLessThan(200);
   });
 
+  test.each([0, 1, 2])('a leader continues the time of browser %d, which stayed longest', async (stays) => {
+    const { cluster, lag } = await start(machine, 3);
+    await cluster.advance(30_000);
+    const others = cluster.members.filter((_page, i) => i !== stays);
+    for (const page of others) await page.crash();
+    await cluster.advance(20_000);
+    await cluster.members[stays]?.reload();
+    await others[0]?.reopen();
+    expect(await lag(others[0])).toBeLessThan(700);
+  });
+
+  test('a browser that returns after the election corrects the leader', async () => {
+    const { cluster, first, lag } = await start(machine, 3);
+    await cluster.advance(30_000);
+    const others = cluster.members.slice(1);
+    for (const page of others) await page.crash();
+    await cluster.advance(20_000);
+    const outage = await first.offline();
+    for (const page of others) await page.reopen();
+    await cluster.advance(10_000);
+    await outage.undo();
+    await cluster.advance(20_000);
+    expect(await lag()).toBeLessThan(700);
+  });
+
+  test.each([0, 1, 2])('a reload of browser %d alone loses no time', async (reloads) => {
+    const { cluster, lag } = await start(machine, 3);
+    await cluster.advance(45_000);
+    await cluster.members[reloads]?.reload();
+    expect(await lag()).toBeLessThan(200);
+  });
+
   test.each(['close', 'crash'] as const)('a tab that takes over after a %s continues the time, once', async (end) => {
     const { cluster, first, lag } = await start(machine, 2, 2);
     await cluster.advance(44_000);
@@ -59,12 +91,12 @@ describe.each([
     expect(await lag(cluster.members[1])).toBeLessThan(200);
   });
 
-  test('a crash loses a few seconds', async () => {
+  test.each([44_900, 200_000])('a crash after %d ms loses a few seconds', async (ms) => {
     const { cluster, first, lag } = await start(machine, 1);
-    await cluster.advance(44_900);
+    await cluster.advance(ms);
     await first.crash();
     await first.reopen();
-    expect(await lag()).toBeLessThan(machine === plain ? 5700 : 3100);
+    expect(await lag()).toBeLessThan(machine === plain ? 5100 : 3100);
   });
 
   test('the time counts neither while the group is closed, nor by the wall clock, nor for a later command', async () => {
@@ -94,13 +126,15 @@ test.each(Array.from({ length: cases(40) }, (_, i) => i + 1))('C18 time never ru
   expect(await lag()).toBeGreaterThanOrEqual(0);
 });
 
-test('C18 an idle page without a scheduled command stores the time less and less often', async () => {
+test('C18 an idle page without a scheduled command stores the time every 5 s, and rarely after an hour', async () => {
   const tabs = new Tabs();
   const [group] = (await tabs.gather(1)).groups;
   const [database] = tabs.databases;
   assert(group && database);
   await tabs.outcome(group.propose('last'));
   const { mock } = vi.spyOn(database, 'updateGroup');
+  await tabs.pass(3_600_000);
+  expect(mock.calls.splice(0).filter(([, change]) => change.idleTime).length).toBeLessThanOrEqual(720);
   await tabs.pass(600_000);
   expect(mock.calls.filter(([, change]) => change.idleTime).length).toBeLessThan(35);
 });

@@ -257,6 +257,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
     number: 49,
     properties: { ...header, lastTime: integerOrNull, elapsedMs: integer, pauseMs: lastInteger },
   },
+  MeasuredTime: { number: 55, properties: { ...route, index: integer, lastTime: integer, elapsedMs: integer } },
   CopySnapshot: { number: 25, properties: { ...route, after: integer, held: heldSnapshot } },
   SnapshotCopy: { number: 26, properties: { ...route, snapshot, offset: snapshotOffset, data: snapshotPart } },
   StateDigest: { number: 27, properties: { ...stateDigest, digest: integerOrNull } },

@@ -130,6 +130,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
   RunJobs: { kind: 'RunJobs', from, to, term: 7, turn: 2 },
   JobOffer: { kind: 'JobOffer', from, to, term: 7, hasJobs: false, returnedTurn: 2 },
   Stalled: { kind: 'Stalled', from, to, cause: 'server-full' },
+  MeasuredTime: { kind: 'MeasuredTime', from, to, index: 7, lastTime: 1_800_000_000_000, elapsedMs: 15_000 },
   GroupTime: { kind: 'GroupTime', from, to, term: 2, lastTime: 1_800_000_000_000, elapsedMs: 15_000 },
   Copies: { kind: 'Copies', from, to, index: 7, available: 2 },
   Presence: {
