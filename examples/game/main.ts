@@ -61,3 +61,6 @@ group.subscribe((round) => {
   again.hidden = !isOver(round);
   reveal(round);
 });
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));

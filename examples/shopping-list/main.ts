@@ -17,3 +17,6 @@ document.querySelector('form')?.addEventListener('submit', (event) => {
   void group.propose(input.value, { timeoutMs: Infinity });
   input.value = '';
 });
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));

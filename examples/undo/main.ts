@@ -41,3 +41,6 @@ document.querySelector('a')!.href = group.invite;
 group.subscribe((state) => {
   inputs.forEach((label, i) => (label.querySelector('input')!.value = state[days[i]!]?.text ?? ''));
 });
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));
