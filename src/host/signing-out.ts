@@ -66,13 +66,13 @@ function resign(replica: GroupReplica): NonNullable<Loss['vote']> | null {
     if (!resignations.has(id) || isConfigurationDurable) return null;
     return voters === 1 ? 'needed' : 'spare';
   }
-  // An election needs both of two voters. Only their leader continues alone (W1).
-  const isNeeded = voters <= 2 && (role === 'leader' || !hasQuorum);
-  // Without a minimum, the autopilot demotes a voter that has left (V5).
-  if (!isNeeded && peers.voterPolicy?.minVoters === undefined) return null;
+  // The leader's policy can differ from this page's, so every voter resigns.
   driver.react(() => resignations.resign());
-  if (isNeeded) return 'needed';
-  return hasQuorum ? 'spare' : null;
+  // An election needs both of two voters. Only their leader continues alone (W1).
+  if (voters <= 2 && (role === 'leader' || !hasQuorum)) return 'needed';
+  // An autopilot without a minimum demotes a voter that has left (V5), so there is nothing to wait for.
+  const wouldKeepVote = peers.voterPolicy === null || peers.voterPolicy.minVoters !== undefined;
+  return hasQuorum && wouldKeepVote ? 'spare' : null;
 }
 
 /** Stops the covered groups and the calls that open them. Resolves after their last writes. */

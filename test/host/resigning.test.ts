@@ -11,7 +11,7 @@ import { signalingUrl } from './tabs.ts';
 const votersOf = ({ members }: Sayings) => members.list.filter(({ kind }) => kind === 'voter').map(({ id }) => id);
 
 /** Opens an owner, who leads, and editors. */
-async function meet(count: number, autopilot: AutopilotOption) {
+async function meet(count: number, ofOwner: AutopilotOption, ofEditors = ofOwner) {
   const browsers = new Browsers();
   const pages = [];
   let invite = '';
@@ -19,6 +19,7 @@ async function meet(count: number, autopilot: AutopilotOption) {
     const database = Object.assign(new MemoryDatabase(await makeIdentity()), { durability: 'strict' as const });
     browsers.databases[i] = database;
     const host = await browsers.browser(i);
+    const autopilot = i === 0 ? ofOwner : ofEditors;
     const group = await browsers.opened(
       i === 0 ? host.create(sayings, signalingUrl, { autopilot }) : host.join(sayings, invite, { autopilot }),
     );
@@ -64,6 +65,17 @@ test.each([0, 2])('V10 the others take the vote of browser %d, which does not wa
   await browsers.outcome(pages[number]?.stop() ?? expect.fail());
   await browsers.pass(3000);
   expect(votersOf(pages[1]?.group ?? expect.fail())).toHaveLength(2);
+});
+
+test.each([true, false])('V10 a leader with `minVoters` takes the vote of a page with autopilot %o', async (own) => {
+  const { browsers, pages } = await meet(3, { minVoters: 3 }, own);
+  const [owner, , leaver] = pages;
+  assert(owner && leaver);
+  expect(votersOf(owner.group)).toHaveLength(3);
+  await browsers.until(() => leaver.resign().length === 0, 'the handover');
+  await browsers.outcome(leaver.stop());
+  await browsers.pass(3000);
+  expect(votersOf(owner.group)).not.toContain(leaver.group.memberId);
 });
 
 test.each([true, { minVoters: 3 }])('V10 under %o, the last browser keeps a needed vote', async (autopilot) => {
