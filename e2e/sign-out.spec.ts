@@ -344,7 +344,7 @@ test('signOut keeps the only vote until another browser can take it @long', asyn
   expect(await friend.evaluate(() => group.state)).toHaveLength(4);
 });
 
-test('a saved session without usable keys starts anew, and deletes nothing unasked @long', async ({
+test('a saved session without usable keys gets new ones, and deletes nothing unasked @long', async ({
   browser,
   context,
   harness,

@@ -21,7 +21,7 @@ export interface SignOutTarget {
 export interface Loss {
   readonly code: 'ONLY_COPY' | 'UNSENT_COMMANDS';
   readonly group: GroupId;
-  /** Set if no data would be lost, but a vote: one that the others need in order to write, or one that they can spare. */
+  /** Set if no data would be lost, but a vote: one that the others need to write, or can spare. */
   readonly vote?: 'needed' | 'spare';
 }
 
