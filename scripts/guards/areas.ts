@@ -75,7 +75,12 @@ export const areas: Readonly<Record<string, Area>> = {
       'src/member/snapshots/history-erasure.ts',
       ...within('src/server', 'backend/erasure.ts', 'names/erase-call.ts'),
     ],
-    tests: ['erase-operations', 'erasure.test', 'backend/erasure.long'],
+    tests: [
+      'test/features/access-control/erase-operations.test.ts',
+      'test/member/snapshots/history-erasure.test.ts',
+      'test/server/backend/erasure.long.test.ts',
+      'test/server/backend/erasure.test.ts',
+    ],
   },
   indexeddb: {
     sources: within('src/storage/indexeddb', 'indexeddb.ts', 'indexeddb-connection.ts', 'indexeddb-records.ts'),
