@@ -61,7 +61,7 @@ describe('C7 a member whose state has diverged from the group', () => {
     done(group, group.elect());
     group.clock.until(() => diverged(group).length > 0, 'the difference to be noticed');
     expect(diverged(group)).toEqual([name]);
-    expect(group.member(name).status().halted?.message).toContain('different code');
+    expect(group.member(name).status().halted?.message).toContain('different code under the same version');
     const { state } = group.member(name);
     done(group, group.elect(), 5);
     group.clock.pass(5000);
