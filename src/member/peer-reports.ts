@@ -115,9 +115,9 @@ export class PeerReports {
   readonly #left: Set<NodeId> = new Set();
   readonly #reports: Map<NodeId, MemberReport> = new Map();
   readonly #clocks: Map<NodeId, ClockComparison> = new Map();
-  /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
   /** The fields of a report are positional, and only servers read its policy, so it has no `minVoters`. */
   readonly #reportedPolicy: VoterPolicy | null;
+  /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
   #adoptedPolicy: VoterPolicy | null = null;
   /** The configuration and the value of `changes` for which that policy was chosen. */
   #adoptedFor: { readonly configuration: Configuration; readonly changes: number } | null = null;
