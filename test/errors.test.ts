@@ -107,6 +107,25 @@ describe('userMessage', () => {
     expect(new RaftError(code as RaftErrorCode, 'it is not your turn').userMessage).toBe('it is not your turn');
   });
 
+  test('is generic only for failures that a user cannot act on', () => {
+    const isGeneric = (code: string): boolean =>
+      new RaftError(code as RaftErrorCode, message).userMessage === 'Something went wrong.';
+    const forDevelopers = ['CANNOT_LEAD', 'COMPACTED', 'DUE_FAILED', 'INVALID_ARGUMENT', 'SNAPSHOT_FAILED'];
+    expect(Object.keys(codes).filter(isGeneric)).toEqual(forDevelopers);
+  });
+
+  test.each(Object.keys(codes))('of %s does not assume a server, an invite or an account', (code) => {
+    const { userMessage } = new RaftError(code as RaftErrorCode, '');
+    expect(userMessage).not.toMatch(/server|your connection|account|sign in/i);
+    if (code !== 'INVALID_INVITE') expect(userMessage).not.toMatch(/invite/i);
+  });
+
+  test('of STORAGE_CORRUPT has advice other than a reload, which does not repair a store', () => {
+    const { userMessage } = new RaftError('STORAGE_CORRUPT', message);
+    expect(userMessage).toContain('Use another device');
+    expect(userMessage).not.toMatch(/reload/i);
+  });
+
   test('suggests a retry only if the call had no effect', () => {
     expect(new RaftError('TIMEOUT', message).userMessage).toMatch(/try again/i);
     for (const code of Object.keys(codes) as RaftErrorCode[]) {

@@ -40,7 +40,7 @@ const stalls: Readonly<Record<StallCause, string>> = {
 };
 
 const dueObstacles = {
-  'earlier-release': 'the server or another device to be updated',
+  'earlier-release': 'the app to be updated everywhere',
   'needs-owner': 'an owner to open this page',
 };
 
@@ -97,7 +97,7 @@ export function describeCause(cause: Cause, now: number): string {
     case 'stalled':
       return stalls[cause.reason];
     case 'stale-data':
-      return "this browser's data is out of date: waiting for the current data from the others or the server";
+      return "this browser's data is out of date: waiting to receive the current data";
     case 'awaits-recovery':
       return 'the server is restoring its data: the latest changes may be missing';
     case 'no-webrtc':

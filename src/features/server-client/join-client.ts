@@ -45,6 +45,9 @@ const userMessage: Partial<Record<RaftErrorCode, string>> = {
   NO_SUCH_GROUP: 'This does not exist yet.',
 };
 
+/** Signing in does not help a page whose origin is refused. */
+const originRefused = 'The server does not accept connections from this site. Contact the people who run it.';
+
 const maxReasonLength = 300;
 
 /** Never rejects. After `timeoutMs`, or when `signal` is aborted, the outcome is `unavailable`. */
@@ -82,7 +85,7 @@ export async function requestJoin(
 }
 
 function refused(code: string, errorCode: RaftErrorCode, message: string): JoinOutcome {
-  const text = userMessage[errorCode];
+  const text = code === 'origin' ? originRefused : userMessage[errorCode];
   const error =
     code === 'other-user' ? otherUserError() : new RaftError(errorCode, message, text ? { userMessage: text } : {});
   return { kind: 'refused', code, error };
