@@ -44,9 +44,9 @@ export class OpenTime implements GroupFeature {
   }
 
   /** Returns what a new replica continues: from its store, from a page that has unloaded, and from its predecessor. */
-  carriedTo({ idleTime, group }: GroupRecord): readonly CarriedTime[] {
+  carriedTo(record: GroupRecord): readonly CarriedTime[] {
     const { clock, unloadTimes } = this.#group.platform;
-    const known = [idleTime, unloadTimes?.get(group), this.#timer && this.#measured];
+    const known = [record.idleTime, unloadTimes?.get(record.group), this.#timer && this.#measured];
     return known.flatMap((time) => (time ? { ...time, at: clock.now() } : []));
   }
 
