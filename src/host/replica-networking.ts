@@ -157,7 +157,8 @@ export class ReplicaNetworking {
         return true;
       }
       if (!this.links.mayReaderSend(link)) return false;
-      if (raisesTerm(message, member.term)) return true;
+      // A reader's measurement could make deadlines come early (C18).
+      if (raisesTerm(message, member.term) || message.kind === 'MeasuredTime') return true;
     }
     if (message.kind !== 'Fetch' || !this.#replica.isReadOnly) return this.#deliver(link, admission, message);
     this.#refuseFetch(message);

@@ -4,7 +4,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import { type ApplyContext, defineMachine } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
 import { cases } from '../cases.ts';
-import { Tabs } from './tabs.ts';
+import { intruder, signalingUrl, Tabs } from './tabs.ts';
 
 /** Each command returns the group time since the previous one. */
 const rules = {
@@ -137,4 +137,16 @@ test('C18 an idle page without a scheduled command stores the time every 5 s, an
   expect(mock.calls.splice(0).filter(([, change]) => change.idleTime).length).toBeLessThanOrEqual(720);
   await tabs.pass(600_000);
   expect(mock.calls.filter(([, change]) => change.idleTime).length).toBeLessThan(35);
+});
+
+test('C18 a read-only member cannot advance the time', async () => {
+  const tabs = new Tabs();
+  const group = await tabs.opened(tabs.open(0).create(plain, signalingUrl));
+  await tabs.outcome(group.propose(null));
+  const { state, member: from } = await intruder(tabs, group.readOnlyInvite);
+  const time = { index: group.status().member.applied, lastTime: group.state, elapsedMs: 3_600_000 };
+  const message = { kind: 'MeasuredTime', from, to: group.memberId, ...time } as const;
+  state.link?.send(state.link.encode(group.id, message), 'control');
+  await tabs.pass(1000);
+  expect(await tabs.outcome(group.propose(null))).toBeLessThan(2000);
 });
