@@ -78,3 +78,14 @@ function majorityVote(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, bool
 export function isQuorum(electorate: Electorate, holds: (voter: NodeId) => boolean): boolean {
   return quorumIndex(electorate, (voter) => (holds(voter) ? 1 : 0)) >= 1;
 }
+
+/** Returns the fewest further voters for which `holds` must become true to complete a quorum. */
+export function quorumShortfall({ voters, outgoing }: Electorate, holds: (voter: NodeId) => boolean): number {
+  const shortfallOf = (half: readonly NodeId[]): number =>
+    half.length === 0 ? 0 : Math.max(0, majority(half.length) - half.filter(holds).length);
+  const incoming = shortfallOf(voters);
+  const leaving = shortfallOf(outgoing);
+  // A voter of both halves counts for each.
+  const shared = voters.filter((voter) => !holds(voter) && outgoing.includes(voter)).length;
+  return incoming + leaving - Math.min(incoming, leaving, shared);
+}

@@ -2,6 +2,7 @@
  * Determines why a tab cannot commit commands, or does not have the group's state yet. `status().cause` and the
  * `waiting` callback report the result, and `cause-sentences.ts` derives the end-user sentences from it.
  */
+import { quorumShortfall } from '../core/quorum.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import { isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
@@ -34,7 +35,7 @@ export function connectionCause({ signaling, problem, isOffline }: Connectivity)
 }
 
 export type CauseReplica = SomeReplica<
-  'hasQuorum' | 'isMajorityLinked' | 'stallProblem' | 'disks' | 'due' | 'timePausedAt'
+  'hasQuorum' | 'isMajorityLinked' | 'stallProblem' | 'disks' | 'due' | 'timePausedAt' | 'configuration'
 >;
 
 /** Returns why the group time stands still; undefined if it advances. */
@@ -90,7 +91,7 @@ export function groupCause(
  * @param unreachable the `peers-unreachable` cause, if it holds
  */
 function missingVoterCause(
-  { lastSeen, record }: CauseReplica,
+  { lastSeen, record, member: { configuration } }: CauseReplica,
   { member, absent, signaling }: GroupFacts,
   unreachable: Cause | undefined,
   serverProblem: string | null | undefined,
@@ -110,5 +111,6 @@ function missingVoterCause(
     const needsQuorum = !isLocalOnly && record?.keys !== undefined;
     return { kind: 'no-members-online', isLocalOnly, ...(needsQuorum && { needsQuorum }) };
   }
-  return { kind: 'no-quorum', missing, needed: missing.length - Math.ceil(voters.length / 2) + 1 };
+  const needed = quorumShortfall(configuration, (voter) => missing.every(({ id }) => id !== voter));
+  return { kind: 'no-quorum', missing, needed };
 }

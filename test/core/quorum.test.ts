@@ -3,7 +3,14 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Electorate, isQuorum, majority, quorumIndex, voteResult } from '../../src/core/quorum.ts';
+import {
+  type Electorate,
+  isQuorum,
+  majority,
+  quorumIndex,
+  quorumShortfall,
+  voteResult,
+} from '../../src/core/quorum.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { node } from './cluster.ts';
 
@@ -159,3 +166,12 @@ test.each([
   [6, 4],
   [7, 4],
 ])('a majority of %i is %i', (count, needed) => expect(majority(count)).toBe(needed));
+
+test('M4 the shortfall is the fewest voters that complete a quorum, also in a joint configuration', () => {
+  fc.assert(
+    fc.property(someElectorate, fc.subarray(names), (some, online) => {
+      const fewest = Math.min(...quorums(some).map((set) => set.filter((id) => !online.includes(id)).length));
+      expect(quorumShortfall(some, (id) => online.includes(id))).toBe(fewest);
+    }),
+  );
+});
