@@ -361,3 +361,16 @@ test('a saved session without usable keys gets new ones, and deletes nothing una
   await open(page, invite);
   expect(await page.evaluate(() => group.state)).toEqual(['a', 'a']);
 });
+
+for (const call of ['signOut', 'forgetGroup'] as const) {
+  test(`${call} deletes the time that a page has saved when it closed the group`, async ({ context, harness }) => {
+    const page = await visit(context, harness);
+    const { id } = await open(page, null);
+    const saved = () => page.evaluate(() => localStorage.getItem('flotilla.idle-times'));
+    await page.evaluate(() => group.close());
+    expect(await saved()).toContain(id);
+    if (call === 'signOut') expect(await signOut(page, { id, discard: true })).toBe('done');
+    else await page.evaluate((closed) => flotilla.forgetGroup(closed), id);
+    expect(await saved()).toBeNull();
+  });
+}

@@ -15,6 +15,7 @@ import { findMissingFeature, usableLocks } from './required-features.ts';
 import { customDatabaseLock, sharedDatabase, tabDatabaseLock } from './database-names.ts';
 import { recentSignOuts, type SignOutAnswer, signOutName, type SignOutRequest } from './sign-out-listener.ts';
 import { databaseNames } from './storage-inspection.ts';
+import { unloadTimes } from './unload-times.ts';
 import { nameOf, requestLock } from './web-locks.ts';
 
 /** How long each step waits: for commands in flight, for the answers of the tabs, and for a lock. */
@@ -192,7 +193,8 @@ class SignOut {
       }
       try {
         const loss = await placed.copy.delete(this.#discard);
-        if (loss !== null) losses.push(loss);
+        if (loss === null) unloadTimes.delete(placed.copy.group);
+        else losses.push(loss);
       } finally {
         lock.release();
       }

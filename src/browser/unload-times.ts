@@ -19,17 +19,24 @@ function readAll(): readonly Item[] {
   }
 }
 
+function writeAll(items: readonly Item[]): boolean {
+  try {
+    if (items.length === 0) localStorage.removeItem(key);
+    else localStorage.setItem(key, JSON.stringify(items.slice(-maxGroups)));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const allExcept = (group: GroupId): readonly Item[] => readAll().filter(([id]) => id !== group);
+
 export const unloadTimes: UnloadTimes = {
   get: (group) => readAll().find(([id]) => id === group)?.[1],
   set(group, time) {
     const known = unloadTimes.get(group);
     if (known?.lastTime === time.lastTime && known.index >= time.index && known.elapsedMs > time.elapsedMs) return true;
-    try {
-      const others = readAll().filter(([id]) => id !== group);
-      localStorage.setItem(key, JSON.stringify([...others, [group, time]].slice(-maxGroups)));
-      return true;
-    } catch {
-      return false;
-    }
+    return writeAll([...allExcept(group), [group, time]]);
   },
+  delete: (group) => void writeAll(allExcept(group)),
 };

@@ -151,6 +151,7 @@ export class GroupOpener {
       const record = await this.#platform.database.group(group).catch(() => undefined);
       if (record === null) throw new RaftError('NO_SUCH_GROUP', 'no such group is stored on this host');
       await deleteMember(this.#platform, record ?? { group });
+      this.#platform.unloadTimes?.delete(group);
     } finally {
       lock.release();
     }

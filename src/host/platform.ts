@@ -58,6 +58,7 @@ export interface UnloadTimes {
   get(group: GroupId): IdleTime | undefined;
   /** Returns whether the time is stored. */
   set(group: GroupId, time: IdleTime): boolean;
+  delete(group: GroupId): void;
 }
 
 export interface Platform {
