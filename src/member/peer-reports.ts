@@ -11,7 +11,7 @@ import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
-import { minorWith } from '../transport/wire-minors.ts';
+import { minorWith, newestMinor } from '../transport/wire-minors.ts';
 import { defaultVoterPolicy, withoutMinVoters } from './member-options.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Transport } from '../transport/transport.ts';
@@ -145,7 +145,7 @@ export class PeerReports {
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
-  connected(peer: NodeId, machineVersion: number, minor: number = minorWith.dueCommands): void {
+  connected(peer: NodeId, machineVersion: number, minor: number = newestMinor): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
     this.changes++;

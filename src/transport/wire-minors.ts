@@ -40,3 +40,6 @@ export const minorWith = {
   /** Knows the `MeasuredTime` message (C18). */
   measuredTime: 8,
 } as const;
+
+/** The first minor version that has all of these capabilities. */
+export const newestMinor: number = Math.max(...Object.values(minorWith));

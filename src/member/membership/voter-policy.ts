@@ -311,6 +311,7 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   // The simulator's check of rule V4 recognizes this reason by the word "away".
   vanished: 'demoted: away for too long',
   surplus: 'demoted: the group needs fewer voters',
+  // Likewise for V10 and "signing out".
   resigned: 'demoted: it is signing out',
   'less-stable': 'demoted: a more stable member is online',
   'at-minimum': 'an offline voter keeps its vote because of `minVoters`',

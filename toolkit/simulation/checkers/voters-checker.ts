@@ -1,5 +1,5 @@
 /**
- * Checks each voter change that a leader's autopilot proposes (V1 to V5, V9) against the leader's connections and
+ * Checks each voter change that a leader's autopilot proposes (V1 to V5, V9, V10) against the leader's connections and
  * replication progress at that moment.
  */
 import { neededToCommit } from '../../../src/core/two-voters.ts';
@@ -15,6 +15,8 @@ export class VotersChecker {
   readonly #minVoters: number;
   /** The number of voter changes that autopilots have proposed. */
   changes = 0;
+  /** The members that have resigned at some time. */
+  readonly resigned: Set<NodeId> = new Set();
 
   constructor(fail: Fail, minVoters = 0) {
     this.#minVoters = minVoters;
@@ -32,6 +34,12 @@ export class VotersChecker {
     const next = isPromotion ? [...others, step.id] : others;
     if (successor?.kind === 'add-voter') next.push(successor.id);
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
+    // A voter that signs out never returns, so it loses its vote even if it leads, or if few voters remain.
+    if (event.reason.includes('signing out')) {
+      if (!this.resigned.has(step.id)) this.#fail('V10', `${step.id} has not resigned: ${event.reason}`);
+      if (!others.some(isLive)) this.#fail('V10', `${id} leaves no voter online: ${event.reason}`);
+      return;
+    }
     // A leader may demote itself if its user has lost write permission.
     const isDueToPeople = event.reason === accessChangeReason;
     if (!next.includes(id) && !isDueToPeople)

@@ -15,6 +15,7 @@ import type { MachineStore } from '../../../src/member/member-components.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
 import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import type { IdleTime } from '../../../src/storage/database.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
 import type { LinkProgress } from '../../../src/transport/transport.ts';
 import type { Watcher } from '../checkers/watcher.ts';
@@ -99,6 +100,8 @@ export class SimProcess<State, Command, Result> implements Station {
   /** The member's command session at the last check; null if it had none. */
   #session: SessionId | null = null;
   #watched: MemberRun | null = null;
+  /** The last instance's time since the last command. A real host stores at most this much (C18). */
+  #idleTime: IdleTime | null = null;
   readonly #lastEffects: LastEffects = new LastEffects();
   /** The virtual time that each event takes, in milliseconds. */
   eventCost = 0;
@@ -267,6 +270,7 @@ export class SimProcess<State, Command, Result> implements Station {
       keepsCommands,
       ...(mutant?.decideVoters && { decideVoters: mutant.decideVoters }),
       sessions: this.sessions,
+      ...(!asInThePaper && { carriedTimes: this.#idleTime === null ? [] : [{ ...this.#idleTime, at: clock.now() }] }),
       people,
       listener: {
         stateChanged: () => undefined,
@@ -490,6 +494,7 @@ export class SimProcess<State, Command, Result> implements Station {
     if (this.#life === 'down') return;
     const wasUp = this.#life === 'up';
     this.#life = 'down';
+    this.#idleTime = this.#member?.components.timeEstimate.idleTime ?? this.#idleTime;
     this.#clock.end();
     this.crashes++;
     this.#lastEffects.spare();

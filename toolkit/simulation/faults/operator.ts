@@ -108,6 +108,7 @@ export class Operator implements GroupOperator {
     if (leader?.raft?.configuration.version !== configuration.version) return false;
     if (process.isGone || !isVoter(configuration, process.id) || configuration.voters.length < 3) return false;
     if (this.#isAsking || this.#group.processes.some(hasUnappliedChange)) return false;
+    if (configuration.voters.some((id) => this.#group.watcher.voters.resigned.has(id))) return false;
     // Count only voters that have applied the newest configuration; the rest still need a quorum of the previous one.
     const goesOn = (id: NodeId): boolean => {
       const { isRunning = false, raft = null } = this.#group.process(id) ?? {};
@@ -297,8 +298,19 @@ export class Operator implements GroupOperator {
     const { voters = [] } = this.#configuration ?? {};
     const id = voters[context.choose(Math.max(1, voters.length))];
     if (id === undefined || !this.#isDispensable(id)) return null;
-    this.#propose(this.#group.leader, [{ kind, id }]);
-    return this.#group.process(id);
+    const process = this.#group.process(id);
+    if (kind === 'add-learner' && context.choose(2) === 0) this.#resign(process);
+    else this.#propose(this.#group.leader, [{ kind, id }]);
+    return process;
+  }
+
+  /** Lets a voter give up its vote, as in a sign-out that is then refused for another reason (V10). */
+  #resign(process: AnyProcess | null): void {
+    if (process === null) return;
+    this.#group.watcher.voters.resigned.add(process.id);
+    process.run(() => {
+      if (process.member?.stopped === null) process.member.resign();
+    });
   }
 
   /** Returns whether the voter `id` can be removed or demoted: another voter remains, and no store is lost. */
