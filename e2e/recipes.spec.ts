@@ -18,6 +18,14 @@ const recipes = ['game', 'seats', 'one-tab', 'indexeddb', 'undo', 'text', 'react
 /** The examples of custom adapters, which have tests of their own. */
 const adapters = ['encrypted-storage', 'custom-transport'];
 
+/** Added to each example. `listGroups` misses a group in memory or in a custom database, so `start` exposes those. */
+const signOutModule = `
+  import { listGroups, signOut } from 'flotilla';
+  export async function signOutOfExample() {
+    const { id } = globalThis.exampleGroup ?? (await listGroups())[0];
+    await signOut({ id, discard: true });
+  }`;
+
 let folder = '';
 
 function run(command: string, ...args: readonly string[]): void {
@@ -36,6 +44,7 @@ test.beforeAll(() => {
   run('npm', 'pack', '--silent', at(''));
   const versions = [...recipes, ...adapters, 'planning-poker'].flatMap((recipe) => {
     cpSync(at(`examples/${recipe}`), join(folder, recipe), { recursive: true });
+    writeFileSync(join(folder, recipe, 'sign-out.js'), signOutModule);
     const manifest = JSON.parse(readFileSync(join(folder, recipe, 'package.json'), 'utf8')) as {
       readonly dependencies: object;
       readonly devDependencies: object;
@@ -66,11 +75,26 @@ async function start(recipe: string, signaling: string): Promise<ViteDevServer> 
         enforce: 'pre',
         transform: (code) => code.replace('ws://127.0.0.1:8787', signaling),
       },
+      {
+        name: 'exposed-group',
+        transform: (code, id) =>
+          adapters.includes(recipe) && id.endsWith('/main.ts')
+            ? code.replace('group.subscribe(', 'globalThis.exampleGroup = group; $&')
+            : null,
+      },
     ],
   });
 }
 
 const button = (page: Page, name: string) => page.getByRole('button', { name });
+
+/** Signs out with the page's own instance of the library, and expects the page to show nothing but the reason. */
+async function expectNoDataAfterSignOut(page: Page): Promise<void> {
+  await page.evaluate(`import('/sign-out.js').then(({ signOutOfExample }) => signOutOfExample())`);
+  await expect(page.locator('body')).toHaveText(/^\s*You have signed out\.\s*(Open again)?\s*$/, {
+    useInnerText: true,
+  });
+}
 
 /** The test scenario of each recipe. Its two pages share a browser, unless the recipe distinguishes users. */
 const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>>> = {
@@ -195,6 +219,9 @@ for (const recipe of recipes) {
       if (!isRoom) await expect(page).toHaveURL(/#flotilla=/);
       await other.goto(page.url());
       await scenes[recipe]?.(page, other);
+      // The seats page keeps its heading, and its second user has been removed.
+      if (recipe === 'seats') await expect(other.getByRole('button')).toHaveCount(0);
+      else await expectNoDataAfterSignOut(other);
     } finally {
       await friend?.close();
       await server.close();
@@ -259,6 +286,7 @@ test('the encrypted diary survives a reload, and refuses a wrong passphrase and 
     await unlock(page, 'right');
     await expect(page.getByRole('listitem')).toHaveText(['a secret note']);
     expect(await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual(['diary']);
+    await expectNoDataAfterSignOut(page);
   } finally {
     await server.close();
   }
@@ -275,6 +303,7 @@ test('a page and two iframes share a counter over MessagePorts, without WebRTC @
     const counters = [...frames, page].map((frame) => frame.getByRole('button'));
     for (const counter of counters) await counter.click();
     for (const counter of counters) await expect(counter).toHaveText('Count: 3');
+    await expectNoDataAfterSignOut(page);
   } finally {
     await server.close();
   }

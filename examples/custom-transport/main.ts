@@ -17,6 +17,8 @@ function show(group: Group<number, number, null>): void {
   group.subscribe((count) => (button.textContent = `Count: ${count}`));
   button.onclick = () => void group.propose(1).catch(console.warn);
   button.disabled = false;
+  // A member that was removed, or has signed out, shows no more data.
+  group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));
 }
 
 function addFrame(invite: string): void {

@@ -10,6 +10,7 @@ const diary = defineMachine({
 
 const unlock = document.forms[0]!;
 const write = document.forms[1]!;
+const problem = document.querySelector('[role=alert]')!;
 const raw = await openIndexedDbStore('diary');
 
 async function open(passphrase: string): Promise<void> {
@@ -19,6 +20,8 @@ async function open(passphrase: string): Promise<void> {
     const items = notes.map((textContent) => Object.assign(document.createElement('li'), { textContent }));
     document.querySelector('ul')!.replaceChildren(...items);
   });
+  // A browser that was removed, or has signed out, shows no more data.
+  group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));
   write.onsubmit = (event) => {
     event.preventDefault();
     group.propose(write.querySelector('input')!.value).catch(showError);
@@ -33,12 +36,12 @@ function showError(error: unknown): void {
     if (error.cause instanceof WrongPassphraseError) text = 'Wrong passphrase.';
     else text = error.code === 'STORAGE_IN_USE' ? 'The diary is open in another tab.' : error.userMessage;
   }
-  document.querySelector('[role=alert]')!.textContent = text;
+  problem.textContent = text;
 }
 
 unlock.onsubmit = (event) => {
   event.preventDefault();
-  document.querySelector('[role=alert]')!.textContent = '';
+  problem.textContent = '';
   open(unlock.querySelector('input')!.value).catch(showError);
 };
 unlock.hidden = false;

@@ -14,3 +14,6 @@ document.querySelector('form')!.addEventListener('submit', (event) => {
   input.value = '';
 });
 document.querySelector('a')!.href = location.href;
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));

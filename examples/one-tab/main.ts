@@ -13,12 +13,14 @@ async function askServer(signal: AbortSignal): Promise<string> {
 }
 
 const group = await openRoom({ machine: latest, name: 'one tab asks' });
+const status = document.querySelector('[role=status]')!;
+const output = document.querySelector('output')!;
 document.querySelector('a')!.href = location.href;
-group.subscribe((answer) => (document.querySelector('output')!.textContent = answer || 'nothing yet'));
+group.subscribe((answer) => (output.textContent = answer || 'nothing yet'));
 
 // Every tab registers this job, and one tab runs it. If that tab closes, another takes over.
 group.runInOneTab(async ({ signal }) => {
-  document.querySelector('[role=status]')!.textContent = 'This tab asks it.';
+  status.textContent = 'This tab asks it.';
   while (!signal.aborted) {
     // A failed request does not stop the polling.
     await askServer(signal)
@@ -26,5 +28,8 @@ group.runInOneTab(async ({ signal }) => {
       .catch(console.warn);
     await new Promise((resolve) => setTimeout(resolve, 5000));
   }
-  document.querySelector('[role=status]')!.textContent = 'Another tab asks it.';
+  status.textContent = 'Another tab asks it.';
 });
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));

@@ -9,6 +9,7 @@ const template = 'Agenda\n\n1. \n';
 const group = await openRoom({ machine: notes, name: 'notes', signaling: 'ws://127.0.0.1:8787' });
 const doc = new Doc();
 const text = doc.getText();
+const status = document.querySelector('[role=status]')!;
 
 group.subscribe((whole) => whole && applyUpdate(doc, whole, group));
 doc.on('update', (update, origin) => {
@@ -33,8 +34,11 @@ document.querySelector('a')!.href = location.href;
 group.runInOneTab(async ({ signal }) => {
   while (!signal.aborted) {
     localStorage.setItem('notes', text.toJSON());
-    document.querySelector('[role=status]')!.textContent = `Saved by this tab at ${new Date().toLocaleTimeString()}.`;
+    status.textContent = `Saved by this tab at ${new Date().toLocaleTimeString()}.`;
     await new Promise((resolve) => setTimeout(resolve, 2000));
   }
-  document.querySelector('[role=status]')!.textContent = '';
+  status.textContent = '';
 });
+
+// A browser that was removed, or has signed out, shows no more data.
+group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));
