@@ -67,7 +67,7 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts'),
       ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts'),
     ],
-    tests: within('test', 'host/stored-loss', 'host/signing-out', 'calls/sign-out'),
+    tests: within('test', 'host/stored-loss', 'host/signing-out', 'host/resigning', 'calls/sign-out'),
   },
   erasure: {
     sources: [

@@ -1,10 +1,17 @@
 /** `signOut` in a page. `e2e/sign-out.spec.ts` covers real tabs. */
 import { openPage } from './page.ts';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type SignOutAnswer, signOutName, type SignOutRequest } from '../../src/browser/sign-out-listener.ts';
+import { customDatabaseLock } from '../../src/browser/database-names.ts';
+import {
+  type SignOutAnswer,
+  SignOutListener,
+  signOutName,
+  type SignOutRequest,
+} from '../../src/browser/sign-out-listener.ts';
 import { nameOf } from '../../src/browser/web-locks.ts';
 import { createGroup, listGroups, signOut } from '../../src/index.ts';
-import { list, type List } from '../host/tabs.ts';
+import { createMemoryStore, openDatabase } from '../../src/storage/key-value/index.ts';
+import { list, type List, signalingUrl, Tabs } from '../host/tabs.ts';
 import { otherGroup } from '../storage/fixtures.ts';
 import { resetIndexedDb } from '../storage/reset-indexeddb.ts';
 
@@ -43,6 +50,38 @@ async function addSlowTab(kind: SignOutRequest['kind'], fields: Partial<SignOutA
     channel.postMessage({ kind: 'answer', id: data.id, from, losses: [], ...(data.kind === kind && fields) });
   };
   await holdLock(from);
+}
+
+/** Adds a tab that answers at once, and returns the requests that it receives. */
+async function addTab(lossesFor: (request: SignOutRequest) => SignOutAnswer['losses']): Promise<SignOutRequest[]> {
+  const from = `${signOutName}.other`;
+  const channel = new BroadcastChannel(signOutName);
+  const requests: SignOutRequest[] = [];
+  onTestFinished(() => channel.close());
+  channel.onmessage = ({ data }: MessageEvent<SignOutRequest>) => {
+    requests.push(data);
+    channel.postMessage({ kind: 'answer', id: data.id, from, losses: lossesFor(data) });
+  };
+  await holdLock(from);
+  return requests;
+}
+
+/** Ends the wait for a handover at once. */
+function skipHandOver(): void {
+  const timeout = AbortSignal.timeout.bind(AbortSignal);
+  vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => (ms === 5000 ? AbortSignal.abort() : timeout(ms)));
+}
+
+/** Opens a group in a simulated tab that has a custom database. */
+async function createInCustomDatabase() {
+  const tabs = new Tabs();
+  const database = await openDatabase({ name: 'custom', store: createMemoryStore() });
+  onTestFinished(() => database.close());
+  const host = tabs.hostOn(database, database.host, {});
+  onTestFinished(() => host.close());
+  const group = await tabs.opened(host.create(list, signalingUrl));
+  await tabs.outcome(group.propose('only here'));
+  return { tabs, database, host, group };
 }
 
 test.each(['indexeddb', 'memory'] as const)('the only copy in %s is given up only with `discard`', async (storage) => {
@@ -87,4 +126,85 @@ test('does not delete a group that a frozen tab has open', async () => {
     cause: [group.id],
   });
   expect(await storedIds()).toContain(group.id);
+});
+
+test('does not delete from the custom database of a frozen tab', async () => {
+  const { database, group } = await createInCustomDatabase();
+  await holdLock(customDatabaseLock(database.host));
+  skipWait().mockReturnValueOnce(AbortSignal.abort());
+  await expect(signOut({ id: group.id, database, discard: true })).rejects.toMatchObject({ code: 'STORAGE_IN_USE' });
+  expect(await database.groups()).toHaveLength(1);
+});
+
+test('another tab deletes the group from its custom database, but the only copy only with `discard`', async () => {
+  const { tabs, database, host, group } = await createInCustomDatabase();
+  const listener = new SignOutListener(host, navigator.locks, database);
+  onTestFinished(() => listener.close());
+  // `signOut` would refuse before the stop, but a tab can write between the two steps.
+  const channel = new BroadcastChannel(signOutName);
+  onTestFinished(() => channel.close());
+  const answer = new Promise((resolve) => (channel.onmessage = ({ data }: MessageEvent<unknown>) => resolve(data)));
+  const target = { group: group.id, rooms: [], serverKey: null };
+  channel.postMessage({ kind: 'stop', id: 'first', target, discard: false } satisfies SignOutRequest);
+  expect(await tabs.outcome(answer)).toMatchObject({ losses: [{ code: 'ONLY_COPY' }] });
+  expect(await database.groups()).toHaveLength(1);
+  await tabs.outcome(signOut({ id: group.id, discard: true }));
+  expect(await database.groups()).toEqual([]);
+});
+
+test('keeps and reports a group that has become the only copy since the check', async () => {
+  const { database, group } = await createInCustomDatabase();
+  const read = vi.spyOn(database, 'group').mockResolvedValue(null);
+  await addTab(({ kind }) => {
+    if (kind === 'stop') read.mockRestore();
+    return [];
+  });
+  await expect(signOut({ id: group.id, database })).rejects.toMatchObject({ code: 'ONLY_COPY', outcome: 'unknown' });
+  expect(await database.groups()).toHaveLength(1);
+});
+
+test('V10 asks no tab to resign if data would be lost', async () => {
+  const requests = await addTab(() => [{ code: 'UNSENT_COMMANDS', group: otherGroup }]);
+  skipWait();
+  await expect(signOut({ id: otherGroup })).rejects.toMatchObject({ code: 'UNSENT_COMMANDS' });
+  expect(requests).toMatchObject([{ kind: 'check', resigns: false }]);
+});
+
+test('V10 stops no tab if a needed vote cannot be handed over', async () => {
+  const requests = await addTab(() => [{ code: 'ONLY_COPY', group: otherGroup, vote: 'needed' }]);
+  skipHandOver();
+  const refusal = signOut({ id: otherGroup });
+  await expect(refusal).rejects.toMatchObject({ code: 'ONLY_COPY', outcome: 'not-done' });
+  await expect(refusal).rejects.toThrow("cannot write without this browser's vote");
+  expect(requests.map(({ resigns }) => resigns)).toEqual([false, true]);
+});
+
+test('V10 signs out although a spare vote has not been handed over', async () => {
+  const requests = await addTab(({ resigns }) =>
+    resigns === true ? [{ code: 'ONLY_COPY', group: otherGroup, vote: 'spare' }] : [],
+  );
+  skipHandOver();
+  await signOut({ id: otherGroup });
+  expect(requests.slice(-2)).toMatchObject([{ resigns: true }, { kind: 'stop' }]);
+});
+
+test('V10 a tab hands over its vote before it stops', async () => {
+  const tabs = Object.assign(new Tabs(), { durability: 'strict' });
+  const { hosts, groups } = await tabs.gather(2, { autopilot: false });
+  const [host = expect.unreachable()] = hosts;
+  const [leaver, other] = groups as [List, List];
+  const listener = new SignOutListener(host, navigator.locks, null);
+  onTestFinished(() => listener.close());
+  // The handover runs in virtual time, which a busy machine slows down.
+  vi.spyOn(AbortSignal, 'timeout').mockReturnValue(new AbortController().signal);
+  await tabs.outcome(signOut({ id: leaver.id }));
+  expect(leaver.status().stopped?.code).toBe('SIGNED_OUT');
+  expect(await tabs.outcome(other.propose('later'))).toBe(1);
+});
+
+test('stops a group in memory in a page without IndexedDB', async () => {
+  const group = await create('memory');
+  vi.stubGlobal('indexedDB', undefined);
+  await signOut({ id: group.id, discard: true });
+  expect(group.status().stopped?.code).toBe('SIGNED_OUT');
 });

@@ -1,12 +1,14 @@
 /** A host's part in a sign-out, in virtual time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SignOutListener } from '../../src/browser/sign-out-listener.ts';
-import { covers, lossesInMemory, stopGroups } from '../../src/host/signing-out.ts';
+import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
+import { covers, lossesInMemory, resignVotes, stopGroups } from '../../src/host/signing-out.ts';
+import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { group as someGroup, otherGroup } from '../storage/fixtures.ts';
 import { TestBrowser } from './browser.ts';
-import { list, signalingUrl, Tabs } from './tabs.ts';
+import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
 
 const only = (group: GroupId) => ({ group, rooms: [], serverKey: null });
 
@@ -69,4 +71,55 @@ test('a page that returns from the back-forward cache stops if its stored group 
   await tabs.pass(1000);
   expect(group.status().stopped?.code).toBe('SIGNED_OUT');
   expect(await browser.database.groups()).toEqual([]);
+});
+
+test('a sign-out ends the search in a room of its group', async () => {
+  const tabs = new Tabs();
+  const host = tabs.open(0);
+  const key = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32)) };
+  const search = resolveRoom(host, list, key, { signaling: signalingUrl, wanted: someGroup });
+  const outcome = search.catch((error: unknown) => error);
+  await tabs.pass(10);
+  await tabs.outcome(stopGroups(host, { ...only(someGroup), rooms: [key.id] }));
+  expect(await tabs.outcome(outcome)).toMatchObject({ code: 'SIGNED_OUT' });
+});
+
+test('V10 a voter does not resign from a group with a server', async () => {
+  const tabs = new Tabs();
+  const host = tabs.open(0);
+  const group = await tabs.opened(host.create(list, `${signalingUrl}/?server=ours`));
+  await tabs.outcome(group.propose('first'));
+  expect(resignVotes(host, only(group.id))).toEqual([]);
+});
+
+test.each([
+  [2, [{ vote: 'needed' }]],
+  [3, []],
+])('V10 a follower among %d voters that has lost its links reports %j', async (count, losses) => {
+  const tabs = new Tabs();
+  const options = { autopilot: { minVoters: 3 } };
+  const { invite } = await tabs.opened(tabs.open(0).create(list, signalingUrl, options));
+  const host = tabs.open(1);
+  const follower = await tabs.opened(host.join(list, invite, options));
+  if (count === 3) await tabs.opened(tabs.open(2).join(list, invite, options));
+  await tabs.until(() => follower.members.list.filter(({ kind }) => kind === 'voter').length === count, 'the voters');
+  await tabs.pass(100);
+  for (const other of [0, 2]) tabs.network.disconnect(hostId(1), hostId(other));
+  await tabs.until(() => !follower.status().quorum.reached, 'the loss of the quorum');
+  expect(resignVotes(host, only(follower.id))).toMatchObject(losses);
+});
+
+test('V10 the only voter is needed until its successor has stored the whole handover', async () => {
+  const tabs = Object.assign(new Tabs(), { durability: 'strict' });
+  const { hosts, groups } = await tabs.gather(2, { autopilot: false });
+  const [host = expect.unreachable()] = hosts;
+  const [leaver = expect.unreachable()] = groups;
+  tabs.delayMs = 20;
+  const votes = new Set<string | undefined>();
+  await tabs.until(() => {
+    const [loss] = resignVotes(host, only(leaver.id));
+    votes.add(loss?.vote);
+    return loss === undefined;
+  }, 'the handover');
+  expect([...votes]).toEqual(['needed', undefined]);
 });

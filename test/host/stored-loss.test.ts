@@ -1,15 +1,21 @@
 /** Whether a store may be deleted at a sign-out, in virtual time. */
 import { expect, test, vi } from 'vitest';
+import { RaftError } from '../../src/errors.ts';
 import { StoredCopy } from '../../src/host/stored-copy.ts';
 import { storedLoss } from '../../src/host/stored-loss.ts';
+import { borrowDatabase } from '../../src/storage/borrowed-database.ts';
+import type { GroupRecord } from '../../src/storage/database.ts';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { corruptGroupError, RecordDatabase } from '../../src/storage/record-storage.ts';
-import { otherGroup } from '../storage/fixtures.ts';
-import { hostId, list, type List, Tabs } from './tabs.ts';
+import { group as someGroup, otherGroup, record as recordOf } from '../storage/fixtures.ts';
+import { hostId, keys, list, type List, signalingUrl, Tabs } from './tabs.ts';
 
-async function lossOf(tabs: Tabs, number: number): Promise<string | undefined> {
+const addressOf = (serverKey: string): string => `${signalingUrl}/?server=${serverKey}`;
+
+async function lossOf(tabs: Tabs, number: number, change: Partial<GroupRecord> = {}): Promise<string | undefined> {
   const database = tabs.databases[number] ?? expect.unreachable();
   const [record = expect.unreachable()] = await database.groups();
-  const loss = await tabs.outcome(storedLoss(database, record));
+  const loss = await tabs.outcome(storedLoss(database, { ...record, ...change }));
   return loss?.vote === undefined ? loss?.code : 'the vote';
 }
 
@@ -105,4 +111,90 @@ test('a retained log belongs to the server of its origin, and is deleted only wi
   expect(await database.groups()).toHaveLength(1);
   await tabs.outcome(copy.delete(true));
   expect(await database.groups()).toEqual([]);
+});
+
+test('a member in the same browser is no copy, and a retained log is the only one', async () => {
+  const { tabs, leader, follower } = await pair();
+  const seen = { [leader.memberId]: { name: null, at: 0, isSameBrowser: true } };
+  const retainedLogs = [{ group: otherGroup, applied: 1, commit: 1, sessions: [] }];
+  follower.close();
+  await tabs.pass(500);
+  expect(await lossOf(tabs, 1)).toBeUndefined();
+  expect(await lossOf(tabs, 1, { seen })).toBe('ONLY_COPY');
+  expect(await lossOf(tabs, 1, { retainedLogs })).toBe('ONLY_COPY');
+});
+
+test('a vote is not needed in a group with a server, or from an abandoned store', async () => {
+  const { tabs, leader } = await pair();
+  leader.close();
+  await tabs.pass(500);
+  expect(await lossOf(tabs, 0, { signaling: addressOf('ours') })).toBeUndefined();
+  expect(await lossOf(tabs, 0, { isCopy: true })).toBeUndefined();
+});
+
+test("a command in flight is unsent, although another member's command with its number has committed", async () => {
+  const { tabs, leader, follower } = await pair();
+  await tabs.outcome(follower.propose('committed'));
+  await tabs.outcome(leader.propose('second of the leader'));
+  await tabs.pass(500);
+  tabs.delayMs = 5000;
+  void follower.propose('second of the follower');
+  await tabs.pass(100);
+  expect(await lossOf(tabs, 1)).toBe('UNSENT_COMMANDS');
+});
+
+test('a custom database without `wholeLog` is judged by its outbox and the members that it has seen', async () => {
+  const { tabs, follower } = await pair();
+  const custom = borrowDatabase(tabs.databases[1] ?? expect.unreachable());
+  Reflect.deleteProperty(custom, 'wholeLog');
+  tabs.databases[1] = custom;
+  expect(await lossOf(tabs, 1)).toBeUndefined();
+  expect(await lossOf(tabs, 1, { seen: {} })).toBe('ONLY_COPY');
+  tabs.delayMs = 5000;
+  void follower.propose('in flight');
+  await tabs.pass(100);
+  expect(await lossOf(tabs, 1)).toBe('UNSENT_COMMANDS');
+});
+
+test.each<[Partial<GroupRecord>, number]>([
+  [{ signaling: addressOf('ours') }, 1],
+  [{ signaling: addressOf('another') }, 0],
+  [{ signaling: null }, 0],
+  [{ signaling: 'damaged' }, 1],
+  [{ signaling: null, origin: { group: otherGroup, serverKey: 'ours' } }, 1],
+])('a sign-out from a server finds a corrupt record with %j %d times', async (readable, count) => {
+  const database = Object.assign(new MemoryDatabase({ host: hostId(0), keys }), {
+    listed: () => Promise.resolve(new Map([[someGroup, corruptGroupError(someGroup)]])),
+    uncheckedRecord: () => Promise.resolve(readable),
+  });
+  expect(await StoredCopy.find(database, { group: null, rooms: [], serverKey: 'ours' })).toHaveLength(count);
+});
+
+test('a read error is not taken for corruption, and deletes nothing', async () => {
+  const database = new MemoryDatabase({ host: hostId(0), keys });
+  await database.addGroup(recordOf(someGroup));
+  const [copy = expect.unreachable()] = await StoredCopy.find(database, {
+    group: someGroup,
+    rooms: [],
+    serverKey: null,
+  });
+  const error = new RaftError('STORAGE_FAILED', 'the disk is busy');
+  vi.spyOn(database, 'group').mockRejectedValue(error);
+  await expect(copy.loss()).rejects.toBe(error);
+  await expect(copy.delete(true)).rejects.toBe(error);
+  expect(await database.groups()).toHaveLength(1);
+});
+
+test('a vote is needed if all other voters are tabs of the same browser', async () => {
+  const tabs = Object.assign(new Tabs(), { durability: 'strict' });
+  const { groups } = await tabs.gather(4, { autopilot: false });
+  const [first, , third, learner] = groups as [List, List, List, List];
+  const seenIn = (isSameBrowser: boolean) => ({
+    [first.memberId]: { name: null, at: 0, isSameBrowser },
+    [third.memberId]: { name: null, at: 0, isSameBrowser },
+    [learner.memberId]: { name: null, at: 0, isSameBrowser: false },
+  });
+  await tabs.pass(100);
+  expect(await lossOf(tabs, 1, { seen: seenIn(false) })).toBeUndefined();
+  expect(await lossOf(tabs, 1, { seen: seenIn(true) })).toBe('the vote');
 });
