@@ -15,7 +15,7 @@ async function openTabs(...levels: readonly ('strict' | 'relaxed')[]) {
     const [first] = groups;
     groups.push(await tabs.outcome(first ? host.join(list, first.invite) : host.create(list, signalingUrl)));
   }
-  return { tabs, groups };
+  return { tabs, browser, groups };
 }
 
 test('D12 a relaxed secondary tab reports strict durability while the primary tab is strict', async () => {
@@ -41,4 +41,13 @@ test('D12 a strict tab preempts a relaxed tab that got the lock first', async ()
   await tabs.until(() => groups.slice(1, 2).every((group) => durabilityOf(group) === 'strict'), 'the new level');
   for (const group of groups.slice(1)) await tabs.outcome(group.propose('x'));
   expect(groups[2]?.state).toEqual(['x', 'x']);
+});
+
+test('D12 a strict tab preempts a relaxed primary tab without waiting for a link to it', async () => {
+  const { tabs, browser, groups } = await openTabs('relaxed');
+  const { invite, memberId } = groups[0] ?? expect.fail();
+  tabs.delayMs = 60_000;
+  const strict = await tabs.outcome(browser.open(1).join(list, invite));
+  await tabs.pass(1000);
+  expect(strict.memberId).toBe(memberId);
 });

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
+import { outboxStore } from '../../../src/storage/cross-tab-database.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
@@ -99,4 +100,98 @@ test("the primary tab delivers a closed tab's outbox in a group with access cont
   tabs.network.disconnect(browser.linkId(0), browser.linkId(1));
   await tabs.until(async () => (await database.outboxes(primary.id)).length === 0, 'the delivery', 50);
   expect(primary.state).toEqual(['first', 'left']);
+});
+
+/** Opens a tab that has no link yet, and stores a command in its outbox. */
+async function openWithOutbox({ tabs, browser, primary }: Awaited<ReturnType<typeof start>>, number: number) {
+  tabs.delayMs = 60_000;
+  const host = browser.open(number);
+  await store(tabs, await tabs.outcome(host.join(list, primary.invite, options), 50));
+  return host;
+}
+
+test("a tab that takes over delivers a closed tab's outbox, but leaves that of an open tab", async () => {
+  const scene = await start();
+  const { tabs, browser, host, primary } = scene;
+  const next = await tabs.outcome(browser.open(1).join(list, primary.invite));
+  await openWithOutbox(scene, 2);
+  const closing = await openWithOutbox(scene, 3);
+  host.close();
+  closing.close();
+  await tabs.until(() => next.state.length > 1, 'the delivery', 50);
+  expect(next.state).toEqual(['first', 'left']);
+});
+
+test('a tab that takes over keeps watching the outbox of a tab that closes without a link', async () => {
+  const scene = await start();
+  const { tabs, browser, host, primary } = scene;
+  const next = await tabs.outcome(browser.open(1).join(list, primary.invite));
+  const closing = await openWithOutbox(scene, 2);
+  host.close();
+  await tabs.until(() => next.memberId === primary.memberId, 'the takeover');
+  await tabs.pass(100);
+  closing.close();
+  await tabs.pass(3000);
+  expect(next.state).toEqual(['first', 'left']);
+});
+
+test("a tab that closes while it opens a closed tab's outbox releases that outbox", async () => {
+  const scene = await start();
+  const { tabs, browser, host, primary } = scene;
+  const next = await tabs.outcome(browser.open(1).join(list, primary.invite));
+  const closing = await openWithOutbox(scene, 2);
+  const { database } = browser;
+  const open = database.storage.bind(database);
+  vi.spyOn(database, 'storage').mockImplementation((id) => {
+    if (id === outboxStore(primary.id, 1)) next.close();
+    return open(id);
+  });
+  closing.close();
+  host.close();
+  await tabs.until(() => next.status().stopped !== null, 'the tab to close');
+  await tabs.pass(100);
+  expect(browser.locks.held).toBe(0);
+});
+
+test("a closed tab's change of `minDurableCopies` is not taken for a command of a newer version", async () => {
+  const { tabs, browser, host, primary } = await start();
+  const next = await tabs.outcome(browser.open(1).join(list, primary.invite));
+  tabs.delayMs = 60_000;
+  const closing = await tabs.outcome(browser.open(2).join(list, primary.invite, options), 50);
+  closing.setMinDurableCopies(0, { timeoutMs: Infinity }).catch(() => undefined);
+  await store(tabs, closing);
+  closing.close();
+  host.close();
+  await tabs.pass(3000);
+  expect(next.state).toEqual(['first', 'left']);
+});
+
+test("I3 a tab stops sending a closed tab's outbox when it abandons its store", async () => {
+  const scene = await start();
+  const { tabs, browser, host, primary } = scene;
+  const nextHost = browser.open(1);
+  const next = await tabs.outcome(nextHost.join(list, primary.invite));
+  const closing = await openWithOutbox(scene, 2);
+  host.close();
+  await tabs.until(() => next.memberId === primary.memberId, 'the takeover');
+  const { replicas } = nextHost.internals().groups.get(next.id) ?? expect.fail();
+  // Delay the replacement, so that the abandoned store's replica keeps the links.
+  replicas.transitions.run(() => new Promise(() => undefined));
+  replicas.abandonStore(replicas.networked);
+  closing.close();
+  await tabs.pass(3000);
+  expect(next.optimistic).toEqual(['first']);
+  expect(await browser.database.outboxes(next.id)).toHaveLength(1);
+});
+
+test('a primary tab that is suspended while it steps down leaves the lock to others', async () => {
+  const { tabs, browser, host, primary } = await start();
+  const { replicas } = host.internals().groups.get(primary.id) ?? expect.fail();
+  const startSecondary = replicas.startSecondary.bind(replicas);
+  vi.spyOn(replicas, 'startSecondary').mockImplementationOnce(() => startSecondary().then(() => host.pause()));
+  const other = await tabs.outcome(browser.open(1).join(newer, primary.invite));
+  await tabs.until(() => replicas.transitions.isSuspended, 'the suspension');
+  other.close();
+  await tabs.pass(100);
+  expect(browser.locks.held).toBe(0);
 });
