@@ -84,9 +84,13 @@ export class Browser {
     return tab;
   }
 
+  protected openDatabase(): MemoryDatabase {
+    return new MemoryDatabase(this.identity, this.stores);
+  }
+
   /** Assembles a host as `openBrowserHost` does. Call it in an event of the tab. */
   async openHost(tab: SimProcess): Promise<Host> {
-    const database = new MemoryDatabase(this.identity, this.stores);
+    const database = this.openDatabase();
     database.durability = 'strict';
     const owner = await hostSigner(database);
     const identity = await hostSigner(await makeIdentity());

@@ -1,0 +1,63 @@
+/** What a `Crowd` counts for each page, and arithmetic on those counts. */
+
+export interface Volume {
+  messages: number;
+  bytes: number;
+}
+
+export interface Counts {
+  /** Data channel messages. A batch of frames is one message. */
+  readonly sent: Volume;
+  readonly received: Volume;
+  /** WebSocket messages: signaling, and the link to a server. */
+  readonly socketSent: Volume;
+  readonly socketReceived: Volume;
+  /** The frames in `sent`, by message kind. Each frame of a batch counts, so they add up to more than `sent`. */
+  readonly sentByKind: Record<string, Volume>;
+  /** Storage transactions that a browser syncs: log, hard state, snapshots, outbox and the group record. */
+  syncedWrites: number;
+  /** WebRTC connections that have opened. Both ends count a connection. */
+  connectionsOpened: number;
+}
+
+const directions = ['sent', 'received', 'socketSent', 'socketReceived'] as const;
+
+export const noVolume = (): Volume => ({ messages: 0, bytes: 0 });
+
+export const noCounts = (): Counts => ({
+  sent: noVolume(),
+  received: noVolume(),
+  socketSent: noVolume(),
+  socketReceived: noVolume(),
+  sentByKind: {},
+  syncedWrites: 0,
+  connectionsOpened: 0,
+});
+
+function addVolume(sum: Volume, { messages, bytes }: Volume, sign: number): void {
+  sum.messages += sign * messages;
+  sum.bytes += sign * bytes;
+}
+
+function add(sum: Counts, counts: Counts, sign: number): void {
+  for (const direction of directions) addVolume(sum[direction], counts[direction], sign);
+  for (const [kind, volume] of Object.entries(counts.sentByKind)) {
+    const ofKind = (sum.sentByKind[kind] ??= noVolume());
+    addVolume(ofKind, volume, sign);
+    if (ofKind.messages === 0) delete sum.sentByKind[kind];
+  }
+  sum.syncedWrites += sign * counts.syncedWrites;
+  sum.connectionsOpened += sign * counts.connectionsOpened;
+}
+
+export function sumOf(all: readonly Counts[]): Counts {
+  const sum = noCounts();
+  for (const counts of all) add(sum, counts, 1);
+  return sum;
+}
+
+export function difference(after: Counts, before: Counts): Counts {
+  const result = sumOf([after]);
+  add(result, before, -1);
+  return result;
+}
