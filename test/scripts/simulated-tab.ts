@@ -28,4 +28,8 @@ export class Tab {
     });
     this.#process.later(() => this.#process.exit());
   }
+
+  crash(): void {
+    this.#process.exit();
+  }
 }
