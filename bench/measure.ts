@@ -7,7 +7,11 @@ import { type Figure, quantile } from '../scripts/shared/figures.ts';
 export type Measure = (
   report: (figure: Figure) => void,
   rounds?: number,
-  options?: { readonly rooms?: number | undefined; readonly only?: string | undefined },
+  options?: {
+    readonly rooms?: number | undefined;
+    readonly only?: string | undefined;
+    readonly sizes?: readonly number[] | undefined;
+  },
 ) => Promise<void> | void;
 
 const roundMs = 40;

@@ -1,5 +1,12 @@
 /** `npm run bench -- NAME`: runs a benchmark, usually next to a baseline that is measured in the same run. */
-import { commandLine, flagOption, nameArgument, usageError, wholeNumber } from '../scripts/shared/command-line.ts';
+import {
+  commandLine,
+  flagOption,
+  nameArgument,
+  usageError,
+  wholeNumber,
+  wholeNumbers,
+} from '../scripts/shared/command-line.ts';
 import { print, progress } from '../scripts/shared/figures.ts';
 import { availability } from './availability.ts';
 import { capacity } from './capacity.ts';
@@ -26,6 +33,7 @@ import { startup } from './startup.ts';
 import { state } from './state.ts';
 import { storage } from './storage.ts';
 import { burst, digests, memory, signed, throughput } from './throughput.ts';
+import { traffic } from './traffic.ts';
 import { wan, wanCases } from './wan/cases.ts';
 
 const benchmarks: Readonly<Record<string, readonly [about: string, measure: Measure]>> = {
@@ -65,6 +73,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   groups: ['three hosts with 1 to 100 groups at rest; floor: one group', groups],
   class: ['what the page that leads a class pays for 10, 30 and 60 phones; floor: for none', ofTheClass],
   hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
+  traffic: ['messages, synced writes and connections of 3 to 200 browsers, counted in virtual time', traffic],
   throughput: ['processor time of a command in three members; floor: to encode and apply it alone', throughput],
   signed: ['the same with proven authors; floor: without', signed],
   digests: ['the same with a thousand notes as the state; floor: without the digests of their states', digests],
@@ -82,7 +91,7 @@ const caseLists = Object.entries(cases).map(([benchmark, own]) => {
   const lines = Object.entries(own).map(([name, [about]]) => `  ${name.padEnd(15)} ${about}`);
   return `The cases of ${benchmark}, which runs all of them by default:\n${lines.join('\n')}`;
 });
-const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--json]
+const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--sizes N,N] [--json]
 
 ${list.join('\n')}
 
@@ -90,13 +99,15 @@ ${caseLists.join('\n\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
   --rooms N   the number of rooms in server-load, idle-rooms, failover and capacity (default: 100)
+  --sizes N,N the numbers of browsers in traffic (default: 3,10,30,60,200)
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
-const { name, only, rounds, rooms, json } = commandLine(help, {
+const { name, only, rounds, rooms, sizes, json } = commandLine(help, {
   name: nameArgument(Object.keys(benchmarks)),
   only: nameArgument(Object.values(cases).flatMap(Object.keys)),
   rounds: wholeNumber(null),
   rooms: wholeNumber(null),
+  sizes: wholeNumbers(2),
   json: flagOption,
 });
 
@@ -109,7 +120,7 @@ await benchmarks[name]?.[1](
     print(figure, json);
   },
   rounds ?? undefined,
-  { rooms: rooms ?? undefined, only: only ?? undefined },
+  { rooms: rooms ?? undefined, only: only ?? undefined, sizes: sizes ?? undefined },
 );
 // Open connections would keep the Node process alive.
 process.exit();

@@ -55,6 +55,15 @@ export function wholeNumber<Fallback extends number | null>(
   return valued(fallback, read, takes);
 }
 
+/** Whole numbers from `least`, separated by commas; null when left out. */
+export function wholeNumbers(least = 1): Option<readonly number[] | null> {
+  const read = (text: string): number[] | undefined => {
+    const values = /^\d+(,\d+)*$/.test(text) ? text.split(',').map(Number) : undefined;
+    return values?.every((value) => value >= least) === true ? values : undefined;
+  };
+  return valued(null, read, `whole numbers from ${least}, separated by commas`);
+}
+
 /** Any text that is not empty. */
 export function textOption<Fallback extends string | null>(fallback: Fallback): Option<string | Fallback> {
   return valued(fallback, (given) => (given === '' ? undefined : given), 'a text');
