@@ -19,6 +19,7 @@ async function startRound(host: Page, story: string, seconds: number): Promise<v
   await host.getByLabel('Next story').fill(story);
   await host.getByLabel('Seconds').fill(String(seconds));
   await button(host, 'Start the round').click();
+  await expect(host.getByLabel('Next story')).toHaveValue('');
 }
 
 export class PokerTeam {

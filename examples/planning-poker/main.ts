@@ -44,6 +44,7 @@ element('reveal').onclick = () => send({ op: 'reveal' });
 element('start').onsubmit = (event) => {
   event.preventDefault();
   void send({ op: 'start', story: input('next-story').value, seconds: input('seconds').valueAsNumber });
+  input('next-story').value = '';
 };
 
 const isOnline = (id: string | null) => group.presence.all.some(({ user }) => id !== null && user === id);
