@@ -1,4 +1,4 @@
-/** Compresses and decompresses gzip data with the platform's streams, for snapshot chunks and backup files. */
+/** Compresses and decompresses gzip data with the platform's streams, for frames in transfer and backup files. */
 import { concatenate } from './concatenate.ts';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;

@@ -62,8 +62,8 @@ export interface OpeningOptions<Value> {
   /** When this member takes snapshots, and how many snapshots and log entries it retains. */
   readonly snapshots?: SnapshotPolicy | undefined;
   /**
-   * Whether to compress snapshots in transfer, in both directions. It takes effect with peers that also set it, and
-   * with servers. Default: false.
+   * Whether to compress snapshots and large batches of commands in transfer, in both directions. It takes effect with
+   * peers that also set it, and with servers. Default: false.
    */
   readonly compression?: boolean | undefined;
 }

@@ -413,7 +413,7 @@ export interface Secrets {
   readonly secrets: readonly GroupSecret[];
 }
 
-/** Negotiates compression with `offer` and `accept`, or carries the gzipped frame of a snapshot chunk. */
+/** Negotiates compression with `offer` and `accept`, or carries the gzipped frame of a snapshot chunk or a batch. */
 export interface Compression {
   readonly kind: 'Compression';
   readonly from: NodeId;

@@ -39,6 +39,8 @@ export const minorWith = {
   resignations: 8,
   /** Knows the `MeasuredTime` message (C18). */
   measuredTime: 8,
+  /** Accepts appends, committed entries and proposals inside a `Compression` message. */
+  compressedBatches: 8,
 } as const;
 
 /** The first minor version that has all of these capabilities. */

@@ -1,18 +1,26 @@
 /**
  * Carries one group's messages over a link whose two ends have agreed on compression. The frame of each snapshot chunk
- * is compressed by itself, so that a transfer can resume at any chunk and with any sender. Compression is asynchronous,
- * so in both directions the later messages of the bulk lane wait, which preserves their order. Control messages do not.
+ * and of each large batch of commands is compressed by itself, so that a transfer can resume at any frame and with any
+ * sender. Compression is asynchronous, so in both directions the later messages of the bulk lane wait, which preserves
+ * their order. Control messages do not.
  */
 import { gunzip, gzip, readAll } from '../../encoding/gzip.ts';
 import type { FrameSize } from '../../group/metrics.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AdmittedLink, LinkChannel } from '../../host/group-links.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
+import { haveSameHost } from '../../ids.ts';
 import { highWaterBytes, type Lane, type LinkProgress } from '../../transport/link.ts';
 import type { GroupMessage } from '../../transport/messages.ts';
+import { minorWith } from '../../transport/wire-minors.ts';
 
-/** The limit of a frame before compression and after decompression. A chunk has 60 KiB, and names the members. */
+/**
+ * The limit of a frame before compression and after decompression. A chunk has 60 KiB, and names the members. A batch
+ * has 64 KiB, unless it consists of one larger command.
+ */
 const maxFrameBytes = 256 * 1024;
+/** The size from which a batch is compressed. A smaller one fits into a few packets, and would only be delayed. */
+const minBatchBytes = 4 * 1024;
 /** The limit of the received frames that wait for a decompression. Flow control keeps a correct peer far below it. */
 const maxHeldBytes = 8 * 1024 * 1024;
 /** The interval at which a full link is tried again. Links do not report when they have capacity. */
@@ -26,6 +34,10 @@ interface Outgoing {
 
 function isSnapshotChunk({ kind }: GroupMessage): boolean {
   return kind === 'InstallSnapshot' || kind === 'CommittedSnapshot' || kind === 'SnapshotCopy';
+}
+
+function isBatch({ kind }: GroupMessage): boolean {
+  return kind === 'AppendEntries' || kind === 'CommittedEntries' || kind === 'Propose';
 }
 
 export class CompressedChannel implements LinkChannel {
@@ -52,7 +64,7 @@ export class CompressedChannel implements LinkChannel {
 
   send(frame: Uint8Array, lane: Lane, message: GroupMessage): boolean {
     const { byteLength: originalBytes } = frame;
-    const compresses = isSnapshotChunk(message) && originalBytes <= maxFrameBytes && !this.#isClosed;
+    const compresses = this.#shouldCompress(message, originalBytes);
     if (lane !== 'bulk' || (!compresses && this.#outgoing.length === 0)) return this.#sendNow(frame, lane);
     if (this.#peer.link.bufferedBytes(lane) + this.#outgoingBytes >= highWaterBytes.bulk) return false;
     const outgoing = { originalBytes, frame: compresses ? null : frame };
@@ -60,6 +72,18 @@ export class CompressedChannel implements LinkChannel {
     this.#outgoingBytes += originalBytes;
     if (compresses) void this.#compress(frame, outgoing);
     return true;
+  }
+
+  #shouldCompress(message: GroupMessage, bytes: number): boolean {
+    if (bytes > maxFrameBytes || this.#isClosed) return false;
+    if (isSnapshotChunk(message)) return true;
+    if (bytes < minBatchBytes || !isBatch(message)) return false;
+    const { link, admission } = this.#peer;
+    if ((link.minor ?? minorWith.compressedBatches) < minorWith.compressedBatches) return false;
+    // A demoted user still sends its pending commands, but peers decompress nothing from a read-only member.
+    if (this.#replica.isReadOnly) return false;
+    // The tabs of a browser have no network between them.
+    return !haveSameHost(admission.member, this.#replica.member.id);
   }
 
   #sendNow(frame: Uint8Array, lane: Lane): boolean {
@@ -99,7 +123,7 @@ export class CompressedChannel implements LinkChannel {
 
   /**
    * Returns the link's progress as if it had accepted every frame at once and uncompressed. The member compares it with
-   * the value after its last message, and would otherwise resend chunks that are only slow.
+   * the value after its last message, and would otherwise resend frames that are only slow.
    */
   progress(): LinkProgress | null {
     const progress = this.#peer.link.progress?.() ?? null;
@@ -119,36 +143,37 @@ export class CompressedChannel implements LinkChannel {
     if (this.#isClosed) return true;
     this.#held.push({ message, bytes });
     this.#heldBytes += bytes;
-    if (this.#heldBytes > maxHeldBytes) this.#refuse('too many frames arrived while a chunk was being decompressed');
+    if (this.#heldBytes > maxHeldBytes) this.#refuse('too many frames arrived while one was being decompressed');
     return true;
   }
 
-  /** Decompresses a chunk and delivers it, with the checks of any other message. Refuses the peer if it is invalid. */
+  /** Decompresses a frame and delivers it, with the checks of any other message. Refuses the peer if it is invalid. */
   expand(data: Uint8Array): void {
     if (this.#isClosed) return;
     this.#isExpanding = true;
-    this.#chunkIn(data).then(
+    this.#messageIn(data).then(
       (message) => this.#deliver(message),
       (error: unknown) => {
-        this.#refuse(`invalid compressed snapshot chunk: ${error instanceof Error ? error.message : String(error)}`);
+        this.#refuse(`invalid compressed frame: ${error instanceof Error ? error.message : String(error)}`);
       },
     );
   }
 
-  async #chunkIn(data: Uint8Array): Promise<GroupMessage> {
+  async #messageIn(data: Uint8Array): Promise<GroupMessage> {
     const frame = this.#peer.link.decode(await readAll(gunzip([data], maxFrameBytes)));
-    if (frame?.group === this.#replica.record.group && isSnapshotChunk(frame.message)) return frame.message;
+    const isOfGroup = frame?.group === this.#replica.record.group;
+    if (isOfGroup && (isSnapshotChunk(frame.message) || isBatch(frame.message))) return frame.message;
     throw new RangeError('it contains another kind of frame');
   }
 
-  /** Delivers a chunk and the messages behind it, up to the next compressed chunk. */
-  #deliver(chunk: GroupMessage): void {
+  /** Delivers a decompressed message and those behind it, up to the next compressed frame. */
+  #deliver(message: GroupMessage): void {
     this.#isExpanding = false;
-    this.#held.unshift({ message: chunk, bytes: 0 });
+    this.#held.unshift({ message, bytes: 0 });
     for (let next = this.#nextHeld(); next !== undefined; next = this.#nextHeld()) {
       this.#heldBytes -= next.bytes;
       if (!this.#replica.connections.dispatch(this.#peer.link, next.message))
-        this.#refuse(`invalid ${next.message.kind} in or behind a compressed snapshot chunk`);
+        this.#refuse(`invalid ${next.message.kind} in or behind a compressed frame`);
     }
   }
 

@@ -1,7 +1,7 @@
 /**
- * Negotiates the compression of snapshot chunks with each peer. A replica with the `compression` option offers it, and
- * a peer with this feature accepts. A log-only member has no application to configure it, so it accepts without
- * offering. Until a peer has sent either message, and with earlier releases, chunks are sent as they are.
+ * Negotiates the compression of snapshot chunks and batches of commands with each peer. A replica with the
+ * `compression` option offers it, and a peer with this feature accepts. A log-only member has no application to
+ * configure it, so it accepts without offering. Until a peer has sent either message, frames are sent as they are.
  */
 import { supportsGzip } from '../../encoding/gzip.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -13,7 +13,7 @@ import { CompressedChannel } from './compressed-channel.ts';
 
 const noData = new Uint8Array(0);
 
-export class SnapshotCompression implements GroupFeature {
+export class LinkCompression implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #peers = new Map<PeerLink, AdmittedLink & { channel?: CompressedChannel }>();
 
