@@ -1,6 +1,7 @@
 /** `CompressedChannel`, on a link whose capacity and progress the test controls. */
 import { expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
+import type { NodeId } from '../../../src/core/types.ts';
 import { gzip, isCompressing, readAll } from '../../../src/encoding/gzip.ts';
 import { CompressedChannel } from '../../../src/features/tuning/compressed-channel.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
@@ -8,7 +9,7 @@ import type { AdmittedLink } from '../../../src/host/group-links.ts';
 import { isDeliveringUpTo } from '../../../src/member/deliveries.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 import { decodeFrame, encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
-import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
+import { hostId, list, signalingUrl, Tabs } from '../../host/tabs.ts';
 
 async function start() {
   const tabs = new Tabs();
@@ -51,6 +52,13 @@ async function start() {
   const compressed = await readAll(gzip([encodeFrame(id, chunk)]));
   return {
     dispatch,
+    /** Sends a large proposal over a new channel to the member `to`. */
+    propose(to: NodeId): void {
+      const peer = { link, admission: { member: to } } as unknown as AdmittedLink;
+      const frame = encodeFrame(id, chunk);
+      new CompressedChannel(context, peer).send(frame, 'bulk', { kind: 'Propose' } as GroupMessage);
+    },
+    memberId,
     receiveChunk: () => channel.expand(compressed),
     receiveOther: (bytes: number) => channel.holdBack(other, { bytes, lane: 'bulk' }),
     tabs,
@@ -86,6 +94,14 @@ test('a chunk counts as being delivered from `send` until its last compressed by
   expect(isDelivering()).toBe(true);
   link.pendingBytes--;
   expect(isDelivering()).toBe(false);
+});
+
+test('a batch is compressed for another browser, but not for a tab of the same browser', async () => {
+  const { tabs, link, memberId, ...sender } = await start();
+  sender.propose(memberId);
+  sender.propose(`${hostId(1)}.IIIIIIIIIII` as NodeId);
+  await tabs.until(() => link.kinds.length === 2, 'both frames');
+  expect(link.kinds.filter((kind) => kind === 'Compression')).toHaveLength(1);
 });
 
 test('limits the bytes that wait behind a chunk, and does not count those that it has delivered', async () => {

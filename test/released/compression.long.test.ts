@@ -1,0 +1,65 @@
+/** The `compression` option in a group with a page of 0.4.0, which decompresses only snapshot chunks. */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type * as Features from '../../src/features/index.ts';
+import type { Host } from '../../src/host/host.ts';
+import type { defineMachine } from '../../src/machine/reducer.ts';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
+import { instantGzip } from '../../toolkit/world/instant-gzip.ts';
+import { hostId, keys, list, signalingUrl, Tabs } from '../host/tabs.ts';
+import { unpackModules } from './released-package.ts';
+
+const source = unpackModules('e52f9690');
+const load = (path: string): Promise<unknown> => import(pathToFileURL(join(source, path)).href);
+const released = {
+  ...((await load('../chunks/base-BKh8SUDf.js')) as { Host: typeof Host }),
+  ...((await load('../chunks/features-CX9LyRH0.js')) as typeof Features),
+  ...((await load('index.js')) as { defineMachine: typeof defineMachine }),
+};
+const releasedList = released.defineMachine({
+  name: 'list',
+  initial: [] as string[],
+  apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
+});
+
+const options = { compression: true, autopilot: false, snapshots: { trailingEntries: 0 } };
+const text = 'x'.repeat(50_000);
+
+function openReleased(tabs: Tabs): Host {
+  // `isCompressing` does not know the streams of the release, so virtual time would not wait for them.
+  for (const [name, stream] of Object.entries(instantGzip)) vi.stubGlobal(name, stream);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  return new released.Host({
+    database: new MemoryDatabase({ host: hostId(1), keys }),
+    clock: tabs.clock,
+    features: released.features,
+    connector: tabs.network.connector(hostId(1), 7),
+    fillRandom: (bytes) => bytes.set(crypto.getRandomValues(new Uint8Array(bytes.length))),
+    idle: () => undefined,
+    release: () => undefined,
+  });
+}
+
+test('a released follower receives compressed snapshots and plain appends', async () => {
+  const tabs = new Tabs();
+  const host = openReleased(tabs);
+  const leader = await tabs.opened(tabs.open(0).create(list, signalingUrl, options));
+  await tabs.outcome(leader.propose(text));
+  await tabs.outcome(leader.snapshot());
+  const old = await tabs.outcome(host.join(releasedList, leader.invite, options), 1);
+  await tabs.outcome(old.barrier(), 1);
+  expect(old.metrics().traffic.received.bulk.bytes).toBeLessThan(text.length / 2);
+  await tabs.outcome(leader.propose(text));
+  await tabs.outcome(old.barrier());
+  expect(old.state).toEqual([text, text]);
+  expect(old.metrics().traffic.received.bulk.bytes).toBeGreaterThan(text.length);
+});
+
+test('a released leader receives plain proposals', async () => {
+  const tabs = new Tabs();
+  const old = await tabs.opened(openReleased(tabs).create(releasedList, signalingUrl, options));
+  const follower = await tabs.outcome(tabs.open(0).join(list, old.invite, options));
+  expect(await tabs.outcome(follower.propose(text))).toBe(1);
+  expect(old.metrics().traffic.received.bulk.bytes).toBeGreaterThan(text.length);
+});
