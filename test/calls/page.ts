@@ -15,7 +15,7 @@ export function openPage(): void {
   vi.stubGlobal('navigator', { locks: instantLocks(), userAgent: 'a test' });
   vi.stubGlobal('sessionStorage', storageOfPage());
   vi.stubGlobal('localStorage', storageOfPage());
-  vi.stubGlobal('document', { visibilityState: 'visible' });
+  vi.stubGlobal('document', Object.assign(new EventTarget(), { visibilityState: 'visible' }));
   vi.stubGlobal('location', { protocol: 'http:' });
   vi.stubGlobal('RTCPeerConnection', RTCPeerConnection);
   vi.stubGlobal('WebSocket', WebSocket);
