@@ -35,6 +35,9 @@ export class NotPlain extends TypeError {
 /** Objects with more fields than this are marked as canonical in a `WeakMap` instead of with private fields. */
 const manyFields = 32;
 
+/** V8 stores an object with more fields than this as a hash table, which it cannot copy or list in one step. */
+const maxFastFields = 1020;
+
 /**
  * A base class whose constructor returns its argument, which lets a subclass add private fields to any existing object.
  */
@@ -163,10 +166,13 @@ class CanonicalValue extends IdentityBase {
     if (pass.origin !== 'decoded') checkRecord(value, pass);
     const copy = pass.origin === 'decoded' ? value : copyOfRecord(value);
     const keys = Object.keys(copy);
+    // Listing 1,000 values takes 5 µs, versus 80 µs for looking up each key. The copy has no getters.
+    const fields = isLargeAndFast(keys.length) ? Object.values(copy) : null;
     let depth = 0;
     let partsSize = keys.length * sizeOfValue;
-    for (const key of keys) {
-      const field = copy[key];
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i] ?? '';
+      const field = fields === null ? copy[key] : fields[i];
       if (typeof field === 'object' && field !== null && #depth in field) {
         // Fast path for fields that are already canonical. Most fields of a large object come from the previous state.
         partsSize += field.#size;
@@ -300,10 +306,17 @@ function checkRecord(value: Fields, { origin }: CanonicalPass): void {
   }
 }
 
+function isLargeAndFast(fieldCount: number): boolean {
+  return fieldCount > manyFields && fieldCount <= maxFastFields;
+}
+
 function copyOfRecord(value: Fields): Fields {
   if (Object.getPrototypeOf(value) === null) return Object.assign(Object.create(null), value) as Fields;
-  // Prefer `Object.assign`: in V8, marking its result takes 0.1 µs, versus 3 µs for a spread copy. Spread only if there
-  // is an own `__proto__` field, which `Object.assign` would set as the prototype.
+  // In Node 20, a spread copies 1,000 fields in 3 µs instead of 300 µs, until that expression has seen more than four
+  // sets of keys. Other objects must therefore not share it. A getter can change the keys, so they are only counted.
+  if (isLargeAndFast(Object.keys(value).length)) return { ...value };
+  // Otherwise prefer `Object.assign`: in V8, marking its result takes 0.1 µs, versus 3 µs for a spread copy. Spread
+  // only if there is an own `__proto__` field, which `Object.assign` would set as the prototype.
   return Object.hasOwn(value, '__proto__') ? { ...value } : Object.assign({}, value);
 }
 

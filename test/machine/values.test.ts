@@ -330,3 +330,28 @@ test('`canonical` preserves plain values and their encoded bytes', () => {
     }),
   );
 });
+
+describe.each([5, 40, 1000, 1100])('`canonical` of an object with %i fields', (count) => {
+  const fields = (): Record<string, unknown> =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [`field ${count - i}`, i % 2 === 0 ? i : { i }]));
+
+  test.each([Object.prototype, null])('keeps the key order, `__proto__` and the prototype %o', (prototype) => {
+    const value: unknown = Object.setPrototypeOf({ ...fields(), ['__proto__']: { own: true }, 7: [] }, prototype);
+    const copy = canonical(value as object);
+    expect(Object.getPrototypeOf(copy)).toBe(prototype);
+    expect(Object.entries(copy)).toEqual(Object.entries(value as object));
+    expect([isFrozen(copy), Object.isFrozen(value)]).toEqual([true, false]);
+  });
+
+  test('calls a getter once, and omits a later field that the getter deletes', () => {
+    let calls = 0;
+    const value: Record<string, unknown> = { first: null, deleted: {}, ...fields() };
+    const get = (): number => {
+      delete value.deleted;
+      return ++calls;
+    };
+    const copy = canonical(Object.defineProperty(value, 'first', { get }));
+    expect(Object.entries(copy)).toEqual(Object.entries({ first: 1, ...fields() }));
+    expect(isFrozen(copy)).toBe(true);
+  });
+});
