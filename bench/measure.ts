@@ -14,13 +14,11 @@ export type Measure = (
   },
 ) => Promise<void> | void;
 
-const roundMs = 40;
-
 /**
  * Measures the milliseconds per call of each action, as the median over rounds. The actions alternate, so that
  * background load affects them equally.
  */
-export function timed(rounds: number, actions: readonly (() => void)[]): number[] {
+export function timed(rounds: number, actions: readonly (() => void)[], roundMs = 40): number[] {
   const samples = actions.map((): number[] => []);
   for (let round = 0; round <= rounds; round++) {
     for (const [i, action] of actions.entries()) {

@@ -66,7 +66,10 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   wan: ['browsers behind NATs, with delay, loss and limited bandwidth. Needs Linux and root', wan],
   'page-size': ['what a page loads, after gzip', pageSize],
   'other-sizes': ['what a page loads of other libraries, which it installs', otherSizes],
-  state: ['a command on a state of 100 to 10,000 cards; floor: the function of the author', state],
+  state: [
+    'a command on a state of 100 to 10,000 cards, in Node and Chromium; floor: the function of the author',
+    state,
+  ],
   optimistic: ['the state with 1 to 100 pending commands; floor: the function of the author', optimistic],
   snapshots: ['the longest step in which a page takes or reads a snapshot of 1 to 50 MB', snapshots],
   startup: ['processor time of a page that opens a stored group of 9,000 commands; floor: one of 10', startup],

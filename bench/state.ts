@@ -1,95 +1,16 @@
-/** Measures one command on a state with a given number of keys. The baseline is the reducer alone, without a member. */
-import type { Entry, NodeId } from '../src/core/types.ts';
-import { Table } from '../src/encoding/immutable-sorted-map.ts';
-import { encodeCommand, encodeLogCommand, sessionId } from '../src/machine/log-command.ts';
-import type { MachineDefinition } from '../src/machine/machine.ts';
-import { type Applied, defineMachine } from '../src/machine/reducer.ts';
-import { ReplicatedMachine } from '../src/machine/replicated-machine.ts';
-import { type Measure, timed } from './measure.ts';
+/** Measures one command on states of several sizes, in Node and in Chromium. */
+import { withBrowsers } from './browsers.ts';
+import type { Measure } from './measure.ts';
+import { stateFigures } from './state-commands.ts';
 
-interface SetCommand {
-  readonly key: string;
-  readonly value: number;
-}
+declare const bench: typeof stateFigures;
 
-interface Card {
-  readonly title: string;
-  readonly value: number;
-}
-
-type Cards = Readonly<Record<string, Card>>;
-
-const keyOf = (i: number): string => `card ${i}`;
-
-const setCard = (state: Cards, { key, value }: SetCommand): Applied<Cards, number> => ({
-  state: { ...state, [key]: { title: key, value } },
-  result: value,
-});
-
-/** Applies commands as a member does, each as an entry of the log. */
-class Log<State> {
-  readonly #machine: MachineDefinition<State, SetCommand, number>;
-  readonly replica: ReplicatedMachine<State, SetCommand, number>;
-  readonly #session = sessionId('0123456789abcdef', 1);
-  #index = 0;
-
-  constructor(machine: MachineDefinition<State, SetCommand, number>) {
-    this.#machine = machine;
-    this.replica = new ReplicatedMachine(machine);
-  }
-
-  apply(command: SetCommand): void {
-    const sequence = ++this.#index;
-    const envelope = {
-      elapsedMs: 1,
-      wallTime: 1_700_000_000_000,
-      versionLimit: 1,
-      proposer: 'member' as NodeId,
-      session: this.#session,
-      sequence,
-      known: sequence - 1,
-      payload: encodeCommand(this.#machine, command),
-    };
-    const entry: Entry = { index: sequence, term: 1, kind: 'command', data: encodeLogCommand(envelope) };
-    this.replica.apply(entry);
-  }
-}
-
-/** Calls an action with each key, in a scattered order that a machine cannot exploit. */
-function inTurn(keys: number, act: (command: SetCommand) => void): () => void {
-  let i = 0;
-  return () => {
-    i++;
-    act({ key: keyOf((i * 7919) % keys), value: i });
-  };
-}
-
-/** The same with a table. */
-const tableMachine = (cards: Cards): MachineDefinition<{ readonly cards: Table<string, Card> }, SetCommand, number> =>
-  defineMachine({
-    name: 'table of cards',
-    initial: { cards: new Table(Object.entries(cards)) },
-    apply: (state, { key, value }: SetCommand) => ({
-      state: { ...state, cards: state.cards.set(key, { title: key, value }) },
-      result: value,
-    }),
+export const state: Measure = async (report, rounds = 400) => {
+  for (const figure of stateFigures(rounds)) report({ ...figure, name: `state.${figure.name}` });
+  await withBrowsers({ name: 'state' }, async (openTab, [browser]) => {
+    if (browser === undefined) return;
+    const page = await openTab(browser);
+    const figures = await page.evaluate((count) => bench(count), rounds);
+    for (const figure of figures) report({ ...figure, name: `state.chromium.${figure.name}` });
   });
-
-export const state: Measure = (report, rounds = 7) => {
-  for (const keys of [100, 1000, 10_000]) {
-    const whole: Cards = Object.fromEntries(
-      Array.from({ length: keys }, (_, i) => [keyOf(i), { title: keyOf(i), value: i }]),
-    );
-    // Build the state directly, instead of with one command per key.
-    const log = new Log(defineMachine({ name: 'cards', initial: whole, apply: setCard }));
-    const tableLog = new Log(tableMachine(whole));
-    let bare: Cards = whole;
-    const [value = Number.NaN, table = Number.NaN, floor = Number.NaN] = timed(rounds, [
-      inTurn(keys, (command) => log.apply(command)),
-      inTurn(keys, (command) => tableLog.apply(command)),
-      inTurn(keys, (command) => (bare = setCard(bare, command).state)),
-    ]);
-    report({ name: `state.object.${keys}`, value: value * 1000, floor: floor * 1000, unit: 'µs', n: rounds });
-    report({ name: `state.table.${keys}`, value: table * 1000, unit: 'µs', n: rounds });
-  }
 };
