@@ -11,6 +11,8 @@ export type Measure = (
     readonly rooms?: number | undefined;
     readonly only?: string | undefined;
     readonly sizes?: readonly number[] | undefined;
+    readonly seconds?: number | undefined;
+    readonly quietSeconds?: number | undefined;
   },
 ) => Promise<void> | void;
 

@@ -22,6 +22,7 @@ import type { Measure } from './measure.ts';
 import { optimistic } from './optimistic.ts';
 import { otherSizes } from './other-sizes.ts';
 import { outbox } from './outbox.ts';
+import { pageCpu } from './page-cpu.ts';
 import { pageSize } from './page-size.ts';
 import { pauses } from './pauses.ts';
 import { peers } from './peers/peers.ts';
@@ -76,6 +77,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   groups: ['three hosts with 1 to 100 groups at rest; floor: one group', groups],
   class: ['what the page that leads a class pays for 10, 30 and 60 phones; floor: for none', ofTheClass],
   hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
+  'page-cpu': ['CPU time of three pages, idle and at one command a second; floor: Yjs', pageCpu],
   traffic: ['messages, synced writes and connections of 3 to 200 browsers, counted in virtual time', traffic],
   throughput: ['processor time of a command in three members; floor: to encode and apply it alone', throughput],
   signed: ['the same with proven authors; floor: without', signed],
@@ -94,7 +96,7 @@ const caseLists = Object.entries(cases).map(([benchmark, own]) => {
   const lines = Object.entries(own).map(([name, [about]]) => `  ${name.padEnd(15)} ${about}`);
   return `The cases of ${benchmark}, which runs all of them by default:\n${lines.join('\n')}`;
 });
-const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--sizes N,N] [--json]
+const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--sizes N,N] [--seconds N] [--quiet N] [--json]
 
 ${list.join('\n')}
 
@@ -103,14 +105,18 @@ ${caseLists.join('\n\n')}
   --rounds N  how often it measures what it measures more than once (each has its own default)
   --rooms N   the number of rooms in server-load, idle-rooms, failover and capacity (default: 100)
   --sizes N,N the numbers of browsers in traffic (default: 3,10,30,60,200)
+  --seconds N how long page-cpu measures each load (default: 60)
+  --quiet N   the seconds without a command before page-cpu measures idle pages (default: 70)
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
-const { name, only, rounds, rooms, sizes, json } = commandLine(help, {
+const { name, only, rounds, rooms, sizes, seconds, quiet, json } = commandLine(help, {
   name: nameArgument(Object.keys(benchmarks)),
   only: nameArgument(Object.values(cases).flatMap(Object.keys)),
   rounds: wholeNumber(null),
   rooms: wholeNumber(null),
   sizes: wholeNumbers(2),
+  seconds: wholeNumber(null),
+  quiet: wholeNumber(null, 0),
   json: flagOption,
 });
 
@@ -123,7 +129,13 @@ await benchmarks[name]?.[1](
     print(figure, json);
   },
   rounds ?? undefined,
-  { rooms: rooms ?? undefined, only: only ?? undefined, sizes: sizes ?? undefined },
+  {
+    rooms: rooms ?? undefined,
+    only: only ?? undefined,
+    sizes: sizes ?? undefined,
+    seconds: seconds ?? undefined,
+    quietSeconds: quiet ?? undefined,
+  },
 );
 // Open connections would keep the Node process alive.
 process.exit();
