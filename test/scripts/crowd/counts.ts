@@ -42,9 +42,7 @@ function addVolume(sum: Volume, { messages, bytes }: Volume, sign: number): void
 function add(sum: Counts, counts: Counts, sign: number): void {
   for (const direction of directions) addVolume(sum[direction], counts[direction], sign);
   for (const [kind, volume] of Object.entries(counts.sentByKind)) {
-    const ofKind = (sum.sentByKind[kind] ??= noVolume());
-    addVolume(ofKind, volume, sign);
-    if (ofKind.messages === 0) delete sum.sentByKind[kind];
+    addVolume((sum.sentByKind[kind] ??= noVolume()), volume, sign);
   }
   sum.syncedWrites += sign * counts.syncedWrites;
   sum.connectionsOpened += sign * counts.connectionsOpened;
@@ -59,5 +57,6 @@ export function sumOf(all: readonly Counts[]): Counts {
 export function difference(after: Counts, before: Counts): Counts {
   const result = sumOf([after]);
   add(result, before, -1);
-  return result;
+  const kinds = Object.entries(result.sentByKind).filter(([, { messages }]) => messages > 0);
+  return { ...result, sentByKind: Object.fromEntries(kinds) };
 }

@@ -64,6 +64,8 @@ const usualServer: ServerPlan = {
   backupsKept: 1,
   keepsVote: true,
   maxGroupBytes: noSizeLimit,
+  // Takes effect only with `hibernateAfterMs`.
+  hibernatesInNode: true,
 };
 
 const latencyMs = 10;
@@ -128,7 +130,10 @@ export class SimulatedCrowd {
 
   setPresence(page: number, value: unknown): Promise<void> {
     const { tab, group } = this.#page(page);
-    return this.#run(tab, () => Promise.resolve(group.presence.set(value)));
+    return this.#run(tab, () => {
+      group.presence.set(value);
+      return Promise.resolve();
+    });
   }
 
   async close(page: number): Promise<void> {
