@@ -87,7 +87,11 @@ export class Joining {
   }
 
   #broadcastJoin(): void {
-    for (const { link } of this.#init.links) this.#sendJoin(link);
+    const { links, replica } = this.#init;
+    // Only the leader can add an observer, which asks for as long as the group is full.
+    const leader = replica.isJoining ? undefined : replica.member.components.raft.contact?.leader;
+    const toLeader = leader === undefined ? undefined : links.newestTo(leader);
+    for (const { link } of toLeader === undefined ? links : [toLeader]) this.#sendJoin(link);
   }
 
   #sendJoin(link: PeerLink): void {

@@ -313,6 +313,11 @@ export interface GroupEntry {
   readonly onOtherGeneration?: (theirs: Generation, kind: AccessKind, host: HostId) => Promise<boolean>;
   /** Returns whether this host wants the topic's bootstrap token. Absent if there is no group to bootstrap. */
   readonly founding?: () => FoundingWish;
+  /**
+   * Returns whether this host needs only a bounded number of links to the hosts that say the same (N8). Polled twice a
+   * second. @internal
+   */
+  readonly limitsLinks?: () => boolean;
 }
 
 /** A record of one host refusing to admit another. */
@@ -335,8 +340,11 @@ export interface RefusalNotice {
 export interface GroupListener {
   /** The group's connection to its signaling server, which the connector sets; null if it has none. @internal */
   signalingControl?: SignalingControl | null;
-  /** Returns whether a host that is online in the group has no link to this one. The connector sets it. @internal */
-  hasUnlinkedPeer?: () => boolean;
+  /**
+   * Returns whether a host that is online in the group has no link to this one. With `wanted`, the links that
+   * `GroupEntry.limitsLinks` omits do not count. The connector sets it. @internal
+   */
+  hasUnlinkedPeer?: (among?: 'all' | 'wanted') => boolean;
   /**
    * Called when this host has admitted a remote host whose decision is still pending. Control frames may be sent
    * already: the remote host handles them after its decision, and drops them if it refuses this host.
@@ -372,7 +380,7 @@ export interface PeerDiagnosis {
     | 'connecting'
     /** The peer is responsible for sending the connection offer, and has not done so yet. */
     | 'waiting-for-offer'
-    /** One side has no WebRTC, and neither side is a server. */
+    /** One side has no WebRTC, and neither side is a server. Or the group is large, and its server relays. */
     | 'no-webrtc'
     /**
      * No signaling server or other peer can relay signaling messages to this peer, or the peer did not answer the

@@ -96,6 +96,11 @@ export class PresenceExchange {
     this.#reconcileRepeating();
   }
 
+  /** Replaces the remaining lifetime of a peer's value, until its next message. */
+  expireIn(peer: NodeId, milliseconds: number): void {
+    this.#received.expireIn(peer, milliseconds);
+  }
+
   /** Runs the timer that resends our value only while there is a value and a peer to send it to. */
   #reconcileRepeating(): void {
     const { clock, timing } = this.#init;

@@ -91,6 +91,11 @@ export class PresenceReceiver {
     else entry.expiresAt = Math.min(entry.expiresAt, this.#clock.now() + disconnectGraceMs);
   }
 
+  expireIn(member: NodeId, milliseconds: number): void {
+    const entry = this.#entries.get(member);
+    if (entry !== undefined) entry.expiresAt = this.#clock.now() + milliseconds;
+  }
+
   /**
    * Stores a received value unless it is stale. Returns false if it is malformed or exceeds the sender's rate limit.
    */

@@ -12,12 +12,17 @@ import { PresenceSender, sendIfIdle } from './presence-sender.ts';
 /** `cleared` is a subscription to a tab that has no value at the moment. */
 type Subscription = 'none' | 'active' | 'cleared';
 
+/** How long the other pages get to reconnect to a server that has woken up, before their held values expire. */
+const renewalMs = 5000;
+
 export class RelayClient {
   readonly #context: FeatureContext;
   readonly #exchange: PresenceExchange;
   readonly #directLinks: ReadonlyMap<NodeId, PeerLink>;
   readonly #sender: PresenceSender;
   readonly #offers = new Map<NodeId, Subscription>();
+  /** The tabs whose relayed values neither expire nor end with the server's link, because the server hibernates. */
+  readonly #held = new Set<NodeId>();
   #server: PeerLink | null = null;
 
   constructor(context: FeatureContext, exchange: PresenceExchange, directLinks: ReadonlyMap<NodeId, PeerLink>) {
@@ -35,6 +40,23 @@ export class RelayClient {
   /** Returns whether the server can relay the presence of `tab`. */
   offers(tab: NodeId): boolean {
     return this.#offers.has(tab);
+  }
+
+  hold(): void {
+    for (const [tab, subscription] of this.#offers) {
+      if (subscription !== 'active') continue;
+      this.#held.add(tab);
+      this.#exchange.expireIn(tab, Infinity);
+    }
+  }
+
+  release(): void {
+    for (const tab of this.#held) {
+      if (this.#directLinks.has(tab)) continue;
+      if (!this.#offers.has(tab)) this.#exchange.disconnected(tab);
+      this.#exchange.expireIn(tab, renewalMs);
+    }
+    this.#held.clear();
   }
 
   connected({ link, admission }: AdmittedLink): void {
@@ -64,6 +86,7 @@ export class RelayClient {
   #receiveValue({ tab, run, version, ttlMs, value }: RelayedPresence): void {
     if ((this.#offers.get(tab) ?? 'none') === 'none') return;
     this.#offers.set(tab, value === null ? 'cleared' : 'active');
+    this.#held.delete(tab);
     // An invalid value is the fault of its publisher, so it must not count against the server's link.
     this.#exchange.receive({ kind: 'Presence', from: tab, to: this.#context.tab, run, version, ttlMs, value });
   }
@@ -76,7 +99,7 @@ export class RelayClient {
 
   #removeOffer(tab: NodeId): void {
     this.#offers.delete(tab);
-    if (!this.#directLinks.has(tab)) this.#exchange.disconnected(tab);
+    if (!this.#directLinks.has(tab) && !this.#held.has(tab)) this.#exchange.disconnected(tab);
   }
 
   #setServer(link: PeerLink | null): void {

@@ -9,6 +9,7 @@
 import type { Clock } from '../../clock.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
+import { serverKeyOf } from '../../identity/invite.ts';
 import type { GroupId, NodeId } from '../../ids.ts';
 import type {
   ConnectionProblem,
@@ -150,6 +151,8 @@ export class RoomDiscovery {
         options: this.#options,
         member,
         findExclusion: () => null,
+        // The members of a large group on a server would otherwise all link through its room.
+        limitsLinks: () => serverKeyOf(this.#server) !== null,
         founding: () => ([...this.#visitors].some(({ offer }) => offer !== null) ? 'done' : 'ask'),
       },
       {

@@ -19,6 +19,10 @@ type State =
 export interface RelayUse {
   /** Whether the server relays a value to this tab. Only a running server can renew or remove that value. */
   readonly usesRelay: boolean;
+  /** Keeps the relayed values while the server hibernates. */
+  holdRelayed(): void;
+  /** Ends `holdRelayed`. A value that the server does not renew then expires. */
+  releaseRelayed(): void;
 }
 
 /** How long a server gets to wake up before the status shows that it is missing. */
@@ -86,8 +90,10 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     // The server has seen the calls before its poll. One that follows the consent may not have reached it (Z4).
     const wasUsed = this.#wasUsed && this.isHibernating;
     // A page without a link may be about to subscribe to the new value.
-    const needsRelay =
-      this.#relay?.usesRelay === true || (this.#presence !== group.presence.self && this.#hasUnlinkedPeer);
+    const hasNewValue = this.#presence !== group.presence.self && this.#hasUnlinkedPeer;
+    // A page beyond the link limit (N8) has neighbours, which wake the server when it leaves.
+    const lacksOnlyOmitted = this.#hasUnlinkedPeer && attachment.hasUnlinkedPeer?.('wanted') === false;
+    const needsRelay = hasNewValue || (this.#relay?.usesRelay === true && !lacksOnlyOmitted);
     this.#wasUsed = false;
     this.#presence = group.presence.self;
     const { problem = 'peers-unreachable' } = attachment.signaling;
@@ -108,6 +114,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     if (this.#state.kind === 'waking') this.#state.stopTimer();
     this.#state = { kind: 'hibernating', before: group.status() };
     this.#lacksPeer = this.#hasUnlinkedPeer;
+    this.#relay?.holdRelayed();
     group.control.changed();
   }
 
@@ -122,6 +129,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     if (state.kind === 'awake') return;
     if (state.kind === 'waking') state.stopTimer();
     this.#state = { kind: 'awake' };
+    this.#relay?.releaseRelayed();
     for (const resolve of this.#waiting.splice(0)) resolve();
     this.#context.platform.clock.defer(this.#ended);
     this.#context.group.control.changed();
@@ -135,9 +143,12 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     if ([...links].some(({ link }) => link.isServerLink === true)) this.#end();
   }
 
-  /** Wakes the server when a link to another page has failed, because a new link needs its signaling. */
+  /**
+   * Wakes the server when a link to another page has failed, because a new link needs its signaling, and when a page
+   * has left whose presence others may hold from the relay.
+   */
   onPeerDisconnected({ link }: AdmittedLink): void {
-    if (link.isServerLink !== true && !link.hasLeft) this.#connection?.wake();
+    if (link.isServerLink !== true && (!link.hasLeft || this.#lacksPeer)) this.#connection?.wake();
   }
 
   /** Joins a signaling connection that another group has opened, whose state is reported before the attachment ends. */

@@ -56,7 +56,7 @@ export class TransportConnector implements Connector {
       listener.signalingChanged(...combined);
     };
     const relay: Required<GroupListener> = {
-      set hasUnlinkedPeer(check: () => boolean) {
+      set hasUnlinkedPeer(check: Required<GroupListener>['hasUnlinkedPeer']) {
         listener.hasUnlinkedPeer = check;
       },
       set signalingControl(control: Required<GroupListener>['signalingControl']) {

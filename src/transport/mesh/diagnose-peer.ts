@@ -15,6 +15,7 @@ export interface UnlinkedPeer {
   readonly stage: LinkAttempt['stage'] | 'handshake' | null;
   readonly failure: PeerFailure | null;
   readonly hasPath: boolean;
+  readonly isOmitted: boolean;
   readonly transport: TransportChoice | null;
 }
 
@@ -22,8 +23,10 @@ export function diagnosePeer({
   stage,
   failure,
   hasPath,
+  isOmitted,
   transport,
 }: UnlinkedPeer): Pick<PeerDiagnosis, 'state' | 'detail'> {
+  if (isOmitted) return { state: 'no-webrtc', detail: 'the group is large, so its server relays between these pages' };
   if (stage !== null) {
     const before = failure === null ? '' : `; previous failure: ${failure.detail}`;
     return { state: 'connecting', detail: `connecting, at stage "${stage}"${before}` };

@@ -73,6 +73,10 @@ export class GroupAdmissions {
     return false;
   }
 
+  get groups(): readonly GroupId[] {
+    return [...this.#groups.keys()];
+  }
+
   has(group: GroupId): boolean {
     return this.#groups.has(group);
   }

@@ -10,6 +10,7 @@ import type {
   TransportDiagnosis,
 } from '../transport.ts';
 import type { ConnectionDeps } from './dialer.ts';
+import type { LinkLimit } from './link-limit.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 
 /** How long after joining a topic its hosts may take to reply to our hello. Until then, none counts as absent. */
@@ -30,6 +31,7 @@ export interface JoinedGroup {
   privateDiscovery: PeerDiscovery | null;
   readonly discoveryAt: (signalingTopic: SignalingTopic) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
+  readonly linkLimit: LinkLimit;
   /** When the signaling server last accepted this host in a topic, from `Clock.now`. */
   connectedAt: number;
   /** The problem last reported to `listener`. */

@@ -27,6 +27,11 @@ const pingAfterMs = 1500;
  * The server waits longer, so that only the client pings.
  */
 const idlePingAfterMs = { client: 5500, server: 7000 };
+/**
+ * The same between peers, for each link of this host. It applies from 13 links on, and bounds a page's pings and pongs
+ * to about eight a second (N7).
+ */
+const idlePingAfterMsPerLink = 120;
 /** The time within which a host normally sends a response, in milliseconds. */
 const responseMs = 250;
 /** A link to a server is stalled if a ping has been unanswered for this many milliseconds. */
@@ -80,9 +85,12 @@ export class KeepAlive {
   #roundTripMs: number | null = null;
   #measuredAt = 0;
   #isStalled = false;
+  /** Replaces `pingAfterMs` while no frame awaits a response. */
+  #idlePingAfterMs: number;
 
   constructor(init: KeepAliveInit) {
     this.#init = init;
+    this.#idlePingAfterMs = init.end === null ? pingAfterMs : idlePingAfterMs[init.end];
     this.#lastTick = this.#lastReceived = this.#lastSent = init.clock.now();
   }
 
@@ -124,12 +132,13 @@ export class KeepAlive {
   }
 
   /**
-   * Records an outgoing frame. On a link to a server, a control frame that closely follows incoming bytes is taken to
-   * be a response, such as a pong. It awaits no response itself, so the link stays idle.
+   * Records an outgoing frame. On a link with rare pings, a control frame that closely follows incoming bytes is taken
+   * to be a response, such as a pong. It awaits no response itself, so the link stays idle.
    */
   sent(lane: Lane): void {
     const now = (this.#lastSent = this.#init.clock.now());
-    const isResponse = this.#init.end !== null && lane === 'control' && now - this.#lastReceived < responseMs;
+    const hasRarePings = this.#idlePingAfterMs > pingAfterMs;
+    const isResponse = hasRarePings && lane === 'control' && now - this.#lastReceived < responseMs;
     if (!isResponse) this.#unansweredSince ??= now;
   }
 
@@ -168,9 +177,13 @@ export class KeepAlive {
     });
   }
 
-  /** Closes the link on a timeout, or sends a ping if one is due. Must be called periodically. */
-  tick(): void {
-    const { clock, close } = this.#init;
+  /**
+   * Closes the link on a timeout, or sends a ping if one is due. Must be called periodically.
+   * @param links the number of this host's links
+   */
+  tick(links: number): void {
+    const { clock, close, end } = this.#init;
+    if (end === null) this.#idlePingAfterMs = Math.max(pingAfterMs, links * idlePingAfterMsPerLink);
     const now = clock.now();
     const elapsedMs = now - this.#lastTick;
     this.#lastTick = now;
@@ -194,7 +207,6 @@ export class KeepAlive {
   }
 
   #isPingDue(now: number): boolean {
-    const { end } = this.#init;
     const silentMs = now - this.#lastReceived;
     // Measure a long round trip again, so that a single delay does not extend the deadlines for long.
     const isExtended = this.#deadline(idleTimeoutMs) > idleTimeoutMs && this.#timedPing === null;
@@ -202,7 +214,7 @@ export class KeepAlive {
     if (this.#needsFrames) return silentMs > pingAfterMs || now - this.#lastSent > pingAfterMs;
     if (silentMs <= pingAfterMs) return false;
     const isAwaited = now - (this.#unansweredSince ?? now) >= responseMs;
-    return end === null || isAwaited || silentMs > idlePingAfterMs[end] || this.#isTransferring(0);
+    return isAwaited || silentMs > this.#idlePingAfterMs || this.#isTransferring(0);
   }
 
   /** Extends a deadline on a link with long round trips. */

@@ -42,6 +42,8 @@ export interface MeshPeerDeps extends ConnectionDeps {
   /** Returns the next attempt number. The counter is shared by all peers of this host instance. */
   readonly nextAttempt: () => number;
   readonly isUsable: (path: SignalPath) => boolean;
+  /** See `LinkLimit.omits`. Returns undefined for a group that this host has left. */
+  readonly omits: (group: GroupId, host: HostId) => boolean | undefined;
   /** Looks for a signaling path to `host` through other peers. Called when no usable path exists. */
   readonly seek: (host: HostId) => void;
   /** Sends instance `run` a hello that reports this host as unlinked, so that the offering side dials at once. */
@@ -81,6 +83,8 @@ export class MeshPeer implements DialedPeer {
   #failure: PeerFailure | null = null;
   #failures = 0;
   #wasRefused = false;
+  /** Whether the link limit has prevented or closed a link, which is then dialed once it is wanted again. */
+  #wasOmitted = false;
   #stopRetry: () => void = () => undefined;
   #isClosed = false;
 
@@ -128,7 +132,7 @@ export class MeshPeer implements DialedPeer {
   problemIn(group: GroupId): ConnectionProblem | undefined {
     if (this.link?.shares(group) === true) return this.link.isStalled ? 'server-unreachable' : undefined;
     const path = this.paths.all.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
-    if (path === undefined) return undefined;
+    if (path === undefined || this.isOmitted) return undefined;
     // Hosts without a common transport communicate through their group's server. In a room, the peer may have a group
     // that the server does not host.
     if (this.#selectTransport(path) === null) return path.discovery.isRoom ? 'peers-unreachable' : undefined;
@@ -143,6 +147,28 @@ export class MeshPeer implements DialedPeer {
     if (failure === 'no-signaling' || failure === 'handshake-refused' || failure === 'version-mismatch')
       return undefined;
     return this.#capability === 'door' ? 'server-unreachable' : 'peers-unreachable';
+  }
+
+  /** Whether every topic in which this host meets the peer can do without a WebRTC link to it (N8). */
+  get isOmitted(): boolean {
+    const { all } = this.paths;
+    const isOmittedOn = ({ kind, discovery }: SignalPath): boolean =>
+      kind !== 'tab' && this.#deps.omits(discovery.group, this.id) !== false;
+    if (all.length === 0 || !all.every(isOmittedOn)) return false;
+    // A link outlives the paths of a group whose signaling server is down.
+    return this.link?.groups.every((group) => this.#deps.omits(group, this.id) !== false) ?? true;
+  }
+
+  /** Closes an omitted link, or dials one that is wanted again. Only the offering side decides, so no link flaps. */
+  applyLinkLimit(): void {
+    const wasOmitted = this.#wasOmitted;
+    this.#wasOmitted = this.#hasSmallerId && this.isOmitted;
+    if (this.#wasOmitted) {
+      this.#dialer.abandon();
+      this.link?.close({ reason: 'closed', detail: 'the server relays between these two pages' });
+    } else if (wasOmitted) {
+      this.offer();
+    }
   }
 
   get isUnreachable(): boolean {
@@ -253,7 +279,7 @@ export class MeshPeer implements DialedPeer {
   /** Starts an attempt, or asks the remote host to start one if it is the offering side. */
   #redial(): void {
     const { path } = this;
-    if (this.#attempt !== null || this.#authenticating !== null || this.#isClosed) return;
+    if (this.#attempt !== null || this.#authenticating !== null || this.#isClosed || this.isOmitted) return;
     if (path === undefined || this.#run === null) this.#deps.seek(this.id);
     else if (this.#selectTransport(path)?.isOurs === false) this.#deps.requestOffer(path, this.#run);
     else this.offer();
@@ -265,6 +291,10 @@ export class MeshPeer implements DialedPeer {
     const { path } = this;
     const possible = this.#selectTransport(path);
     if (possible?.isOurs !== true) return;
+    if (this.isOmitted) {
+      this.#wasOmitted = true;
+      return;
+    }
     const { kind } = possible;
     const isGoodEnough = (made: Pick<OpenedLink, 'kind'> | null): boolean =>
       made !== null && (made.kind === kind || linkTraits[made.kind].rank > linkTraits[kind].rank);
@@ -400,6 +430,15 @@ export class MeshPeer implements DialedPeer {
     }
     const stage = this.#attempt?.stage ?? (this.#authenticating === null ? null : 'handshake');
     const transport = this.#selectTransport(path);
-    return { ...common, ...diagnosePeer({ stage, transport, failure: this.#failure, hasPath: path !== undefined }) };
+    return {
+      ...common,
+      ...diagnosePeer({
+        stage,
+        transport,
+        failure: this.#failure,
+        hasPath: path !== undefined,
+        isOmitted: this.isOmitted,
+      }),
+    };
   }
 }

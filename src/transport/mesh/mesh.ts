@@ -28,6 +28,7 @@ import type {
 } from '../transport.ts';
 import type { ConnectionDeps } from './dialer.ts';
 import { discoveriesOf, droppedIn, type JoinedGroup, problemOf, signalingOf } from './joined-group.ts';
+import { LinkLimit } from './link-limit.ts';
 import { MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
 import type { SecureLink, SecureLinkListener } from './secure-link.ts';
 import { SignalRelay } from './signal-relay.ts';
@@ -92,14 +93,19 @@ export class Mesh implements Connector {
       linkListener: this.#linkListener(received),
       nextAttempt: () => ++this.#attempts,
       isUsable: (path) => this.#isUsable(path),
+      omits: (group, host) => this.#groups.get(group)?.linkLimit.omits(host),
       seek: (host) => this.#signalRelay.seek(host),
       requestOffer: (path, run) => this.#sendHello(path, run, false, undefined, true),
       changed: () => this.#removeUnreachable(),
     };
     this.#stopTicking = clock.every(tickMs, () => {
       this.#signalRelay.tick();
+      for (const joined of this.#groups.values()) this.#updateLinkLimit(joined);
+      let links = 0;
+      for (const { link } of this.#peers.values()) if (link !== null) links++;
       for (const peer of this.#peers.values()) {
-        for (const link of peer.links) link.tick();
+        peer.applyLinkLimit();
+        for (const link of peer.links) link.tick(links);
         // The fragments of a large transfer can arrive seconds apart, and a new link would start it again.
         if (peer.link?.isStalled !== true || peer.isTransferring) continue;
         for (const client of this.#signalingClients.values()) client.linkStalled(peer.id);
@@ -124,8 +130,10 @@ export class Mesh implements Connector {
     const client = entry.signalingUrl === null || !reachesOthers ? null : this.#client(entry.signalingUrl);
     listener.signalingControl = client;
     const isPresent = (path: SignalPath): boolean => path.discovery.group === group && !path.discovery.hasLeft(path);
-    listener.hasUnlinkedPeer = () =>
-      this.#peersIn(group).some(({ link, paths }) => link?.shares(group) !== true && paths.all.some(isPresent));
+    listener.hasUnlinkedPeer = (among = 'all') =>
+      this.#peersIn(group)
+        .filter(({ isOmitted }) => among === 'all' || !isOmitted)
+        .some(({ link, paths }) => link?.shares(group) !== true && paths.all.some(isPresent));
     const discoveryAt = (signalingTopic: SignalingTopic): PeerDiscovery =>
       new PeerDiscovery(
         {
@@ -150,6 +158,7 @@ export class Mesh implements Connector {
       privateDiscovery: null,
       discoveryAt,
       refusals: [],
+      linkLimit: new LinkLimit(this.host, this.#limitsLinks(entry)),
       connectedAt: -Infinity,
     };
     this.#groups.set(group, joined);
@@ -163,6 +172,21 @@ export class Mesh implements Connector {
       joined.privateDiscovery?.stop();
       this.#release(entry.signalingUrl);
     };
+  }
+
+  #limitsLinks({ limitsLinks }: GroupEntry): boolean {
+    return (this.#deps.connect.way ?? 'webrtc') === 'webrtc' && limitsLinks?.() === true;
+  }
+
+  #updateLinkLimit({ entry, linkLimit }: JoinedGroup): void {
+    const { group } = entry.credentials;
+    const isEnabled = this.#limitsLinks(entry);
+    if (linkLimit.isEnabled && !isEnabled) this.#signalRelay.greetAgain(group);
+    if (!linkLimit.update(isEnabled, () => new Set(this.#peersIn(group).map(({ id }) => id)))) return;
+    for (const { paths, run } of this.#peersIn(group)) {
+      const path = paths.best((known) => known.discovery.group === group && this.#isUsable(known));
+      if (path !== undefined) this.#sendHello(path, run, false);
+    }
   }
 
   rendezvousChanged(group: GroupId): void {
@@ -311,11 +335,13 @@ export class Mesh implements Connector {
    * @param recipientToken the admission token of the hello that this one replies to
    */
   #sendHello(path: SignalPath, to: string | null, answerMe: boolean, recipientToken?: string, unlinked = false): void {
+    const limitsLinks = this.#groups.get(path.discovery.group)?.linkLimit.isEnabled === true;
     const hello = {
       kind: 'hello',
       answerMe,
       way: this.#deps.connect.way ?? 'webrtc',
       ...(unlinked && { unlinked }),
+      ...(limitsLinks && { limitsLinks }),
     } as const;
     const token = this.#gateOf(path)?.createToken(recipientToken);
     path.discovery.send(path, to, token?.then((pass) => ({ ...hello, pass })) ?? hello);
@@ -369,6 +395,7 @@ export class Mesh implements Connector {
       if (path.kind === 'mesh') this.#signalRelay.greetLater(path);
       return;
     }
+    if (isHello) this.#groups.get(path.discovery.group)?.linkLimit.helloReceived(host, message.limitsLinks === true);
     // `peer.run` is null if the mesh had no capacity to track the host when its hello arrived.
     if (isHello || peer.run === null) peer.seen(path, run, isHello ? message.way : undefined);
     if (isHello && message.unlinked) peer.reportedUnlinked();

@@ -222,6 +222,11 @@ export class SecureLink implements PeerLink, LinkListener {
     return this.#init.signalingName;
   }
 
+  /** The groups that either end has requested or admitted. */
+  get groups(): readonly GroupId[] {
+    return this.#admissions.groups;
+  }
+
   get isAuthenticated(): boolean {
     return this.#authenticated !== null;
   }
@@ -380,8 +385,8 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   /** Runs the keep-alive check, which pings an idle link and closes a dead one. Must be called periodically. */
-  tick(): void {
-    this.#keepAlive.tick();
+  tick(links = 1): void {
+    this.#keepAlive.tick(links);
   }
 
   /** Sends a ping or a pong, and returns whether it did. Skips it on a full lane, whose data proves liveness. */

@@ -1,12 +1,13 @@
 /**
  * Relays signaling messages through existing links, so that the mesh can repair itself while the signaling server is
- * down. Each host announces to its peers which hosts it is connected to, and forwards signals between them. For each
+ * down. Each host announces to a few peers which hosts it is connected to, and forwards signals between them. For each
  * group, a host sends at most one announcement per tick and processes at most one per peer, because a malicious peer
  * could otherwise cause unlimited work.
  */
 import type { GroupId, HostId } from '../../ids.ts';
 import type { PeerDiscovery, SignalPath } from '../signaling/peer-discovery.ts';
 import type { SharedMessage } from '../wire/link-messages.ts';
+import { ringAfter } from './link-limit.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 import type { SecureLink } from './secure-link.ts';
 
@@ -25,6 +26,11 @@ type MeshPath = Extract<SignalPath, { kind: 'mesh' }>;
 
 /** The maximum number of signals relayed on behalf of one peer per tick. */
 const maxRelayedPerTick = 64;
+/**
+ * The number of peers that are always told of a host's links: those that follow it on the ring of ids, so that every
+ * host hears from as many (N7). A list for every peer would make the bytes of an arrival cubic in the group's size.
+ */
+const informedPeers = 4;
 /** The maximum number of hellos sent through one peer per tick. */
 const maxGreetings = 16;
 /**
@@ -43,9 +49,30 @@ class LinkedPeer {
    */
   readonly processed = new Set<GroupId>();
   readonly deferred = new Set<GroupId>();
+  /** The groups in which the peer is sent every announcement. */
+  readonly informedIn = new Set<GroupId>();
+  /** For each group, the hosts to which the peer may have a path through us. Only our announcement removes it. */
+  readonly #relayedHosts = new Map<GroupId, Set<HostId>>();
   toGreet: readonly MeshPath[] = [];
   greetings = 0;
   relayed = 0;
+
+  /** Whether the peer has so few links that it may be nobody's successor. */
+  hasFewLinks(group: GroupId): boolean {
+    return (this.hostsByGroup.get(group)?.length ?? Infinity) < informedPeers;
+  }
+
+  addPath(group: GroupId, host: HostId): void {
+    this.#relayedHosts.set(group, (this.#relayedHosts.get(group) ?? new Set<HostId>()).add(host));
+  }
+
+  /** Forgets the peer's paths to hosts that are not `linked`, and returns whether there were any. */
+  takeLostPaths(group: GroupId, linked: ReadonlySet<HostId>): boolean {
+    const hosts = this.#relayedHosts.get(group);
+    const lost = [...(hosts ?? [])].filter((host) => !linked.has(host));
+    for (const host of lost) hosts?.delete(host);
+    return lost.length > 0;
+  }
 }
 
 export class SignalRelay {
@@ -90,8 +117,8 @@ export class SignalRelay {
   }
 
   /**
-   * Sends each peer in `group` the list of our other peers. Further calls within the same tick are deferred to the
-   * next.
+   * Sends the list of our other peers in `group` to the peers that need it. A peer that ceases to need it gets a last
+   * one, so that it does not take us for a host with few links. Further calls within one tick are deferred to the next.
    */
   announceLinks(group: GroupId): void {
     if (this.#announced.has(group)) {
@@ -99,10 +126,16 @@ export class SignalRelay {
       return;
     }
     this.#announced.add(group);
-    const { peers, isHidden } = this.#deps;
+    const { self, peers, isHidden } = this.#deps;
     const links: SecureLink[] = [];
     for (const { link } of peers.values()) if (link?.shares(group) && !isHidden?.(link, group)) links.push(link);
+    const linked = new Set(links.map(({ peer }) => peer));
+    const successors = ringAfter(self, links, ({ peer }) => peer).slice(0, informedPeers);
     for (const link of links) {
+      const linkedPeer = this.#linkedPeerOf(link);
+      const hasLostPaths = linkedPeer.takeLostPaths(group, linked);
+      if (successors.includes(link) || linkedPeer.hasFewLinks(group)) linkedPeer.informedIn.add(group);
+      else if (!linkedPeer.informedIn.delete(group) && !hasLostPaths) continue;
       const hosts = links.filter((other) => other !== link).map(({ peer }) => peer);
       link.sendLinkMessage({ kind: 'Peers', group, hosts });
     }
@@ -118,6 +151,7 @@ export class SignalRelay {
         linkedPeer.hostsByGroup.set(group, hosts);
         if (linkedPeer.processed.has(group)) linkedPeer.deferred.add(group);
         else this.#processAnnouncement(link, linkedPeer, group);
+        if (linkedPeer.hasFewLinks(group) && !linkedPeer.informedIn.has(group)) this.#toAnnounce.add(group);
         break;
       }
       case 'Relay':
@@ -134,6 +168,7 @@ export class SignalRelay {
     if (++linkedPeer.relayed > maxRelayedPerTick) return;
     const target = this.#deps.peers.get(to)?.link;
     if (target === undefined || target === null || target.bufferedBytes('control') >= maxBytesBeforeSignals) return;
+    this.#linkedPeerOf(target).addPath(group, link.peer);
     target.sendLinkMessage({ kind: 'Relayed', group, from: link.peer, data });
   }
 
@@ -158,6 +193,13 @@ export class SignalRelay {
     const others = linkedPeer.toGreet.filter((path) => path.discovery !== discovery);
     linkedPeer.toGreet = [...others, ...[...hosts].map((host) => ({ kind: 'mesh', discovery, via, host }) as const)];
     this.#greet(linkedPeer);
+  }
+
+  /** Greets the announced hosts again, because this host has begun to want links that it had omitted. */
+  greetAgain(group: GroupId): void {
+    for (const [link, linkedPeer] of this.#linkedPeers) {
+      if (linkedPeer.hostsByGroup.has(group)) this.#processAnnouncement(link, linkedPeer, group);
+    }
   }
 
   /** Queues another hello on `path`. Called when a host has responded but the mesh has no capacity to track it yet. */

@@ -53,6 +53,8 @@ export type SignalingMessage =
       readonly way?: TransportCapability;
       readonly pass?: string;
       readonly unlinked?: true;
+      /** See `GroupEntry.limitsLinks`. */
+      readonly limitsLinks?: true;
     }
   /** Denies admission in reply to a hello. `detail` is a sentence for the denied host's user. */
   | { readonly kind: 'turned-away'; readonly reason: RefusalReason; readonly detail: string; readonly pass?: string }
@@ -86,6 +88,7 @@ export function decodeSignalingMessage(text: string): SignalingMessage | null {
       answerMe: message.answerMe === true,
       way: way === 'dial' || way === 'door' ? way : 'webrtc',
       ...(message.unlinked === true && { unlinked: true }),
+      ...(message.limitsLinks === true && { limitsLinks: true }),
       ...shown,
     };
   }
