@@ -121,3 +121,34 @@ test('link changes are announced to peers immediately, then at most once per tic
   scene.signalRelay.tick();
   expect(scene.heardBy(1)).toHaveLength(2);
 });
+
+describe('N7 a host with many links', () => {
+  const numbers = Array.from({ length: 20 }, (_, i) => i + 1);
+  const announce = (): number[] => {
+    for (const heard of scene.told.values()) heard.length = 0;
+    scene.signalRelay.tick();
+    scene.signalRelay.announceLinks(group);
+    return numbers.filter((number) => scene.heardBy(number).length > 0);
+  };
+
+  test('announces them to its four successors, and once more to a former one', () => {
+    for (const number of numbers.slice(1)) scene.link(number);
+    expect(announce()).toEqual([2, 3, 4, 5]);
+    scene.link(1);
+    expect([announce(), announce()]).toEqual([numbers.slice(0, 5), numbers.slice(0, 4)]);
+  });
+
+  test('also announces them to a peer that has few links', () => {
+    const lonely = numbers.map((number) => scene.link(number)).at(-1) ?? expect.fail();
+    scene.signalRelay.receive(lonely, { kind: 'Peers', group, hosts: [] });
+    expect(announce()).toEqual([1, 2, 3, 4, 20]);
+  });
+
+  test('tells a peer when a host has left whose signals it has relayed to that peer', () => {
+    const leaving = numbers.map((number) => scene.link(number)).at(-1) ?? expect.fail();
+    scene.signalRelay.receive(leaving, { kind: 'Relay', group, to: hostOf(10), data: 'x' });
+    expect(announce()).toEqual([1, 2, 3, 4]);
+    scene.peers.delete(leaving.peer);
+    expect([announce(), announce()]).toEqual([[1, 2, 3, 4, 10], numbers.slice(0, 4)]);
+  });
+});
