@@ -118,7 +118,7 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
 
 /**
  * Updates `replica.roundTrip` to the time in which a quorum responds to heartbeats (E21). Until a quorum has responded,
- * the previous estimate is retained. In idle mode the value is at least the heartbeat interval, so that followers wait
+ * the previous estimate is retained. In idle mode the value is at least `idleRoundTrip`, so that followers wait
  * longer. The leader's own timing can raise it too (E24).
  */
 function measureRoundTrip(replica: RaftState, { progress }: Leader, isSlow: boolean): void {
@@ -126,7 +126,7 @@ function measureRoundTrip(replica: RaftState, { progress }: Leader, isSlow: bool
   const ticksOf = (id: NodeId): number => (id === replica.id ? 0 : (progress.get(id)?.roundTrip.ticks ?? Infinity));
   const slowest = 0 - quorumIndex(replica.configuration, (id) => -ticksOf(id));
   if (Number.isFinite(slowest)) replica.roundTrip = slowest;
-  const idle = replica.isIdle ? Math.max(options.electionTicks, options.timing?.heartbeatTicks ?? 0) : 0;
+  const idle = replica.isIdle ? Math.max(replica.idleRoundTrip, options.timing?.heartbeatTicks ?? 0) : 0;
   replica.roundTrip = Math.max(
     replica.roundTrip,
     leaderRoundTrip(options),

@@ -93,6 +93,8 @@ export class RaftState {
   electionTimeout = 0;
   /** Whether the replica is in idle mode, with fewer heartbeats. See `Raft.rest`. */
   isIdle = false;
+  /** The round-trip time that an idle leader reports, in ticks. */
+  idleRoundTrip = 0;
   /** The tick at which a leader returns to its own heartbeat interval. See `announceTiming`. */
   announcesUntil = 0;
   /** See `Raft.allowSlowHeartbeats`. */

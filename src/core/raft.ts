@@ -217,11 +217,14 @@ export class Raft {
   }
 
   /**
-   * Enters or leaves idle mode, for when the group has no work and all connected pages are hidden. An idle leader sends
-   * one heartbeat every `electionTicks` ticks, and its followers wait longer for it (E21). Entries and reads are not
-   * delayed. The driver must call this on every replica, both on entering and on leaving.
+   * Enters or leaves idle mode, for when the group has no work. An idle leader sends one heartbeat every
+   * `electionTicks` ticks, and its followers wait longer for it (E21). Entries and reads are not delayed. A follower
+   * that leaves idle mode returns to its normal timeout without waiting for a heartbeat.
+   * @param roundTrip the round-trip time that an idle leader reports, in ticks. Followers wait for at least four, so it
+   *   must exceed a quarter of `electionTicks`. Default: `electionTicks`.
    */
-  rest(isResting: boolean): void {
+  rest(isResting: boolean, roundTrip?: number): void {
+    this.#replica.idleRoundTrip = roundTrip ?? this.#replica.options.electionTicks;
     this.#run(setIdle, isResting);
   }
 

@@ -25,8 +25,9 @@ export interface PeersReview {
   readonly absent: readonly AbsentMember[];
   /**
    * The estimated number of browsers and servers that have the latest command on disk. The estimate is optimistic: a
-   * member counts if it has not reported its progress yet, has lagged for less than a second, or left gracefully after
-   * the command was committed. If it is 1, clearing that browser's storage loses data, so offer the user a backup
+   * member counts if it has not reported its progress yet, has lagged for less than a second (6 s between a
+   * learner and a member other than the leader, or with a server), or left gracefully after the command was committed.
+   * If it is 1, clearing that browser's storage loses data, so offer the user a backup
    * (`exportStore`). Members with `storage: 'memory'` do not count.
    */
   readonly copies: number;

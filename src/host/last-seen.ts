@@ -10,6 +10,7 @@ import type { Point } from '../identity/cloned-store.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
+import type { ReportPace } from '../member/report-pace.ts';
 import type { Sighting, Sightings } from '../storage/database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { MemberReport } from '../transport/messages.ts';
@@ -21,19 +22,19 @@ import type { AdmittedLink } from './group-links.ts';
  * the saved times are too early by at most this much.
  */
 const saveEveryMs = 60_000;
-/** The delay of `saveSoon`, which bounds its writes in a busy group. */
-const saveSoonMs = 1000;
+/** `saveSoon` waits for a pause of this length between commands, so that a busy group pays no second write for each. */
+const saveSoonMs = 1250;
 
 /**
  * How long a member still counts in `status().copies` although its report lacks the last command. The delay is needed
  * because a report arrives some time after the commit.
  */
 const reportGraceMs = 1000;
-/** The same with slow heartbeats, when members report only once per heartbeat (E22). */
+/** The same for a member that reports only once per period (N6). */
 const slowReportGraceMs = 6000;
 
 export interface LastSeenInit {
-  readonly clock: Pick<Clock, 'wallTime' | 'every'>;
+  readonly clock: Pick<Clock, 'wallTime' | 'every' | 'after'>;
   /** The sightings that a previous instance has persisted. */
   readonly stored: Sightings;
   readonly links: Iterable<AdmittedLink>;
@@ -43,6 +44,7 @@ export interface LastSeenInit {
    */
   readonly isMember: (id: NodeId) => boolean;
   readonly member: Pick<Member<unknown, never, unknown>, 'lastCommand' | 'status' | 'hasSlowHeartbeats'>;
+  readonly paceWith: (id: NodeId) => ReportPace;
   /** Returns the last index that a member has acknowledged; undefined unless this member leads. */
   readonly matchOf?: (id: NodeId) => Index | undefined;
   readonly save: (seen: Sightings) => void;
@@ -68,7 +70,8 @@ export class LastSeen {
   readonly #stopSaving: () => void;
   /** Whether a report has arrived since the last periodic save. */
   #hasNewReports = false;
-  #cancelSave: (() => void) | null = null;
+  /** The scheduled save, and the last command when it was scheduled. */
+  #nextSave: { readonly index: Index; readonly cancel: () => void } | null = null;
 
   constructor(init: LastSeenInit) {
     this.#init = init;
@@ -174,14 +177,15 @@ export class LastSeen {
   saveSoon({ link, admission }: AdmittedLink, report: Pick<MemberReport, 'applied' | 'isInMemory'>): void {
     const { clock, member, isMember } = this.#init;
     const isOtherDisk = isMember(admission.member) && !link.isSameBrowser && !report.isInMemory;
-    if (this.#cancelSave !== null || !isOtherDisk || report.applied < member.lastCommand) return;
+    if (this.#nextSave?.index === member.lastCommand || !isOtherDisk || report.applied < member.lastCommand) return;
     const sightings = [...this.#seen.values()];
     if (sightings.some(({ isSameBrowser, kept = -1 }) => !isSameBrowser && kept >= member.lastCommand)) return;
-    this.#cancelSave = clock.every(saveSoonMs, () => {
-      this.#cancelSave?.();
-      this.#cancelSave = null;
+    this.#nextSave?.cancel();
+    const cancel = clock.after(saveSoonMs, () => {
+      this.#nextSave = null;
       this.save();
     });
+    this.#nextSave = { index: member.lastCommand, cancel };
   }
 
   /** A leader has a member's acknowledgement before its report, and need not assume anything. */
@@ -249,7 +253,7 @@ export class LastSeen {
     }
     let behind = this.#behind.get(id);
     if (behind === undefined || report.applied >= behind.index) {
-      const graceMs = member.hasSlowHeartbeats ? slowReportGraceMs : reportGraceMs;
+      const graceMs = this.#init.paceWith(id) === 'every-period' ? slowReportGraceMs : reportGraceMs;
       this.#behind.set(id, (behind = { index: member.lastCommand, dueAt: clock.wallTime() + graceMs }));
     }
     return clock.wallTime() < behind.dueAt;
@@ -257,6 +261,6 @@ export class LastSeen {
 
   close(): void {
     this.#stopSaving();
-    this.#cancelSave?.();
+    this.#nextSave?.cancel();
   }
 }

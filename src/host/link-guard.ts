@@ -98,6 +98,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'StateDigest':
     case 'StateOrigin':
     case 'Resign':
+    case 'OwnTiming':
     case 'Secrets':
     case 'LogPart':
     case 'LostCommands':

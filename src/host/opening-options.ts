@@ -101,6 +101,9 @@ export interface SignalingMove {
 
 export type AutopilotOption = boolean | Partial<VoterPolicy>;
 
+/** A visible group rests after this long without a command (E25). */
+const restAfterMs = 60_000;
+
 /** Builds the `Member` options from the opening options, including the autopilot's voter policy. */
 export function memberOptions(
   { settings, autopilot = true, timing, snapshots }: OpeningOptions<unknown>,
@@ -118,6 +121,7 @@ export function memberOptions(
   const options = {
     autopilot: autopilot === false ? null : policy,
     snapshots: snapshotOptionsOf(snapshots),
+    restAfterTicks: restAfterMs / defaultMemberOptions.tickMs,
     ...settings,
     raft,
   };

@@ -6,8 +6,9 @@ import type { Clock } from '../clock.ts';
 import type { FrameSize } from '../group/metrics.ts';
 import { haveSameHost } from '../ids.ts';
 import type { Database } from '../storage/database.ts';
-import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
+import type { GroupMessage, MemberMessage, Report } from '../transport/messages.ts';
 import type { PeerLink, RefusalNotice, Admission } from '../transport/transport.ts';
+import { minorWith } from '../transport/wire-minors.ts';
 import {
   LinkGuard,
   type NetworkedReplica,
@@ -127,7 +128,7 @@ export class ReplicaNetworking {
 
   /** Like `received`, for a message that a `LinkChannel` has held back or unpacked. */
   dispatch(link: PeerLink, message: GroupMessage): boolean {
-    const { record, member, lastSeen } = this.#replica;
+    const { record, member } = this.#replica;
     const { group } = record;
     const admission = link.admissionTo(group);
     if (admission === null || !isSenderAuthenticated(message, admission)) return false;
@@ -136,13 +137,20 @@ export class ReplicaNetworking {
       return true;
     }
     if (message.kind !== 'Presence' && this.links.isOutdated(link, admission)) return true;
-    if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
-    if (message.kind === 'Report' && message.isInMemory) lastSeen.reportedInMemory(admission.member);
-    if (message.kind === 'Report' && this.#replica.isLeadingPage) lastSeen.saveSoon({ link, admission }, message);
+    if (message.kind === 'Report') this.#recordReport({ link, admission }, message);
     // The tabs of a browser share one store, so read-only restrictions do not apply between them.
     if (haveSameHost(admission.member, member.id)) return this.#deliver(link, admission, message);
     const filtered = member.policy.links.filterIncoming(message, admission, link);
     return filtered === null || this.#deliverIfPermitted(link, admission, filtered);
+  }
+
+  #recordReport(peer: AdmittedLink, report: Report): void {
+    const { lastSeen, isLeadingPage } = this.#replica;
+    // I2: applied entries are on disk (R21), but an earlier release vouches only for its persisted commit index.
+    const vouchesForLog = (peer.link.minor ?? Infinity) >= minorWith.pacedReports;
+    lastSeen.reported(peer, Math.max(report.savedCommit, vouchesForLog ? report.applied : 0));
+    if (report.isInMemory) lastSeen.reportedInMemory(peer.admission.member);
+    if (isLeadingPage) lastSeen.saveSoon(peer, report);
   }
 
   /** Applies the restrictions on read-only members to a message from another browser. */

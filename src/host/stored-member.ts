@@ -67,10 +67,8 @@ export async function loadMember(
     const { openings: before = [] } = current;
     const [random = 0] = randomOf(platform)(1);
     const { hardState, entries } = persistent;
-    // A server persists its commit index late, so pages may know that any entry of its log is committed (I2).
-    const reached = isLogOnly(machine.version)
-      ? Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0)
-      : hardState.commit;
+    // The commit index is persisted late, so peers may know that any entry of the log is committed (I2).
+    const reached = Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0);
     const openings = cloneRules.withOpening(before, reached, clock.wallTime(), random);
     const isRelaxed = (shared ?? storage).durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };

@@ -20,8 +20,8 @@ export interface Point {
 }
 
 /**
- * The incarnations of a store: one per time it was opened, with the commit index at that moment. A log-only member
- * records the last index of its log instead (see `loadMember`).
+ * The incarnations of a store: one per time it was opened, with the last index of its log at that moment (see
+ * `loadMember`). Pages of releases before 0.5 record their commit index instead.
  */
 export type Openings = readonly Point[];
 

@@ -3,7 +3,7 @@ import type { RaftError } from '../errors.ts';
 import type { Configuration } from '../core/types.ts';
 import type { MemberReport } from '../transport/messages.ts';
 import { type MemberListener, type StatusFields, statusFields, type StatusSources } from './member-status.ts';
-import { haveSameFields } from './peer-reports.ts';
+import { haveSameFields } from './report-pace.ts';
 
 /** The values that are compared after each event. */
 interface Sample {

@@ -23,7 +23,7 @@ import type { Proposals } from './commands/proposals.ts';
 import type { Reads } from './reads.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 import { TickPacer, type TickPacerDeps, type TickTarget } from './tick-pacer.ts';
-import { CommitFlusher, CommitSaver, StorageWriter } from './storage-writer.ts';
+import { CommitFlusher, CommitSaver, type CommitUrgency, StorageWriter } from './storage-writer.ts';
 import type { AttachedPolicy } from './member-policy.ts';
 
 export interface DriverDeps<State, Command, Result> extends TickPacerDeps {
@@ -101,13 +101,14 @@ export class Driver<State, Command, Result> implements TickTarget {
    * nothing while the stored snapshot is being restored at startup.
    */
   leave(): void {
-    const { raft, applier } = this.#deps;
+    const { raft, applier, peers, transport } = this.#deps;
     if (applier.isStarting) return;
     this.guard(() => {
       this.#commitFlusher.seal();
       raft.leave();
       this.#lastMessages = [...this.#lastMessages, ...(raft.ready()?.messages ?? [])];
       this.#outgoing.send(this.#lastMessages);
+      peers.sendReport(transport, 'last');
       // The rest of the core's output was discarded, so no later write may reach the store.
       this.retire();
     });
@@ -260,8 +261,8 @@ export class Driver<State, Command, Result> implements TickTarget {
 
   /** Ticks all components except the core, which `TickPacer` ticks itself. */
   tickComponents(ticks: number, isSlowLeader: boolean): void {
-    const { raft, forwarding, proposals, reads, snapshots, peers, peerServices, transport } = this.#deps;
-    this.#commitSaver.tick(ticks, isSlowLeader && raft.savedCommit >= raft.configuration.version);
+    const { forwarding, proposals, reads, snapshots, peers, peerServices, transport } = this.#deps;
+    this.#commitSaver.tick(ticks, this.#commitUrgency(isSlowLeader));
     forwarding.tick(ticks);
     peerServices.tick(ticks);
     proposals.tick(this.#isCommittingAlone);
@@ -269,6 +270,13 @@ export class Driver<State, Command, Result> implements TickTarget {
     snapshots.takeIfDue();
     peers.tick();
     peers.sendReport(transport);
+  }
+
+  #commitUrgency(isSlowLeader: boolean): CommitUrgency {
+    const { raft, peers } = this.#deps;
+    if (raft.savedCommit < raft.configuration.version) return 'awaited';
+    if (isSlowLeader) return 'redundant';
+    return peers.isHidden || peers.hasUnpacedPeers ? 'awaited' : 'usual';
   }
 
   /** Executes all pending output of the core, then notifies the listener of changes. */
@@ -358,7 +366,7 @@ export class Driver<State, Command, Result> implements TickTarget {
     // Stage snapshot chunks first: `write` may install their snapshot, which must be complete in the store by then.
     for (const part of snapshotParts) snapshots.stageChunk(part);
     if (write !== null) {
-      this.#commitSaver.writing();
+      this.#commitSaver.writing(write);
       policy.signing.arrived(write.entries);
       meter.writing(write, id);
       // A leader already advanced the group clock when it appended its own commands.
@@ -366,7 +374,7 @@ export class Driver<State, Command, Result> implements TickTarget {
       this.#writer.write(write);
     }
     // A page needs a server's report before its first commit, to detect a rollback of that commit (I2).
-    if (raft.role === 'leader' && peers.isAlwaysOn(id)) peers.sendReport(transport, true);
+    if (raft.role === 'leader' && peers.isAlwaysOn(id)) peers.sendReport(transport, 'first');
     this.#outgoing.send(messages);
     for (const read of snapshotReads) snapshots.read(read);
     // Settle reads before applying new entries, because the reads were confirmed for the currently applied state.

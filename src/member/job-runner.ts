@@ -10,7 +10,8 @@ import { haveSameHost } from '../ids.ts';
 import type { JobOffer, RunJobs } from '../transport/messages.ts';
 import { minorWith } from '../transport/wire-minors.ts';
 import type { Applier } from './applier.ts';
-import { haveSameFields, type PeerDeps } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
+import { haveSameFields } from './report-pace.ts';
 
 /** The maximum number of appointments in one term. */
 export const maxTurns = 999_999;

@@ -13,6 +13,14 @@ import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
 import { minorWith, newestMinor } from '../transport/wire-minors.ts';
 import { defaultVoterPolicy, withoutMinVoters } from './member-options.ts';
+import {
+  haveSameFields,
+  isUrgent,
+  isWithinPeriod,
+  paceBetween,
+  type ReportPace,
+  reportPeriodMs,
+} from './report-pace.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Transport } from '../transport/transport.ts';
 
@@ -41,8 +49,6 @@ const maxClockOffsetMs = 60_000;
  */
 const clockStepMs = 1000;
 
-const indexFields: readonly (keyof MemberReport)[] = ['commit', 'applied', 'lastIndex', 'savedCommit'];
-
 /** A comparison of this member's wall clock with another's. */
 interface ClockComparison {
   /** Milliseconds by which this member's clock is ahead. */
@@ -60,8 +66,8 @@ interface LinkedPeer {
   readonly minor: number;
   /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
-  /** The value of `Raft.slowPeriod` when that report was sent. */
-  reportedIn?: number | null;
+  /** The period in which that report was sent. */
+  reportedIn?: number;
   /**
    * A report that arrived before our configuration included the peer. It is retained because reports can overtake the
    * log, and are not resent while the group is idle.
@@ -368,13 +374,15 @@ export class PeerReports {
   /**
    * Sends this member's report to the connected peers whose copy is outdated. Voters report to all members, and to
    * removed members, which shut down once their removal is durable. Learners report only to voters, to avoid quadratic
-   * traffic. With slow heartbeats, the indexes that every command changes are reported once per period.
-   * @param isUrgentOnly skips the peers that have a report of this term and configuration
+   * traffic. New indexes wait as long as `paceWith` allows.
+   * @param which `first` skips the peers that have a report of this term and configuration; `last` lets nothing wait
    */
-  sendReport(transport: Transport, isUrgentOnly = false): void {
+  sendReport(transport: Transport, which: 'first' | 'due' | 'last' = 'due'): void {
     const { id: from, clock, raft } = this.#init;
-    const { configuration, slowPeriod } = raft;
+    const { configuration } = raft;
     if (!isMember(configuration, from)) return;
+    // A report in the period of a slow heartbeat shares its frame.
+    const period = raft.slowPeriod ?? Math.floor(clock.now() / reportPeriodMs);
     let report: MemberReport | undefined;
     const isVoting = isVoter(configuration, from);
     const needsIt = (to: NodeId): boolean =>
@@ -383,16 +391,29 @@ export class PeerReports {
     for (const [to, linked] of this.#linked) {
       const last = linked.lastReport;
       const applied = Math.min(raft.appliedIndex, configuration.version);
-      if ((isUrgentOnly && last?.term === raft.term && last.applied >= applied) || !needsIt(to)) continue;
+      if ((which === 'first' && last?.term === raft.term && last.applied >= applied) || !needsIt(to)) continue;
       report ??= this.ownReport;
-      // M20: a removed member waits for the report that the configuration is durable.
-      const mayWait =
-        slowPeriod !== null && slowPeriod === linked.reportedIn && (last?.savedCommit ?? 0) >= configuration.version;
-      if (last !== null && haveSameFields(report, last, mayWait ? indexFields : undefined)) continue;
-      linked.reportedIn = slowPeriod;
+      if (last !== null && haveSameFields(report, last)) continue;
+      const pace = this.paceWith(to);
+      const mayWait = last !== null && which !== 'last' && isWithinPeriod(pace, period - (linked.reportedIn ?? 0));
+      if (mayWait && !isUrgent(report, last, pace, configuration.version)) continue;
+      linked.reportedIn = period;
       const wallTime = Math.max(0, Math.floor(clock.wallTime()));
       if (transport.send(to, { kind: 'Report', from, to, ...report, wallTime }, 'control')) linked.lastReport = report;
     }
+  }
+
+  /** Returns how soon this member and `peer` learn of each other's indexes. */
+  paceWith(peer: NodeId): ReportPace {
+    const { id, raft } = this.#init;
+    const isEarlierRelease = this.minorOf(peer) < minorWith.pacedReports;
+    return isEarlierRelease && raft.slowPeriod === null ? 'every-change' : paceBetween(raft, id, peer);
+  }
+
+  /** Whether a connected replica runs a release before 0.5, which expects the commit index to be stored soon. */
+  get hasUnpacedPeers(): boolean {
+    for (const { minor } of this.#linked.values()) if (minor < minorWith.pacedReports) return true;
+    return false;
   }
 
   /** Whether the pages of all connected peers are hidden. A page that has not sent a report counts as visible. */
@@ -507,14 +528,4 @@ function medianNearZero(values: readonly number[]): number {
   const low = sorted[Math.ceil(sorted.length / 2) - 1] ?? 0;
   const high = sorted[Math.floor(sorted.length / 2)] ?? 0;
   return Math.abs(low) < Math.abs(high) ? low : high;
-}
-
-/** Compares two objects of the same shape field by field, with `===`, except for `ignored`. @internal */
-export function haveSameFields<Fields extends object>(
-  one: Fields,
-  other: Fields,
-  ignored?: readonly (keyof Fields)[],
-): boolean {
-  for (const name in one) if (one[name] !== other[name] && ignored?.includes(name) !== true) return false;
-  return true;
 }

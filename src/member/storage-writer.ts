@@ -141,10 +141,24 @@ export class CommitFlusher {
 const idleTicks = 4;
 
 /**
- * The same for a leader with slow heartbeats, which commits its whole log again as soon as it restarts (W6). The delay
- * stays short because peers detect a rolled-back store by this index (I2).
+ * The same while commands arrive with pauses of up to this length, so that the next one can be expected to carry the
+ * index. An export by a release before 0.5, which cannot request the index, last looks for it after 2 s.
  */
+const steadyIdleTicks = 30;
+
+/** The same for a leader with slow heartbeats, which commits its whole log again as soon as it restarts (W6). */
 const slowLeaderIdleTicks = 60;
+
+/** How much depends on the stored commit index. */
+export type CommitUrgency =
+  /**
+   * It covers a new configuration (W8, M20), or a peer before 0.5 takes it as this store's watermark (I2), or the page
+   * is hidden and may be discarded without an event.
+   */
+  | 'awaited'
+  | 'usual'
+  /** See `slowLeaderIdleTicks`. */
+  | 'redundant';
 
 /**
  * Persists the commit index, so that a member that restarts without peers knows which entries are committed. The index
@@ -153,20 +167,34 @@ const slowLeaderIdleTicks = 60;
 export class CommitSaver {
   readonly #raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>;
   #ticksSinceWrite = 0;
+  #ticksSinceAppend = Infinity;
+  /** The ticks between the last two writes that had entries. */
+  #lastPause = Infinity;
   #saved: (() => void) | null = null;
 
   constructor(raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>) {
     this.#raft = raft;
   }
 
-  tick(ticks: number, isSlowLeader = false): void {
+  tick(ticks: number, urgency: CommitUrgency): void {
     this.#ticksSinceWrite += ticks;
-    const isDue = this.#ticksSinceWrite >= (isSlowLeader ? slowLeaderIdleTicks : idleTicks);
+    this.#ticksSinceAppend += ticks;
+    const isDue = this.#ticksSinceWrite >= this.#delayTicks(urgency);
     if (isDue && this.#raft.savedCommit < this.#raft.commit) this.#raft.saveCommit();
   }
 
-  writing(): void {
+  /** A lone command and the last of a burst need the second write anyway, so they get it early. */
+  #delayTicks(urgency: CommitUrgency): number {
+    if (urgency === 'redundant') return slowLeaderIdleTicks;
+    const isSteady = this.#lastPause >= idleTicks && this.#lastPause < steadyIdleTicks;
+    return urgency === 'usual' && isSteady ? steadyIdleTicks : idleTicks;
+  }
+
+  writing({ entries }: Pick<Write, 'entries'>): void {
     this.#ticksSinceWrite = 0;
+    if (entries.length === 0) return;
+    this.#lastPause = this.#ticksSinceAppend;
+    this.#ticksSinceAppend = 0;
   }
 
   /** Requests a write of the commit index, and registers `saved`, which `notifyIfSaved` may call more than once. */

@@ -34,6 +34,11 @@ export interface TickTarget {
 const timeoutsUntilIdle = 2;
 /** The same for a dormant member. It exceeds the delays of the last commit write and the last report. */
 const timeoutsUntilDormant = 8;
+/**
+ * The round-trip time that the resting leader of a visible group reports, in election timeouts (E25). By default its
+ * followers then wait 1.8 to 3.6 s, so that a late heartbeat has the usual margin of 0.8 s, and a failover ends in 4 s.
+ */
+const visibleRoundTrip = 0.45;
 
 export class TickPacer {
   readonly #deps: TickPacerDeps;
@@ -87,7 +92,7 @@ export class TickPacer {
   /** Slows the timer down while nothing depends on single ticks: the timeouts are long, and no read is waiting. */
   #adjustTimer(): void {
     const { raft, electionTicks } = this.#deps;
-    const hasLongTimeouts = raft.slowPeriod !== null || raft.baselineTicks > 2 * electionTicks;
+    const hasLongTimeouts = raft.slowPeriod !== null || raft.baselineTicks > 1.5 * electionTicks;
     const isSlow = (this.#isSlowLeader && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
     this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / (this.#isDormant ? 2 : 4))) : 1);
   }
@@ -155,14 +160,23 @@ export class TickPacer {
 
   #tickComponents(): void {
     if (this.#deferredTicks === 0) return;
-    const { raft, peers } = this.#deps;
+    const { peers } = this.#deps;
     const ticks = this.#deferredTicks;
     this.#deferredTicks = 0;
     this.#wasHidden = peers.isHidden;
     this.#driver.reactPassively(() => {
       this.#driver.tickComponents(ticks, this.#isSlowLeader);
-      raft.rest(this.#isIdle && this.#toleratesSlowFailover);
+      this.#updateRest();
     });
+  }
+
+  #updateRest(): void {
+    const { raft, peerServices, electionTicks } = this.#deps;
+    // Slow heartbeats supersede the idle mode, which remains for groups with tabs of earlier releases.
+    const hasSlowHeartbeats = raft.role === 'leader' ? this.#allowsSlowHeartbeats : raft.slowPeriod !== null;
+    if (!this.#isIdle || hasSlowHeartbeats) raft.rest(false);
+    else if (this.#toleratesSlowFailover) raft.rest(true);
+    else raft.rest(peerServices.restTimer.isDue, Math.ceil(visibleRoundTrip * electionTicks));
   }
 
   /**
@@ -172,8 +186,6 @@ export class TickPacer {
    */
   get #toleratesSlowFailover(): boolean {
     const { raft, peers } = this.#deps;
-    // Slow heartbeats supersede the idle mode, which remains for groups with tabs of earlier releases.
-    if (raft.role === 'leader' ? this.#allowsSlowHeartbeats : raft.slowPeriod !== null) return false;
     if (raft.leader !== null && peers.isAlwaysOn(raft.leader) && isPair(raft.configuration)) return true;
     return this.#wasHidden && peers.areAllHidden;
   }

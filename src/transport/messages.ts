@@ -258,6 +258,11 @@ export interface Resign extends Route {
   readonly kind: 'Resign';
 }
 
+/** Tells a leader that the sender has its own `timing`, so that the leader does not rest while it votes (E25). */
+export interface OwnTiming extends Route {
+  readonly kind: 'OwnTiming';
+}
+
 /** Where access control has started in a state. See `member/snapshots/origin-check.ts`. */
 export interface Origin {
   /** It has not started before this index; 0 if the state does not show that. */
@@ -332,6 +337,7 @@ export type MemberMessage =
   | GroupDigest
   | StateOrigin
   | Resign
+  | OwnTiming
   | RunJobs
   | JobOffer
   | Stalled

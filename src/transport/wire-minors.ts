@@ -41,6 +41,10 @@ export const minorWith = {
   measuredTime: 8,
   /** Accepts appends, committed entries and proposals inside a `Compression` message. */
   compressedBatches: 8,
+  /** Tolerates late indexes in reports (N6), and starts each incarnation at the end of its log (I2). */
+  pacedReports: 8,
+  /** Sends and knows the `OwnTiming` message (E25). */
+  ownTiming: 8,
 } as const;
 
 /** The first minor version that has all of these capabilities. */

@@ -108,10 +108,11 @@ test('a tab that has no configuration yet stores that a peer is the server, and 
   let stored: Sightings = {};
   const open = (): LastSeen =>
     new LastSeen({
-      clock: { wallTime: () => 0, every: () => () => undefined },
+      clock: { wallTime: () => 0, every: () => () => undefined, after: () => () => undefined },
       stored,
       links: [],
       isMember: () => false,
+      paceWith: () => 'every-command',
       member: { lastCommand: 0, status: () => ({ members: [], leader: null }) } as unknown as LastSeenInit['member'],
       save: (seen) => (stored = seen),
     });
@@ -134,10 +135,11 @@ test.each([
 ])('a leader without a report records the acknowledged index %i as %i', (match, kept) => {
   let stored: Sightings = { peer: { name: null, at: 0, isSameBrowser: false, kept: 3 } };
   new LastSeen({
-    clock: { wallTime: () => 0, every: () => () => undefined },
+    clock: { wallTime: () => 0, every: () => () => undefined, after: () => () => undefined },
     stored,
     links: [{ link: {}, admission: { member: 'peer' } } as unknown as AdmittedLink],
     isMember: () => true,
+    paceWith: () => 'every-command',
     member: { lastCommand: 7, status: () => ({ members: [] }) } as unknown as LastSeenInit['member'],
     matchOf: () => match,
     save: (seen) => (stored = seen),
@@ -153,6 +155,7 @@ test("I2 a link to a server's previous process does not take its watermark back"
     stored: { [server]: { name: null, at: 0, isSameBrowser: false, point } },
     links: [],
     isMember: () => true,
+    paceWith: () => 'every-command',
     member: { lastCommand: 0, status: () => ({ members: [] }) } as unknown as LastSeenInit['member'],
     save: () => undefined,
   });

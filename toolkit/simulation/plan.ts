@@ -83,6 +83,7 @@ const peopleStream = 21;
 const bandwidthStream = 22;
 const readyStream = 23;
 const minVotersStream = 24;
+const restStream = 25;
 /** The rates of a station's uplink and downlink, in bytes per second: from 64 kbit/s to 100 Mbit/s. */
 const linkRates = [8_000, 16_000, 16_000, 64_000, 250_000, 12_500_000];
 const runsForHidden = 4;
@@ -168,7 +169,7 @@ function drawAnyPlan(seed: number, given: PlanOptions): Plan {
   const members = given.members ?? [2, 2, 3, 3, 5, 7][random.below(6)] ?? 3;
   const chaosMs = given.chaosMs ?? between(20_000, 60_000);
   const kinds = drawKinds(random, given.faults ?? faultsOfAnyGroup, chance);
-  const options = drawOptions(chance, between);
+  const options = withRest(seed, drawOptions(chance, between));
   // A run without faults also has a fault-free network.
   const isFaultless = given.faults?.length === 0;
   const isCalmNetwork = chance(40) || isFaultless;
@@ -233,6 +234,11 @@ function drawVoterPolicy(
     vanishedMs: between(1_000, 10_000),
     hiddenMs: defaultVoterPolicy.hiddenMs,
   };
+}
+
+/** Lets the leader rest (E25) in a third of the runs, and so soon that the pauses between commands suffice. */
+function withRest(seed: number, options: Partial<MemberOptions>): Partial<MemberOptions> {
+  return seededRandom(seed, restStream).below(3) === 0 ? { ...options, restAfterTicks: 20 } : options;
 }
 
 /** Adds `minVoters` to a third of the policies. */

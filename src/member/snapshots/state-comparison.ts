@@ -7,7 +7,7 @@
  * disagree, the follower therefore counts as diverged. A replica with a sync source asks that source, which relays the
  * digest that it received.
  *
- * An idle group hashes its current state, with slow heartbeats at most once per period. A busy group hashes at
+ * An idle group hashes its current state, and between commands at most once per period (N6). A busy group hashes at
  * multiples of a power of two that grows with the size of the state. Log-only members and members from earlier releases
  * supply no digest, which never counts as a divergence.
  *
@@ -25,11 +25,14 @@ import type { GroupDigest, StateDigest } from '../../transport/messages.ts';
 import { type Applier, digestInterval } from '../applier.ts';
 import type { Forwarding } from '../commands/forwarding.ts';
 import type { PeerDeps } from '../peer-reports.ts';
+import { reportPeriodMs } from '../report-pace.ts';
 import type { OriginCheck } from './origin-check.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /** The number of ticks without a newly applied entry after which the group counts as idle. */
 const ticksUntilIdle = 4;
+/** The same after which its commands count as over, so that the last state need not wait for the next period. */
+const ticksUntilOver = 25;
 
 /**
  * The hashing steps per tick. They take about 0.05 ms of a 50 ms tick, so hashing uses about 0.1 % of a page's time,
@@ -57,7 +60,7 @@ type IndexedDigest = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
 type PeerDigest = Pick<StateDigest, 'index' | 'form' | 'digest'>;
 
 export interface StateComparisonInit extends PeerDeps {
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest' | 'time'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
   readonly snapshots: Pick<Snapshots, 'copies'>;
   readonly originCheck: Pick<OriginCheck, 'isWrong' | 'isUpstreamWrong'> | undefined;
@@ -87,7 +90,7 @@ export class StateComparison {
   #interval = digestInterval;
   #applied: Index = 0;
   #idleTicks = 0;
-  /** The value of `Raft.slowPeriod` when the last digest was started. */
+  /** The value of `#period` when the last digest was started. */
   #startedIn: number | null = null;
   /** The index whose digest the leader is deciding, and the ticks for which it has waited for the other voters. */
   #deciding: { readonly index: Index; ticks: number } = { index: 0, ticks: 0 };
@@ -151,12 +154,18 @@ export class StateComparison {
     const { appliedIndex } = applier;
     this.#idleTicks = appliedIndex === this.#applied ? this.#idleTicks + ticks : 0;
     this.#applied = appliedIndex;
-    const { slowPeriod } = this.#init.raft;
-    const mayWait = slowPeriod !== null && slowPeriod === this.#startedIn;
+    const isOver = this.#init.raft.slowPeriod === null && this.#idleTicks >= ticksUntilOver;
+    const mayWait = this.#period === this.#startedIn && !isOver;
     if (this.#idleTicks >= ticksUntilIdle && !mayWait) this.#startDigest(appliedIndex);
     this.#compute(ticks * stepsInTick);
     this.#deciding.ticks += ticks;
     this.#settle();
+  }
+
+  /** All replicas must begin a period at the same index, so it comes from the leader's heartbeats or from the log. */
+  get #period(): number {
+    const { raft, machine } = this.#init;
+    return raft.slowPeriod ?? Math.floor((machine.time ?? 0) / reportPeriodMs);
   }
 
   #awaitState(ticks: number): void {
@@ -195,7 +204,7 @@ export class StateComparison {
   #startDigest(index: Index): void {
     const { machine, peers } = this.#init;
     if (this.#computing !== null || index <= (this.#ownDigests.at(-1)?.index ?? 0) || peers.linked.length === 0) return;
-    this.#startedIn = this.#init.raft.slowPeriod;
+    this.#startedIn = this.#period;
     const begun = machine.digest();
     this.#hasNoDigests = begun === null;
     if (begun !== null) this.#computing = { index, ...begun };

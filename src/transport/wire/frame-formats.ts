@@ -267,6 +267,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
     properties: { ...route, earliest: integer, latest: integerOrNull, id: textOrNull(isOriginId) },
   },
   Resign: { number: 54, properties: route },
+  OwnTiming: { number: 56, properties: route },
   RunJobs: { number: 29, properties: { ...header, turn: integerFrom(1) } },
   JobOffer: { number: 48, properties: { ...header, hasJobs: boolean, returnedTurn: integer } },
   Stalled: { number: 30, properties: { ...route, cause: oneOf(stallCauses) } },

@@ -76,7 +76,9 @@ describe('C7 under a log-only leader, a diverged member', () => {
     diverge(group);
     group.clock.until(() => delayed.length > 0, 'a snapshot');
     write(group, 'a', 4);
-    group.clock.pass(500);
+    group.sent.length = 0;
+    group.clock.until(() => group.sent.some(({ kind, to }) => kind === 'GroupDigest' && to === 'b'), 'the digest');
+    group.clock.pass(100);
     group.loses = () => false;
     for (const message of delayed) group.member('b').receive(message);
     group.clock.pass(5000);
