@@ -48,3 +48,22 @@ test('D14 an export right after a commit includes that commit, from both the pri
     expect(exported).toBeGreaterThanOrEqual(applied);
   }
 });
+
+for (const event of ['an export', 'a change of visibility'] as const) {
+  test(`D18 ${event} stores the commit index without waiting for the member's timer`, async ({ cluster, lists }) => {
+    const group = await cluster({ members: 1, isolation: 'browser', ...lists({ autopilot: false }) });
+    const { page } = await group.join();
+    const applied = await page.evaluate(async (isExport) => {
+      const opened = await flotilla.openGroup(options);
+      await opened.propose('x');
+      // The member's ticks come from this clock, so it does not store the index by itself from here on.
+      const now = performance.now();
+      performance.now = () => now;
+      const index = opened.status().member.applied;
+      if (isExport) await flotilla.exportStore('flotilla-stores', opened.id);
+      else document.dispatchEvent(new Event('visibilitychange'));
+      return index;
+    }, event === 'an export');
+    await expect.poll(() => storedCommit(page)).toBeGreaterThanOrEqual(applied);
+  });
+}

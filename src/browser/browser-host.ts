@@ -23,6 +23,7 @@ import { isWorker, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
+import { serveCommitRequests } from './commit-requests.ts';
 import { customDatabaseLock, sharedDatabase } from './database-names.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
@@ -148,6 +149,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
   const testing = testingHook();
   await testing?.hostOpened(identity.id);
   const watching = new AbortController();
+  let stopServing = serveCommitRequests(database);
   const host = new Host({
     database,
     ...(shared && { shared }),
@@ -187,6 +189,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     idle: () => listener.idle(),
     release: () => {
       watching.abort();
+      stopServing();
       signOuts.close();
       clock.close();
       void database.close().then(() => page.release());
@@ -202,11 +205,13 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
   );
   page.whenCached(
     () => {
+      stopServing();
       signOuts.pause();
       host.pause();
       connections.destroy();
     },
     () => {
+      stopServing = serveCommitRequests(database);
       signOuts.resume();
       host.resume();
     },

@@ -11,6 +11,7 @@ import type { GroupId } from '../ids.ts';
 import type { Database } from '../storage/database.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb/indexeddb.ts';
 import { mayStore } from '../storage/indexeddb/indexeddb-connection.ts';
+import { requestCommitIndexes } from './commit-requests.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { customDatabaseLock, sharedDatabase, tabDatabaseLock } from './database-names.ts';
 import { recentSignOuts, type SignOutAnswer, signOutName, type SignOutRequest } from './sign-out-listener.ts';
@@ -157,6 +158,7 @@ class SignOut {
   async check(resigns: boolean): Promise<void> {
     const deadline = AbortSignal.timeout(resigns ? handOverMs : waitMs);
     for (;;) {
+      requestCommitIndexes();
       const answers = await askTabs(this.#locks, { ...this.#request('check'), resigns });
       throwIfFailed(answers, 'not-done');
       const all = [...answers.losses, ...(await storedLosses(await copiesIn(this.#places, this.#target)))];

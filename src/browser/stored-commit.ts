@@ -1,14 +1,15 @@
 /**
- * Makes `exportStore` include the latest commands of an open group (D14). The member may run in another tab, possibly
- * with an older version of the library, so `Database.flush` cannot reach it. Every command that it has acknowledged is
- * already in its log, and it persists the commit index within 200 ms. A secondary tab can be ahead of that log, because
- * the member passes on committed entries while it is writing them.
+ * Makes `exportStore` include the latest commands of an open group (D14). The member may run in another tab, so
+ * `Database.flush` cannot reach it. Every command that it has acknowledged is already in its log, and it persists the
+ * commit index on request, or within 200 ms if its release is before 0.5. A secondary tab can be ahead of that log,
+ * because the member passes on committed entries while it is writing them.
  */
 import type { Index, PersistentState } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
 import { storeOf } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
+import { requestCommitIndexes } from './commit-requests.ts';
 
 /**
  * The delays between polls in milliseconds, 3 s in total. The wait is bounded because a member without a quorum never
@@ -26,6 +27,7 @@ export async function waitForCommitIndex(database: RecordDatabase, group: GroupI
   for (const pauseMs of pausesMs) {
     const state = await readState(database, group);
     if (state === null || state.hardState.commit >= target) return;
+    requestCommitIndexes();
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
