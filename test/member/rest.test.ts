@@ -2,7 +2,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { counter } from '../../src/machines/counter.ts';
 import type { NodeId } from '../../src/core/types.ts';
-import { defaultVoterPolicy } from '../../src/member/member-options.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import { defaultVoterPolicy, type MemberOptions } from '../../src/member/member-options.ts';
 import { World } from './world.ts';
 
 const day = 86_400_000;
@@ -126,5 +127,92 @@ describe('a group whose pages are all hidden', () => {
     other.world.clock.pass(10_000);
     const led = other.world.followers().map((name) => other.world.member(name).status().leader);
     expect(led).not.toContain(other.leader);
+  });
+});
+
+describe('E25 a visible group', () => {
+  const restAfterTicks = 1200;
+  const timing = { electionTicks: 20, heartbeatTicks: 4 };
+
+  function start(options: Partial<MemberOptions> = {}) {
+    const world = new World(counter(), ['a', 'b', 'c'], { restAfterTicks, ...options });
+    const leader = world.elect();
+    const [follower = ''] = world.followers();
+    const beats = (): number => {
+      world.sent.length = 0;
+      world.clock.pass(1000);
+      return world.sent.filter(({ kind, to }) => kind === 'Heartbeat' && to === follower).length;
+    };
+    return { world, leader, follower, beats };
+  }
+
+  test('rests after a minute, and keeps its leader', () => {
+    const { world, leader, beats } = start();
+    const { term } = world.member(leader).status();
+    world.clock.pass(57_000);
+    expect(beats()).toBe(5);
+    world.clock.pass(5000);
+    expect(beats()).toBe(1);
+    world.clock.pass(120_000);
+    expect(world.sent.filter(({ kind }) => kind === 'RequestPreVote')).toEqual([]);
+    expect(world.member(leader).status()).toMatchObject({ role: 'leader', term });
+  });
+
+  test.each(['command', 'read'])('stays awake for another minute after a %s', (use) => {
+    const { world, follower, beats } = start();
+    world.clock.pass(65_000);
+    if (use === 'command') world.propose(follower, { add: 1 });
+    else world.member(follower).read(() => undefined);
+    world.clock.pass(200);
+    expect(beats()).toBe(5);
+    world.clock.pass(50_000);
+    expect(beats()).toBe(5);
+  });
+
+  test.each(['voter', 'learner'])("commits a %s's command within 4 s after an unnoticed crash", (kind) => {
+    for (const rest of rests) {
+      const { world, leader, follower } = start({ restAfterTicks: 100 });
+      world.join('d');
+      world.member(leader).admit('d' as NodeId, 'learner');
+      world.clock.pass(rest);
+      world.isolate(leader);
+      const proposal = world.propose(kind === 'voter' ? follower : 'd', { add: 1 });
+      world.clock.until(() => proposal.outcome !== null, 'an outcome', 4000);
+      expect(proposal.outcome).toMatchObject({ kind: 'applied' });
+    }
+  });
+
+  test('does not rest with its own timing, and tells the leader so once', () => {
+    const { world, follower, beats } = start({ raft: { ...timing, timing } });
+    world.clock.pass(70_000);
+    expect(world.sent.filter(({ kind, from }) => kind === 'OwnTiming' && from === follower)).toHaveLength(1);
+    expect(beats()).toBe(5);
+  });
+
+  test.each(['its own timing', 'an earlier release'])('does not rest while a voter has %s', (reason) => {
+    const { world, leader, follower, beats } = start();
+    const from = follower as NodeId;
+    if (reason === 'an earlier release') world.member(leader).peerConnected(from, 1, 7);
+    else world.member(leader).receive({ kind: 'OwnTiming', from, to: leader as NodeId });
+    world.clock.pass(70_000);
+    expect(beats()).toBe(5);
+  });
+
+  test('wakes before a scheduled command is due', () => {
+    const machine = defineMachine({
+      name: 'alarm',
+      initial: 0,
+      apply: (at: number, _: null, { time }) => ({ state: at === 0 ? time + 90_000 : -1, result: null }),
+      due: (at) => (at > 0 ? { at, command: null } : null),
+    });
+    const world = new World(machine, ['a', 'b', 'c'], { restAfterTicks });
+    world.propose(world.elect(), null);
+    const beatsAfter = (milliseconds: number): number => {
+      world.clock.pass(milliseconds);
+      world.sent.length = 0;
+      world.clock.pass(1000);
+      return world.sent.filter(({ kind }) => kind === 'Heartbeat').length / 2;
+    };
+    expect([beatsAfter(80_000), beatsAfter(7500)]).toEqual([1, 5]);
   });
 });

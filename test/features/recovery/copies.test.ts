@@ -27,6 +27,34 @@ describe('a cloned or rolled-back store', () => {
     expect([...old.lostCommands, ...c.lostCommands]).toEqual([]);
   });
 
+  test.each([
+    ['notices a rollback by one of steady commands', 'before', false],
+    ['does not take a crash before the commit index is stored for a rollback', 'after', true],
+  ] as const)('I2 each voter %s', async (_, diskOf, keepsId) => {
+    for (const absent of [0, 1]) {
+      const world = new Laptops();
+      const laptops = await world.gather(3);
+      const [a = expect.fail(), , c = expect.fail()] = laptops;
+      const id = c.group?.memberId;
+      for (const command of ['x', 'y']) {
+        await world.propose(a, command);
+        await world.pass(1000);
+      }
+      const before = cloneDisk(c.disk);
+      await world.propose(a, 'z');
+      await world.pass(150);
+      const disks = { before, after: cloneDisk(c.disk) };
+      // As in a crash, the peers get no last report.
+      for (const { links } of laptops.slice(0, 2))
+        world.tabs.network.disconnect(links ?? expect.fail(), c.links ?? expect.fail());
+      for (const laptop of [c, laptops[absent]]) laptop?.close();
+      c.disk = disks[diskOf];
+      await c.open();
+      await world.pass(5000);
+      expect(c.group?.status().cause?.kind !== 'stale-data' && c.group?.memberId === id).toBe(keepsId);
+    }
+  });
+
   test('I4 repeats the report of lost commands until an application has received it', async () => {
     const world = new Laptops();
     const [a = expect.fail()] = await world.gather(1);

@@ -19,7 +19,7 @@ import type { Counts } from './counts.ts';
 import { MeteredBrowser } from './metered-browser.ts';
 
 export interface CrowdPlan {
-  /** Hosts the group on a server, with these changes to its plan, such as `hibernateAfterMs`. Default: signaling only. */
+  /** Hosts the group on a server, with these changes to its plan. Default: signaling only. */
   readonly server?: Partial<ServerPlan>;
   /** Whether each page sets the presence value `{ page: NUMBER }` when it has joined. */
   readonly hasPresence?: boolean;

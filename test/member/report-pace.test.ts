@@ -1,0 +1,98 @@
+/** What a command costs beyond its replication, and what must not wait for that saving. */
+import { describe, expect, test } from 'vitest';
+import type { NodeId } from '../../src/core/types.ts';
+import { counter } from '../../src/machines/counter.ts';
+import { World } from './world.ts';
+
+/** Creates three voters and the learner `d`, which have just begun to commit one command a second. */
+function steady() {
+  const world = new World(counter());
+  const leader = world.elect();
+  const [follower = '', other = ''] = world.followers();
+  world.join('d');
+  world.member(leader).admit('d' as NodeId, 'learner');
+  world.clock.pass(10_000);
+  const write = (waitMs: number): void => {
+    world.propose(leader, { add: 1 });
+    world.clock.pass(waitMs);
+  };
+  write(1000);
+  const lag = (of: string, at: string): number => {
+    const { members, applied } = world.member(at).status();
+    return applied - (members.find(({ id }) => id === of)?.report?.applied ?? 0);
+  };
+  const unsaved = (name: string): number => world.member(name).status().commit - world.member(name).savedCommit;
+  return { world, leader, follower, other, write, lag, unsaved };
+}
+
+describe('N6 reports', () => {
+  test('between voters, and to and from the leader, follow each command', () => {
+    const { leader, follower, other, write, lag } = steady();
+    for (let i = 0; i < 8; i++) {
+      write(150);
+      expect([lag(follower, other), lag(leader, 'd'), lag('d', leader), lag(follower, leader)]).toEqual([0, 0, 0, 0]);
+    }
+  });
+
+  test('between a learner and a follower are sent once per period, and catch up', () => {
+    const { world, follower, write, lag } = steady();
+    world.sent.length = 0;
+    for (let i = 0; i < 12; i++) write(1000);
+    const sent = world.sent.filter(({ kind, from, to }) => kind === 'Report' && from === 'd' && to === follower);
+    expect(sent.length).toBeLessThanOrEqual(4);
+    world.clock.pass(5000);
+    expect([lag('d', follower), lag(follower, 'd')]).toEqual([0, 0]);
+  });
+
+  test('to a page of an earlier release follow each command', () => {
+    const { world, follower, write, lag } = steady();
+    world.member('d').peerConnected(follower as NodeId, 1, 7);
+    for (let i = 0; i < 8; i++) {
+      write(150);
+      expect(lag('d', follower)).toBe(0);
+    }
+  });
+
+  test('are current when their sender has closed', () => {
+    const { world, follower, write, lag } = steady();
+    for (let i = 0; i < 3; i++) write(150);
+    expect(lag(follower, 'd')).toBeGreaterThan(0);
+    world.close(follower);
+    world.clock.pass(100);
+    expect(lag(follower, 'd')).toBe(0);
+  });
+});
+
+describe('D18 the commit index', () => {
+  test('waits for the next of steady commands, and at most 1.5 s', () => {
+    const { world, follower, write, unsaved } = steady();
+    write(1000);
+    expect(unsaved(follower)).toBe(1);
+    world.clock.pass(700);
+    expect(unsaved(follower)).toBe(0);
+  });
+
+  test('is stored soon after a lone command, and after a burst', () => {
+    const { world, follower, write, unsaved } = steady();
+    world.clock.pass(5000);
+    write(400);
+    expect(unsaved(follower)).toBe(0);
+    for (const waitMs of [50, 50, 400]) write(waitMs);
+    expect(unsaved(follower)).toBe(0);
+  });
+
+  test.each(['a hidden page', 'a peer of an earlier release'])('does not wait for %s', (reason) => {
+    const { world, follower, write, unsaved } = steady();
+    if (reason === 'a hidden page') world.hidden.add(follower);
+    else world.member(follower).peerConnected('d' as NodeId, 1, 7);
+    write(400);
+    expect(unsaved(follower)).toBe(0);
+  });
+
+  test('W8 M20 does not wait if it covers a new configuration', () => {
+    const { world, leader, follower, unsaved } = steady();
+    world.member(leader).proposeMembership([{ kind: 'remove', id: 'd' as NodeId }]);
+    world.clock.pass(400);
+    expect([unsaved(leader), unsaved(follower), world.member(follower).isConfigurationDurable]).toEqual([0, 0, true]);
+  });
+});
