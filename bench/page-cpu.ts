@@ -18,7 +18,7 @@ declare const bench: PageCpuBench;
 const size = 3;
 /** The commands before the measurement, which end a group's rest. */
 const warmUpCommands = 6;
-const patience = { timeout: 120_000, polling: 250 };
+const waiting = { timeout: 120_000, polling: 250 };
 const onLoopback = ['--disable-features=WebRtcHideLocalIpsWithMdns', '--allow-loopback-in-peer-connection'];
 
 /** CPU time in percent of one core. */
@@ -50,7 +50,7 @@ async function gather(pages: readonly Page[], library: Library, signaling: strin
     const opening: Parameters<PageCpuBench['open']> = [library, signaling, invite];
     invite = await page.evaluate((given) => bench.open(...given), opening);
   }
-  for (const page of pages) await page.waitForFunction((count) => bench.hasPages(count), size, patience);
+  for (const page of pages) await page.waitForFunction((count) => bench.hasPages(count), size, waiting);
 }
 
 /** Starts one command per second. The pages take turns on their own timers, so Playwright adds no work meanwhile. */
@@ -63,7 +63,7 @@ async function startCommands(pages: readonly Page[], commands: number): Promise<
 }
 
 async function untilApplied(pages: readonly Page[], commands: number): Promise<void> {
-  for (const page of pages) await page.waitForFunction((sum) => bench.sum() === sum, commands, patience);
+  for (const page of pages) await page.waitForFunction((sum) => bench.sum() === sum, commands, waiting);
 }
 
 /** Measures the browser of a page. A process that ends meanwhile is left out. */

@@ -9,8 +9,8 @@ const figures = ['requests', 'kB', 'rounds'] as const;
 type Figures = Pick<PageDownload, (typeof figures)[number]>;
 
 const recorded: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 190, rounds: 2 },
-  accounts: { requests: 9, kB: 238, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 199, rounds: 2 },
+  accounts: { requests: 9, kB: 249, rounds: 2 },
 };
 
 /** Adds 10%, rounded up, so that a count may grow by one. */

@@ -1,4 +1,4 @@
-/** The page of `npm run bench -- page-cpu`: a shared map in Flotilla or in Yjs. It loads neither until it is told to. */
+/** The page of `npm run bench -- page-cpu`: a shared map in Flotilla or in Yjs. It loads each only on request. */
 
 export type Library = 'flotilla' | 'yjs';
 
