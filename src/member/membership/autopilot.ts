@@ -178,6 +178,8 @@ interface FactsInit extends Omit<PeerDeps, 'transport'> {
   /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
   readonly tickMs: number;
+  /** The baseline election timeout, before the core extends it. */
+  readonly electionTicks: number;
 }
 
 interface LivenessRecord {
@@ -259,8 +261,10 @@ class MemberFacts {
    * (`vanished`), because the link to a frozen tab stays open.
    */
   #kindOf(id: NodeId, silentMs: number): Liveness['kind'] {
-    const { peers, raft, tickMs } = this.#init;
-    const timeoutMs = Math.max(raft.electionTicks, raft.baselineTicks) * tickMs;
+    const { peers, raft, tickMs, electionTicks } = this.#init;
+    // A resting leader takes one sample per heartbeat. CheckQuorum can clear `recentlyActive` before two in a row.
+    const sampledTicks = raft.baselineTicks > electionTicks ? 2.5 * electionTicks : 0;
+    const timeoutMs = Math.max(raft.electionTicks, raft.baselineTicks, sampledTicks) * tickMs;
     if (peers.isConnected(id)) return silentMs > timeoutMs ? 'vanished' : 'here';
     return peers.hasLeft(id) ? 'left' : 'vanished';
   }
