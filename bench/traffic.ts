@@ -1,17 +1,19 @@
 /** Counts the messages, synced writes and WebRTC connections of groups of several sizes, in virtual time. */
 import { progress } from '../scripts/shared/figures.ts';
-import type { Counts } from '../test/scripts/crowd/counts.ts';
+import { commandIntervalMs, type Counts } from '../test/scripts/crowd/counts.ts';
 import { Crowd } from '../test/scripts/crowd/crowd.ts';
 import type { Measure } from './measure.ts';
 
 type Tell = (name: string, value: number, unit: string) => void;
 
 const defaultSizes = [3, 10, 30, 60, 200];
-const commands = 12;
+const commands = 20;
+/** The commands after which a member expects further ones. */
+const warmUpCommands = 4;
 /** The time in which the last arrivals become voters, and their reports are delivered. */
 const settledMs = 12_000;
 /** The time in which the reports and writes that follow a command are over. */
-const afterCommandMs = 4500;
+const afterCommandMs = 7000;
 /** A minute, and the time that a group needs to notice it. */
 const restAfterMs = 70_000;
 /** Long enough for several periods of every keep-alive. */
@@ -43,7 +45,8 @@ async function measureCommands(crowd: Crowd, tell: Tell): Promise<void> {
   // A command keeps the group from resting, so that the baseline has the heartbeats of an active group.
   await crowd.propose(0);
   await crowd.sleep(afterCommandMs);
-  const idle = await idleRate(crowd, 3);
+  const idle = ((await idleRate(crowd, 8)) * commandIntervalMs) / 1000;
+  await crowd.proposeEverySecond(warmUpCommands);
   const { total, pages } = await crowd.measure(() => crowd.proposeEverySecond(commands));
   tell('command', total.sent.messages / commands - idle, 'messages beyond the idle traffic');
   const leader = (await crowd.pages()).findIndex(({ isLeader }) => isLeader);
@@ -71,7 +74,7 @@ async function measureServer(crowd: Crowd, size: number, tell: Tell): Promise<vo
   tell('server.links.page', Math.max(...ends), 'WebRTC connections of the page that has most');
   await crowd.propose(0);
   await crowd.sleep(afterCommandMs);
-  const idle = await crowd.measure(() => crowd.sleep(1000 * commands));
+  const idle = await crowd.measure(() => crowd.sleep(commandIntervalMs * commands));
   const busy = await crowd.measure(() => crowd.proposeEverySecond(commands));
   const messages = messagesOf(busy.total) - messagesOf(idle.total);
   tell('server.command', messages / commands, 'messages beyond the idle traffic');

@@ -1,5 +1,6 @@
 /** What commands, arrivals and idleness cost a page, counted in virtual time with the real mesh. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { commandIntervalMs } from './crowd/counts.ts';
 import { Crowd } from './crowd/crowd.ts';
 import type { PageView } from './crowd/simulated-crowd.ts';
 
@@ -23,9 +24,7 @@ test('N6 D18 among 10 browsers, a command costs at most 75 messages and one writ
   const idle = await messagesPerSecond(8);
   await crowd.proposeEverySecond(4);
   const { total, pages } = await crowd.measure(() => crowd.proposeEverySecond(20));
-  // A heartbeat that crosses an append makes the leader probe. At one command a second, that hits all or none.
-  const probes = (total.sentByKind.AppendEntriesResponse?.messages ?? 0) - 9 * 20;
-  expect((total.sent.messages - 2 * probes) / 20 - idle).toBeLessThanOrEqual(75);
+  expect(total.sent.messages / 20 - (idle * commandIntervalMs) / 1000).toBeLessThanOrEqual(75);
   // Once a minute, a page also stores when it has seen its peers.
   expect(Math.max(...pages.map(({ syncedWrites }) => syncedWrites))).toBeLessThanOrEqual(21);
 });
@@ -44,12 +43,12 @@ test('N7 among 60 browsers, an arrival costs under 1 MB, and idleness 20 message
   expect((await messagesPerSecond(8)) / 60).toBeLessThanOrEqual(20);
 });
 
-test('E25 with default options, three idle pages rest after a minute', { timeout }, async () => {
+test('E25 with default options, three idle pages rest after a minute, and stay at rest', { timeout }, async () => {
   await crowd.begin();
   await crowd.grow(3);
   await crowd.propose(0);
-  await crowd.sleep(75_000);
-  expect((await messagesPerSecond(10)) / 3).toBeLessThan(2);
+  await crowd.sleep(65_000);
+  expect((await messagesPerSecond(30)) / 3).toBeLessThan(2);
 });
 
 describe('N8 on a server', () => {

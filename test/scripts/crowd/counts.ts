@@ -1,5 +1,11 @@
 /** What a `Crowd` counts for each page, and arithmetic on those counts. */
 
+/**
+ * The interval of `proposeEverySecond`. A heartbeat that crosses an append makes the leader probe, and at exactly one
+ * second that would hit all commands or none. This way, 20 commands meet every phase of the heartbeats once.
+ */
+export const commandIntervalMs = 1010;
+
 export interface Volume {
   messages: number;
   bytes: number;

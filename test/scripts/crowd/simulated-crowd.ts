@@ -15,7 +15,7 @@ import { Network } from '../../../toolkit/world/pipes.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { SimWebRtc } from '../../../toolkit/world/webrtc.ts';
 import { Tab } from '../simulated-tab.ts';
-import type { Counts } from './counts.ts';
+import { commandIntervalMs, type Counts } from './counts.ts';
 import { MeteredBrowser } from './metered-browser.ts';
 
 export interface CrowdPlan {
@@ -124,7 +124,7 @@ export class SimulatedCrowd {
   async proposeEverySecond(commands: number): Promise<void> {
     const writers = this.#openPages;
     for (let i = 0; i < commands; i++) {
-      await Promise.all([this.propose(writers[i % writers.length] ?? 0), this.sleep(1000)]);
+      await Promise.all([this.propose(writers[i % writers.length] ?? 0), this.sleep(commandIntervalMs)]);
     }
   }
 
