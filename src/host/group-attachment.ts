@@ -29,7 +29,7 @@ export class GroupAttachment implements GroupListener {
   #leave: (() => void) | null = null;
   signaling: Connectivity = { signaling: 'connecting' };
   declare signalingControl?: SignalingControl | null;
-  declare hasUnlinkedPeer?: Required<GroupListener>['hasUnlinkedPeer'];
+  declare hasUnlinkedPeer?: (among?: 'all' | 'wanted') => boolean;
 
   constructor(owner: AttachmentOwner, features: readonly GroupFeature[]) {
     this.#owner = owner;

@@ -62,7 +62,7 @@ export interface MemberOptions {
   readonly maxLearners: number;
   /** The policy by which the leader promotes and demotes voters; null if the application chooses the voters. */
   readonly autopilot: VoterPolicy | null;
-  /** The ticks without use after which the leader of a visible group rests (E25). Default: never. @internal */
+  /** The ticks without use after which the leader of a visible group rests (E25). Default: never. */
   readonly restAfterTicks?: number | undefined;
   /** Whether the time of a backend's group follows this server's clock even without `due` (C16). @internal */
   readonly serverTime?: boolean | undefined;

@@ -395,6 +395,7 @@ export class PeerReports {
       report ??= this.ownReport;
       if (last !== null && haveSameFields(report, last)) continue;
       const pace = this.paceWith(to);
+      if (which === 'last' && pace === 'every-change') continue;
       const mayWait = last !== null && which !== 'last' && isWithinPeriod(pace, period - (linked.reportedIn ?? 0));
       if (mayWait && !isUrgent(report, last, pace, configuration.version)) continue;
       linked.reportedIn = period;

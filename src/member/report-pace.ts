@@ -26,7 +26,11 @@ const indexFields: readonly (keyof MemberReport)[] = ['commit', 'applied', 'last
  * the server's commits and the pages' acknowledgements tell as much.
  */
 export function paceBetween(
-  { slowPeriod, configuration, contact }: Pick<Raft, 'slowPeriod' | 'configuration' | 'contact'>,
+  {
+    slowPeriod,
+    configuration,
+    contact,
+  }: Pick<Raft, 'configuration' | 'contact'> & { readonly slowPeriod: number | null },
   one: NodeId,
   other: NodeId,
 ): ReportPace {

@@ -154,8 +154,10 @@ export class StateComparison {
     const { appliedIndex } = applier;
     this.#idleTicks = appliedIndex === this.#applied ? this.#idleTicks + ticks : 0;
     this.#applied = appliedIndex;
-    const isOver = this.#init.raft.slowPeriod === null && this.#idleTicks >= ticksUntilOver;
-    const mayWait = this.#period === this.#startedIn && !isOver;
+    // A replica of an earlier release hashes at every pause, and needs digests of the same indexes.
+    const isAwaited =
+      this.#init.raft.slowPeriod === null && (this.#idleTicks >= ticksUntilOver || peers.hasUnpacedPeers);
+    const mayWait = this.#period === this.#startedIn && !isAwaited;
     if (this.#idleTicks >= ticksUntilIdle && !mayWait) this.#startDigest(appliedIndex);
     this.#compute(ticks * stepsInTick);
     this.#deciding.ticks += ticks;
