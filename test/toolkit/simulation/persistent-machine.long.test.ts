@@ -5,7 +5,7 @@ import { runPlan } from '../../../toolkit/simulation/run.ts';
 import { simulate } from '../../../toolkit/simulation/simulate.ts';
 import { bytes, LedgerFile, ledgerOn } from '../../features/persistent-machine/ledger.ts';
 
-const [from = 9, count = 16] = process.env.PERSISTENT_SEEDS?.split('+').map(Number) ?? [];
+const [from = 9, count = 17] = process.env.PERSISTENT_SEEDS?.split('+').map(Number) ?? [];
 
 test('all invariants hold, wherever the database is relative to the log', { timeout: 1_800_000 }, () => {
   const relations = new Set<string>();
