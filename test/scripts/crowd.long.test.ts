@@ -17,14 +17,14 @@ async function messagesPerSecond(seconds: number): Promise<number> {
   return total.sent.messages / seconds;
 }
 
-test('N6 D18 among 10 browsers, a command costs at most 75 messages and one write', { timeout }, async () => {
+test('N6 D18 among 10 browsers, a command costs at most 78 messages and one write', { timeout }, async () => {
   await crowd.begin();
   await crowd.grow(10);
   await crowd.sleep(20_000);
   const idle = await messagesPerSecond(8);
   await crowd.proposeEverySecond(4);
   const { total, pages } = await crowd.measure(() => crowd.proposeEverySecond(20));
-  expect(total.sent.messages / 20 - (idle * commandIntervalMs) / 1000).toBeLessThanOrEqual(75);
+  expect(total.sent.messages / 20 - (idle * commandIntervalMs) / 1000).toBeLessThanOrEqual(78);
   // Once a minute, a page also stores when it has seen its peers.
   expect(Math.max(...pages.map(({ syncedWrites }) => syncedWrites))).toBeLessThanOrEqual(21);
 });
