@@ -393,7 +393,7 @@ export class Driver<State, Command, Result> implements TickTarget {
     const entries = policy.signing.takeVerified(committed);
     if (entries.length === 0) return;
     applier.apply(entries);
-    groupClock.applied();
+    if (entries.some(({ kind }) => kind === 'command')) groupClock.applied();
     snapshots.applied(entries);
     peerServices.membershipRequests.applied(entries);
   }

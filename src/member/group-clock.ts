@@ -55,10 +55,9 @@ export class GroupClock {
     this.#countedTo = this.#clock.now();
   }
 
-  /** Updates the base of the `time` estimate after the machine has applied commands. */
+  /** Restarts the `time` estimate after a command or a snapshot, which may have left the group time unchanged. */
   applied(): void {
-    const { time } = this.#machine;
-    if (time !== this.#applied.time) this.#applied = { time, at: this.#clock.now() };
+    this.#applied = { time: this.#machine.time, at: this.#clock.now() };
   }
 
   /**

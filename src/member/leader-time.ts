@@ -14,6 +14,11 @@ export interface TimeReading {
   readonly at: number;
 }
 
+/** A reading, with the term of the leader that took it. */
+export interface LeaderReading extends TimeReading {
+  readonly term: Term;
+}
+
 /** A measurement by an earlier replica of this browser or by a peer, at its applied `index` (C18). */
 export interface CarriedTime extends TimeReading {
   readonly index: Index;
@@ -24,7 +29,7 @@ export const elapsedAt = ({ elapsedMs, at }: TimeReading, now: number): number =
 
 interface LeaderTimeInit {
   readonly clock: Pick<Clock, 'now' | 'wallTime'>;
-  readonly raft: Pick<Raft, 'term' | 'lastIndex' | 'entryAt'>;
+  readonly raft: Pick<Raft, 'term' | 'lastIndex' | 'lastTerm' | 'entryAt'>;
   readonly machine: { readonly time: number | null };
   readonly applier: { readonly appliedIndex: Index; readonly lastCommand: Index };
   readonly carried?: readonly CarriedTime[] | undefined;
@@ -39,7 +44,7 @@ export class LeaderTime {
   /** The group time after the entry at `index`. A leader's log only grows within its term. */
   #scanned: { readonly term: Term; index: Index; time: number | null } = { term: 0, index: 0, time: null };
   /** The last reading of an earlier leader, which may have been running for longer than this member. */
-  inherited: TimeReading | null = null;
+  inherited: LeaderReading | null = null;
   #carried: readonly CarriedTime[];
 
   constructor(init: LeaderTimeInit) {
@@ -71,10 +76,25 @@ export class LeaderTime {
     const lastTime = followsWallClock() ? this.lastTime : null;
     if (lastTime !== null) return Math.min(Math.floor(clock.wallTime()) - lastTime, maxGapMs);
     // After a later command, the inherited interval would expire what that command has started.
-    if (this.inherited !== null && this.inherited.lastTime !== this.lastTime) this.inherited = null;
+    if (this.inherited !== null && !this.isCurrent(this.inherited, this.lastTime)) this.inherited = null;
     const inheritedMs = this.inherited === null ? 0 : elapsedAt(this.inherited, clock.now());
     const carriedMs = this.#carried.length === 0 ? 0 : this.carriedSince(this.lastTime);
     return Math.min(Math.max(countedMs, inheritedMs, carriedMs), maxElapsedMs);
+  }
+
+  /**
+   * Returns whether no command has followed `reading`, given the group time of the last one. Equal times do not prove
+   * that: the leader's clock may have stood still at zero, and a later leader may have counted nothing.
+   */
+  isCurrent(reading: LeaderReading, lastTime: number | null): boolean {
+    const { raft } = this.#init;
+    if (reading.lastTime !== lastTime || reading.elapsedMs === 0) return false;
+    for (let index = raft.lastIndex; ; index--) {
+      const entry = raft.entryAt(index);
+      if (entry === undefined) return raft.lastTerm <= reading.term;
+      if (entry.term <= reading.term) return true;
+      if (entry.kind === 'command') return false;
+    }
   }
 
   /** Continues a peer's measurement in place of the shorter ones from the same command. */

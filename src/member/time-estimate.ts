@@ -7,7 +7,7 @@ import type { NodeId, Term } from '../core/types.ts';
 import type { GroupTime } from '../transport/messages.ts';
 import { minorWith } from '../transport/wire-minors.ts';
 import type { GroupClock } from './group-clock.ts';
-import { type CarriedTime, elapsedAt, type LeaderTime, type TimeReading } from './leader-time.ts';
+import { type CarriedTime, elapsedAt, type LeaderReading, type LeaderTime } from './leader-time.ts';
 import type { MembershipPolicy } from './member-policy.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import { TimeExchange } from './time-exchange.ts';
@@ -31,8 +31,7 @@ interface TimeEstimateInit extends PeerDeps {
   readonly carriesTime: boolean;
 }
 
-interface Reading extends TimeReading {
-  readonly term: Term;
+interface Reading extends LeaderReading {
   /** The wall-clock time minus the monotonic time. It changes if the monotonic clock stops during sleep. */
   readonly clockBase: number;
 }
@@ -83,7 +82,9 @@ export class TimeEstimate {
     const { time: lastTime } = machine;
     if (lastTime === null || raft.appliedIndex < raft.commit) return null;
     const measuredMs = (groupClock.time ?? lastTime) - lastTime;
-    const reportedMs = this.#reading?.lastTime === lastTime ? elapsedAt(this.#reading, clock.now()) : 0;
+    const reading = this.#reading;
+    const reportedMs =
+      reading !== null && leaderTime.isCurrent(reading, lastTime) ? elapsedAt(reading, clock.now()) : 0;
     const elapsedMs = Math.max(measuredMs, reportedMs, leaderTime.carriedSince(lastTime));
     return { index: raft.appliedIndex, lastTime, elapsedMs };
   }

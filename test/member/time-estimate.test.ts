@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { World } from './world.ts';
@@ -82,4 +82,43 @@ test('C15 neither a wall clock nor the reading of another follower changes the e
   world.wallOffsets.set(follower, 1e9);
   world.clock.pass(3000);
   expectEstimate(world, follower);
+});
+
+describe('C18 after two commands with the same group time, the time counts from the second', () => {
+  function stopClock(world: Times, name: string): void {
+    const { clock } = world.process(name);
+    const now = clock.now();
+    clock.now = () => now;
+  }
+
+  function expectCountSince(world: Times, leader: string, next: string, time: number): void {
+    world.clock.pass(100);
+    expect(world.member(next).components.timeEstimate.idleTime?.elapsedMs).toBeLessThan(200);
+    transfer(world, leader, next);
+    expect(commit(world, next) - time).toBeLessThan(1000);
+  }
+
+  test('if the clock of the leader stood still', () => {
+    const world: Times = new World(machine);
+    const leader = world.elect();
+    const [follower = ''] = world.followers();
+    stopClock(world, leader);
+    const first = commit(world, leader);
+    // Less than an election timeout, because such a leader sends no heartbeats.
+    world.clock.pass(700);
+    expect(commit(world, leader)).toBe(first);
+    expectCountSince(world, leader, follower, first);
+  });
+
+  test('if a later leader has counted nothing', () => {
+    const { world, leader, follower, other, first } = afterReload();
+    world.loses = ({ kind }) => kind === 'GroupTime';
+    world.close(other);
+    world.reopen(other);
+    stopClock(world, other);
+    world.clock.pass(1000);
+    transfer(world, leader, other);
+    expect(commit(world, other)).toBe(first);
+    expectCountSince(world, other, follower, first);
+  });
 });
