@@ -85,6 +85,17 @@ describe('N8 on a server', () => {
     await crowd.propose(size - 1);
   });
 
+  test('a room that pages open by name has the same limit', { timeout }, async () => {
+    await crowd.begin({ server: {}, room: 'lobby', hasPresence: true });
+    await crowd.grow(size);
+    await crowd.sleep(12_000);
+    await crowd.propose(size - 1);
+    await crowd.sleep(1000);
+    expect((await open()).map(({ state }) => state)).toEqual(Array(size).fill(1));
+    await expectAllPresent();
+    expect(await mostLinks()).toBe(21);
+  });
+
   test('Z1 the room hibernates with its presence, and wakes for a change or a departure', { timeout }, async () => {
     await crowd.begin({ server: { hibernateAfterMs: 5000 }, hasPresence: true });
     await crowd.grow(size);

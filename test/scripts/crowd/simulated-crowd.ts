@@ -1,4 +1,5 @@
 /** The group behind a `Crowd`: real hosts with the real mesh on simulated networks. It runs in `worker.ts`. */
+import { enterRoom } from '../../../src/features/rooms/enter-room.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { joinByInvite } from '../../../src/host/public-api.ts';
@@ -23,6 +24,8 @@ export interface CrowdPlan {
   readonly server?: Partial<ServerPlan>;
   /** Whether each page sets the presence value `{ page: NUMBER }` when it has joined. */
   readonly hasPresence?: boolean;
+  /** The name by which each page finds the group. Default: the first page creates it, and the others get its invite. */
+  readonly room?: string;
   /** Default: 1. */
   readonly seed?: number;
 }
@@ -105,8 +108,10 @@ export class SimulatedCrowd {
 
   #openGroup(host: Host): Promise<Counter> {
     const [first] = this.#pages;
-    if (first !== undefined) return joinByInvite({ machine, invite: first.group.invite }, (action) => action(host));
     const { address } = this.#server;
+    const { room: name, server } = this.#plan;
+    if (name !== undefined) return enterRoom({ machine, name, [server ? 'server' : 'signaling']: address }, (action) => action(host));
+    if (first !== undefined) return joinByInvite({ machine, invite: first.group.invite }, (action) => action(host));
     return host.create(machine, this.#server instanceof SimServer ? signalingOf(address) : address);
   }
 
