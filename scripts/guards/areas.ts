@@ -93,6 +93,10 @@ export const areas: Readonly<Record<string, Area>> = {
       'test/host/replica-switch',
     ],
   },
+  traffic: {
+    sources: [...within('src/member', 'report-pace.ts', 'rest-timer.ts'), 'src/transport/mesh/link-limit.ts'],
+    tests: within('test', 'member/report-pace', 'member/rest.test', 'transport/mesh/link-limit'),
+  },
   webrtc: {
     sources: within(
       'src/transport/webrtc',

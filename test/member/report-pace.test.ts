@@ -2,6 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { counter } from '../../src/machines/counter.ts';
+import { isUrgent, isWithinPeriod, paceBetween } from '../../src/member/report-pace.ts';
+import type { MemberReport } from '../../src/transport/messages.ts';
 import { World } from './world.ts';
 
 /** Creates three voters and the learner `d`, which have just begun to commit one command a second. */
@@ -51,6 +53,27 @@ describe('N6 reports', () => {
       write(150);
       expect(lag('d', follower)).toBe(0);
     }
+  });
+
+  test('wait for the period under slow heartbeats, even those to the leader', () => {
+    const { world, leader, follower } = steady();
+    const { configuration, contact } = world.member(follower).components.raft;
+    const paceWith = (slowPeriod: number | null): string =>
+      paceBetween({ configuration, contact, slowPeriod }, follower as NodeId, leader as NodeId);
+    expect([paceWith(null), paceWith(100)]).toEqual(['every-command', 'every-period']);
+  });
+
+  test('that follow the commands are still repeated every second period', () => {
+    expect([0, 1, 2].map((periodsAgo) => isWithinPeriod('every-command', periodsAgo))).toEqual([true, true, false]);
+  });
+
+  test('do not wait for the period with news other than indexes, or with the storing of a configuration', () => {
+    const last = { term: 1, commit: 5, applied: 4, lastIndex: 9, savedCommit: 4 } as MemberReport;
+    const changes = [{ term: 2 }, { savedCommit: 5 }, { applied: 5 }, { lastIndex: 10 }];
+    const urgentWith = (version: number): boolean[] =>
+      changes.map((change) => isUrgent({ ...last, ...change }, last, 'every-period', version));
+    expect(urgentWith(4)).toEqual([true, false, false, false]);
+    expect(urgentWith(5)).toEqual([true, true, true, false]);
   });
 
   test('are current when their sender has closed', () => {

@@ -198,6 +198,32 @@ describe('E25 a visible group', () => {
     expect(beats()).toBe(5);
   });
 
+  test('does not rest under a leader that alone has its own timing', () => {
+    const { world, beats } = start({ raft: { ...timing, timing } });
+    world.loses = ({ kind }) => kind === 'OwnTiming';
+    for (const name of world.followers()) world.replaceLink(name, world.leader ?? '');
+    world.clock.pass(70_000);
+    expect(beats()).toBe(5);
+  });
+
+  test('rests although a learner has an earlier release', () => {
+    const { world, leader, beats } = start();
+    world.join('d');
+    world.member(leader).admit('d' as NodeId, 'learner');
+    world.member(leader).peerConnected('d' as NodeId, 1, 7);
+    world.clock.pass(70_000);
+    expect(beats()).toBe(1);
+  });
+
+  test('does not tell a leader of an earlier release about its own timing', () => {
+    const { world, leader, follower } = start({ raft: { ...timing, timing } });
+    world.replaceLink(follower, leader);
+    world.member(follower).peerConnected(leader as NodeId, 1, 7);
+    world.sent.length = 0;
+    world.clock.pass(2000);
+    expect(world.sent.filter(({ kind, from }) => kind === 'OwnTiming' && from === follower)).toEqual([]);
+  });
+
   test('wakes before a scheduled command is due', () => {
     const machine = defineMachine({
       name: 'alarm',

@@ -110,7 +110,8 @@ export class SimulatedCrowd {
     const [first] = this.#pages;
     const { address } = this.#server;
     const { room: name, server } = this.#plan;
-    if (name !== undefined) return enterRoom({ machine, name, [server ? 'server' : 'signaling']: address }, (action) => action(host));
+    if (name !== undefined)
+      return enterRoom({ machine, name, [server ? 'server' : 'signaling']: address }, (action) => action(host));
     if (first !== undefined) return joinByInvite({ machine, invite: first.group.invite }, (action) => action(host));
     return host.create(machine, this.#server instanceof SimServer ? signalingOf(address) : address);
   }
