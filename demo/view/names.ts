@@ -42,9 +42,12 @@ export const roleNames = {
   follower: 'Follower',
 } as const;
 
+/** In the `troubles` of a member that is `gone` only as far as this page can tell: it may well be running. */
+export const unreachable = 'unreachable';
+
 /** What a member is, in a word. */
-export function standing({ id, condition, role, voters, outgoing }: MemberPicture): string {
-  if (condition === 'gone') return 'Down';
+export function standing({ id, condition, troubles, role, voters, outgoing }: MemberPicture): string {
+  if (condition === 'gone') return troubles.includes(unreachable) ? 'Unreachable' : 'Down';
   if (condition === 'starting') return 'Starting';
   if (condition === 'frozen') return 'Frozen';
   const hasVote = voters.includes(id) || outgoing.includes(id);

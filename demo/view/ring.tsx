@@ -3,7 +3,7 @@ import { type FlightRecord, lastOf, type MemberPicture, type NodeId, pathOf, typ
 import { type KeyboardEvent, memo, type MouseEvent, type ReactElement, useMemo } from 'react';
 import { badgePlace, bestInformed, boxAround, fitted, nodeRadius, outline, type Place, placesOf } from './geometry.ts';
 import { Motion, messagesAt } from './motion.tsx';
-import { initialsOf, letterOf, plainName, standing, termClass } from './names.ts';
+import { initialsOf, letterOf, plainName, standing, termClass, unreachable } from './names.ts';
 import { TermBadge } from './term-badge.tsx';
 
 /** What is looked at more closely. */
@@ -23,12 +23,16 @@ export interface RingProps {
   readonly tickMs: number;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
+  /** The name of each link's transport, by `pathOf`. Simulated links have none. */
+  readonly transports?: ReadonlyMap<string, string>;
   /** Called for a link that was hit. */
   readonly onLink?: (one: NodeId, other: NodeId) => void;
 }
 
 /** Of so many members, only links that are not as usual are drawn: nobody could tell the others apart. */
 const mostWholeLinks = 12;
+/** Among more members the names of the transports would overlap, so only the tooltips of the links have them. */
+const mostLabelledLinks = 3;
 
 /** A message is hit this close to its middle. */
 const fingerRadius = 19;
@@ -41,6 +45,7 @@ export function Ring({
   tickMs,
   selection,
   onSelect,
+  transports,
   onLink,
 }: RingProps): ReactElement {
   const places = useMemo(() => placesOf(picture), [picture]);
@@ -74,7 +79,7 @@ export function Ring({
         role="group"
         aria-label="Members and their links"
       >
-        <Links picture={picture} places={places} onLink={onLink} />
+        <Links {...{ picture, places, transports, onLink }} />
         <Quorum picture={picture} places={places} />
         {[...picture.members.values()].map((member) => (
           <Member
@@ -98,10 +103,12 @@ export function Ring({
 function Links({
   picture: { links },
   places,
+  transports,
   onLink,
 }: {
   readonly picture: Picture;
   readonly places: ReadonlyMap<NodeId, Place>;
+  readonly transports: RingProps['transports'];
   readonly onLink: RingProps['onLink'];
 }): ReactElement {
   const all = [...places];
@@ -117,6 +124,8 @@ function Links({
             <Link
               key={`${one} ${other}`}
               {...{ one, other, ...line, onLink }}
+              transport={transports?.get(pathOf(one, other))}
+              isLabelled={all.length <= mostLabelledLinks}
               cutWays={ways.filter((way) => way?.isCut).length}
               ms={Math.max(...ways.map((way) => way?.ms ?? 0))}
               loss={Math.max(...ways.map((way) => way?.loss ?? 0))}
@@ -134,6 +143,8 @@ const Link = memo(function Link({
   cutWays,
   ms,
   loss,
+  transport,
+  isLabelled,
   onLink,
   ...line
 }: {
@@ -149,6 +160,8 @@ const Link = memo(function Link({
   readonly ms: number;
   /** The message loss rate in the worse direction, in percent. */
   readonly loss: number;
+  readonly transport: string | undefined;
+  readonly isLabelled: boolean;
   readonly onLink: RingProps['onLink'];
 }): ReactElement {
   const slow = ms > 0 ? `${ms} ms` : '';
@@ -157,8 +170,13 @@ const Link = memo(function Link({
     <g className={['whole', 'half-cut', 'cut'][cutWays]} onClick={() => onLink?.(one, other)}>
       <line {...line} className="link" />
       <line {...line} className="reach">
-        <title>{`The link between ${letterOf(one)} and ${letterOf(other)}`}</title>
+        <title>{`The ${transport === undefined ? '' : `${transport} `}link between ${letterOf(one)} and ${letterOf(other)}`}</title>
       </line>
+      {isLabelled && cutWays === 0 && transport !== undefined && (
+        <text className="transport" transform={alongside(line)} y={5}>
+          {transport}
+        </text>
+      )}
       {cutWays < 2 && slow + lossy !== '' && (
         <text transform={alongside(line)} y={-7}>
           {[slow, lossy].filter((text) => text !== '').join(', ')}
@@ -226,7 +244,8 @@ const Member = memo(function Member({
   readonly isSelected: boolean;
   readonly onSelect: RingProps['onSelect'];
 }): ReactElement {
-  const { id, role, term, condition, troubles } = member;
+  const { id, role, term, condition } = member;
+  const troubles = member.troubles.filter((trouble) => trouble !== unreachable);
   const select = (): void => {
     onSelect({ kind: 'member', id });
   };

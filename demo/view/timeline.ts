@@ -1,7 +1,7 @@
 /** Summarizes a growing recording: each member's intervals in one role and term, and one sentence per event. */
 import type { Condition, LinkRecord, MemberPicture, NodeId, Picture, Recording, TraceRecord } from 'flotilla/devtools';
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
-import { letterOf, withLetters } from './names.ts';
+import { letterOf, unreachable, withLetters } from './names.ts';
 
 /** A member was the same from a moment until the next stretch. */
 export interface Stretch {
@@ -77,7 +77,7 @@ export class Timeline {
       return;
     }
     if (!('node' in record)) return;
-    if (record.name === 'Condition') this.#condition(record.at, record.node, record.condition);
+    if (record.name === 'Condition') this.#condition(record);
     else if ('role' in record) this.#event(record);
   }
 
@@ -93,13 +93,13 @@ export class Timeline {
     }
   }
 
-  #condition(at: number, node: NodeId, condition: Condition): void {
+  #condition({ at, node, condition, troubles }: Extract<TraceRecord, { readonly name: 'Condition' }>): void {
     const before = this.#stretches.get(node)?.at(-1);
     this.#stretch(node, { from: at, role: 'follower', term: 0, ...before, condition });
     // A start takes a moment, and the member is back after it.
     if (before === undefined || before.condition === condition || condition === 'starting') return;
     const texts = {
-      gone: 'is down',
+      gone: troubles.includes(unreachable) ? 'is unreachable' : 'is down',
       frozen: 'is frozen: it keeps its memory but does not run',
       running: 'is back',
     };
