@@ -3,6 +3,7 @@
  * write the same records, and `recording.ts` plays them back. As JSON Lines, a trace can be analysed by other tools or
  * validated against a specification.
  */
+import { decodeConfiguration } from '../../src/core/configuration.ts';
 import type { TraceContext, TraceDetail, TraceEvent } from '../../src/core/trace.ts';
 import type { Entry, EntryKind, Index, Message, NodeId, Term } from '../../src/core/types.ts';
 
@@ -11,7 +12,7 @@ export interface EntryRecord {
   readonly index: Index;
   readonly term: Term;
   readonly kind: EntryKind;
-  /** The command in human-readable form, if it was available when the record was written. */
+  /** The voters of a configuration, or the command in human-readable form if that was available. */
   readonly text?: string;
 }
 
@@ -151,8 +152,18 @@ export function eventRecord(event: TraceEvent, at: number, textOf: TextOf = () =
 
 function entryRecord(entry: Entry, textOf: TextOf): EntryRecord {
   const { index, term, kind } = entry;
-  const text = textOf(entry);
+  const text = textOf(entry) ?? (kind === 'configuration' ? votersText(entry) : undefined);
   return { index, term, kind, ...(text !== undefined && { text }) };
+}
+
+/** Lists the voters of a configuration entry, and after `&` the outgoing ones; undefined if it is malformed. */
+export function votersText({ data, index }: Entry): string | undefined {
+  try {
+    const { voters = [], outgoing = [] } = decodeConfiguration(data, index) ?? {};
+    return [voters, outgoing].flatMap((ids) => (ids.length === 0 ? [] : [ids.join(' ')])).join(' & ');
+  } catch {
+    return undefined;
+  }
 }
 
 /**

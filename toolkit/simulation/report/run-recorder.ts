@@ -2,12 +2,18 @@
  * Records a simulated run for visualization: member events, messages in flight, and the state of processes and links.
  * `trace/records.ts` defines the format.
  */
-import { decodeConfiguration } from '../../../src/core/configuration.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Entry } from '../../../src/core/types.ts';
 import { decodeCommand, decodeLogCommand } from '../../../src/machine/log-command.ts';
 import { diskLost } from '../../trace/picture.ts';
-import { type Condition, eventRecord, type LinkRecord, messageRecord, type TraceRecord } from '../../trace/records.ts';
+import {
+  type Condition,
+  eventRecord,
+  type LinkRecord,
+  messageRecord,
+  type TraceRecord,
+  votersText,
+} from '../../trace/records.ts';
 import { type RegisterCommand, registers } from '../clients/register-machine.ts';
 import type { Flight } from '../cluster/delivery.ts';
 import { type ImpairedPath, nodeId } from '../cluster/network.ts';
@@ -103,12 +109,10 @@ function troublesOf({ clock, diskFaults, isGone, isRemoved }: AnyProcess): reado
 }
 
 /** Returns a short label for an entry's command or configuration; undefined if it has none. */
-export function textOf({ kind, data, index }: Entry): string | undefined {
+export function textOf(entry: Entry): string | undefined {
+  const { kind, data } = entry;
+  if (kind === 'configuration') return votersText(entry);
   try {
-    if (kind === 'configuration') {
-      const { voters = [], outgoing = [] } = decodeConfiguration(data, index) ?? {};
-      return [voters, outgoing].flatMap((ids) => (ids.length === 0 ? [] : [ids.join(' ')])).join(' & ');
-    }
     if (kind === 'empty') return undefined;
     if (data.byteLength === 0) return '·';
     const decoded = decodeCommand(registers, decodeLogCommand(data).payload);
