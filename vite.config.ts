@@ -20,7 +20,7 @@ const { paths } = (
 const inDemo = (path: string): string => at(`demo/${path}`);
 
 /** Pages beside the first one, each in a folder of its own. */
-const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'board', 'booking', 'chat'];
+const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'examples', 'board', 'booking', 'chat'];
 
 /** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
 const experimental = { fsModuleCache: true };

@@ -56,8 +56,8 @@ test('the documentation site works under a subpath, and its search ranks the rig
     await page.getByRole('link', { name: 'flotilla > Calls and classes > createGroup' }).click();
     await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#createGroup`);
     // Links must still resolve correctly after client-side navigation.
-    await page.getByRole('banner').getByRole('link', { name: 'Tutorial', exact: true }).click();
-    await expect(page).toHaveURL(`${site}docs/tutorial.html`);
+    await page.getByRole('banner').getByRole('link', { name: 'Docs', exact: true }).click();
+    await expect(page).toHaveURL(`${site}docs/`);
     await page.locator('.VPNavBarTitle a').click();
     await expect(page).toHaveURL(site);
 

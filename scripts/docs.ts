@@ -22,7 +22,7 @@ function findDeadLinks(): string[] {
   const pages = readdirSync(`${site}/docs`, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.html') && name !== '404.html')
     .map((name) => `${site}/docs/${name}`);
-  return pages.flatMap((page) => {
+  return [...pages, `${site}/examples/index.html`].flatMap((page) => {
     const links = [...readFileSync(page, 'utf8').matchAll(/<a [^>]*?href="([^":]*)"/g)].map(([, link = '']) => link);
     return [...new Set(links)].flatMap((link) => {
       const { pathname, hash } = new URL(link, `http://site/${page}`);

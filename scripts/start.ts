@@ -203,13 +203,11 @@ const [likeliest, ...others] = addresses();
 console.log(`
   Flotilla is running. Open ${own}
 
-    board       ${own}board/
-    booking     ${own}booking/
-    chat        ${own}chat/
+    docs        ${own}docs/
     visualizer  ${own}lab/
     lecture     ${own}lecture/
     live        ${own}live/
-    docs        ${own}docs/
+    examples    ${own}examples/
     signaling   ${own.replace('http', 'ws')}${signalingPath.slice(1)}
 `);
 if (tunnel !== null) {

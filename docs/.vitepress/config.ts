@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { type DefaultTheme, defineConfig, type UserConfig } from 'vitepress';
 import { portableBase } from '../../scripts/docs/portable.ts';
-import { icon } from '../../scripts/shared/masthead.ts';
+import { icon, sections } from '../../scripts/shared/masthead.ts';
 import { search } from './search.ts';
 
 const pages = new URL('../../dist/docs/', import.meta.url);
@@ -66,13 +66,12 @@ for (const name of readdirSync(pages, { recursive: true, encoding: 'utf8' })) {
   throw new Error(`the sidebar in docs/.vitepress/config.ts misses ${page}`);
 }
 
-/** A page of the demo, which is one folder above. */
-const running = (text: string, path: string): DefaultTheme.NavItemWithLink => ({
-  text,
-  link: `/../${path}`,
-  target: '_self',
-  noIcon: true,
-});
+/** The top bar of all pages. The sections other than this one are a folder above. */
+const nav = Object.entries(sections).map(([folder, text]): DefaultTheme.NavItemWithLink =>
+  folder === 'docs'
+    ? { text, link: '/', activeMatch: '/' }
+    : { text, link: `/../${folder}/`, target: '_self', noIcon: true },
+);
 
 const config: UserConfig<DefaultTheme.Config> = defineConfig({
   title: 'Flotilla',
@@ -99,12 +98,7 @@ const config: UserConfig<DefaultTheme.Config> = defineConfig({
   themeConfig: {
     logo: { light: icon.href, dark: icon.href.replace('0b6e99', '58b7de') },
     logoLink: { link: `${portableBase}../`, target: '_self' },
-    nav: [
-      running('Try it', ''),
-      { text: 'Tutorial', link: '/tutorial' },
-      { text: 'Reference', link: '/api', activeMatch: '/(api|reference/.*)' },
-      running('Visualizer', 'lab/'),
-    ],
+    nav,
     sidebar,
     outline: [2, 3],
     search: { provider: 'local', options: search },

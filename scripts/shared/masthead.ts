@@ -6,14 +6,16 @@ import { readFileSync } from 'node:fs';
 import type { Plugin } from 'vite';
 import { at } from './pages.ts';
 
-const pages = {
+/** The links of the top bar, by folder. The documentation has the same ones. */
+export const sections = {
   docs: 'Docs',
   lab: 'Visualizer',
   live: 'Live',
-  board: 'Board',
-  booking: 'Booking',
-  chat: 'Chat',
+  examples: 'Examples',
 } as const;
+
+/** The folders of the applications that the Examples page presents. */
+const examples = new Set(['board', 'booking', 'chat']);
 
 const boat = '<path d="M15 3v17H5z"/><path d="M17 7v13h8z" opacity=".6"/><path d="M3 22h26l-4 6H7z"/>';
 
@@ -27,8 +29,11 @@ export const icon = {
 function mastheadOf(path: string): string {
   const folder = path.split('/').at(-2) ?? '';
   const root = folder === '' ? './' : '../';
-  const mark = (name: string): string => (name === folder ? ' aria-current="page"' : '');
-  const links = Object.entries(pages).map(([name, label]) => `<a href="${root}${name}/"${mark(name)}>${label}</a>`);
+  const mark = (name: string): string => {
+    if (name === folder) return ' aria-current="page"';
+    return name === 'examples' && examples.has(folder) ? ' aria-current="true"' : '';
+  };
+  const links = Object.entries(sections).map(([name, label]) => `<a href="${root}${name}/"${mark(name)}>${label}</a>`);
   return `<nav class="masthead" aria-label="Flotilla">
       <a href="${root}"${mark('')}>
         <svg viewBox="0 0 32 32" aria-hidden="true">${boat}</svg>
