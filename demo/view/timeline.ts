@@ -95,9 +95,10 @@ export class Timeline {
 
   #condition({ at, node, condition, troubles }: Extract<TraceRecord, { readonly name: 'Condition' }>): void {
     const before = this.#stretches.get(node)?.at(-1);
-    this.#stretch(node, { from: at, role: 'follower', term: 0, ...before, condition });
+    if (before?.condition === condition) return;
+    this.#stretch(node, { role: 'follower', term: 0, ...before, from: at, condition });
     // A start takes a moment, and the member is back after it.
-    if (before === undefined || before.condition === condition || condition === 'starting') return;
+    if (before === undefined || condition === 'starting') return;
     const texts = {
       gone: troubles.includes(unreachable) ? 'is unreachable' : 'is down',
       frozen: 'is frozen: it keeps its memory but does not run',

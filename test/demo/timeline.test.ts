@@ -26,3 +26,14 @@ it('a briefly frozen leader is not reported as newly elected when it resumes', (
     'A is back.',
   ]);
 });
+
+it('the lane of a follower shows it as down from its crash onwards, and not before', () => {
+  const actions = [[5000, readAction({ kind: 'crash', member: 'n2' })]] as const;
+  const cluster = SimulatedCluster.play({ setup: { ...defaultClusterSetup, seed: 7 }, actions }, 6000);
+  const recording = new Recording();
+  recording.add(cluster.take(), cluster.now);
+  expect(new Timeline(recording).stretches.get('n2' as NodeId)?.at(-1)).toMatchObject({
+    condition: 'gone',
+    from: 5000,
+  });
+});

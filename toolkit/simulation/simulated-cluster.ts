@@ -27,7 +27,7 @@ import type { AnyGroup } from './faults/fault-context.ts';
 import { givenDisks, givenWrites } from './given-logs.ts';
 import { mutantNamed } from './mutants/all.ts';
 import type { Mutant } from './mutants/mutant.ts';
-import { RunRecorder, textOf } from './report/run-recorder.ts';
+import { registersText, RunRecorder, textOf } from './report/run-recorder.ts';
 
 /** A serializable description of a run, which `SimulatedCluster.play` can replay. */
 export interface ClusterRun {
@@ -52,7 +52,9 @@ export class SimulatedCluster {
   readonly setup: ClusterSetup;
   readonly #group: SimGroup<Registers, RegisterCommand, KeyValueOutput>;
   readonly #mutant: Mutant | null;
-  readonly #recorder = new RunRecorder();
+  readonly #recorder = new RunRecorder(({ member }) =>
+    member === null ? '' : registersText(member.state as Registers),
+  );
   readonly #flights = new Map<number, Flight>();
   readonly #actions: (readonly [at: number, action: ClusterAction])[] = [];
   readonly #clients: RegisterClients;

@@ -5,7 +5,7 @@
 import type { ProgressState } from '../../src/core/progress.ts';
 import type { RoleName } from '../../src/core/trace.ts';
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
-import type { Condition, EntryRecord, EventRecord, LinkRecord, TraceRecord } from './records.ts';
+import type { Condition, ConditionRecord, EntryRecord, EventRecord, LinkRecord, TraceRecord } from './records.ts';
 
 /** A member's log: its start (the last compacted position) and its entries. */
 export interface LogPicture {
@@ -31,6 +31,8 @@ export interface MemberPicture {
   readonly leader: NodeId | null;
   readonly commit: Index;
   readonly applied: Index;
+  /** The state after the entries up to `applied`, as a short text; absent if the trace does not record it. */
+  readonly appliedState?: string;
   /** The index of the member's last durable entry. */
   readonly durable: Index;
   readonly log: LogPicture;
@@ -110,10 +112,8 @@ export function pathOf(from: NodeId, to: NodeId): string {
   return `${from} ${to}`;
 }
 
-function inCondition(
-  member: MemberPicture,
-  { condition, troubles }: { readonly condition: Condition; readonly troubles: readonly string[] },
-): MemberPicture {
+function inCondition(before: MemberPicture, { condition, troubles, appliedState }: ConditionRecord): MemberPicture {
+  const member = typeof appliedState === 'string' ? { ...before, appliedState } : before;
   const isUp = condition === 'running' || condition === 'frozen';
   if (isUp) return { ...member, condition, troubles };
   // A stopped process loses its volatile state: entries that were not durable, its role, and a leader's progress.

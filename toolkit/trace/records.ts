@@ -44,7 +44,7 @@ export type EventRecord = { readonly at: number } & TraceContext & EventDetail;
 /** The externally visible state of a member's process. */
 export type Condition = 'running' | 'starting' | 'frozen' | 'gone';
 
-/** Records a change in the `Condition` of a process. */
+/** Records a change in the `Condition` of a process, its troubles or its applied state. */
 export interface ConditionRecord {
   readonly at: number;
   readonly name: 'Condition';
@@ -52,6 +52,8 @@ export interface ConditionRecord {
   readonly condition: Condition;
   /** Additional faults that affect the process, such as `hidden` or `disk full`. */
   readonly troubles: readonly string[];
+  /** The state of the process's state machine as a short text, if the recorder can describe it. */
+  readonly appliedState?: string;
 }
 
 /** Records a message in flight between two members. */

@@ -14,7 +14,7 @@ import {
   type TraceRecord,
   votersText,
 } from '../../trace/records.ts';
-import { type RegisterCommand, registers } from '../clients/register-machine.ts';
+import { type RegisterCommand, registers, type Registers } from '../clients/register-machine.ts';
 import type { Flight } from '../cluster/delivery.ts';
 import { type ImpairedPath, nodeId } from '../cluster/network.ts';
 import type { SimGroupInit } from '../cluster/sim-group.ts';
@@ -23,12 +23,20 @@ import type { AnyGroup, AnyProcess } from '../faults/fault-context.ts';
 /** The interval at which link states are sampled, in milliseconds. */
 const linksEveryMs = 50;
 
+/** Returns the applied state of a process as text; undefined if it is not to be recorded. */
+type DescribeState = (process: AnyProcess) => string | undefined;
+
 export class RunRecorder {
   #records: TraceRecord[] = [];
   /** The last recorded condition of each process, by name. */
   readonly #conditions: Map<string, string> = new Map();
   #links = '[]';
   #linksAt = 0;
+  readonly #describeState: DescribeState;
+
+  constructor(describeState: DescribeState = () => undefined) {
+    this.#describeState = describeState;
+  }
 
   /** Returns the `SimGroup` callbacks that feed this recorder. */
   hooks(group: () => AnyGroup): Pick<SimGroupInit<never, never, never>, 'listener' | 'narrator' | 'flights' | 'looks'> {
@@ -72,10 +80,18 @@ export class RunRecorder {
     for (const process of group.processes) {
       const condition = conditionOf(process);
       const troubles = troublesOf(process);
-      const told = [condition, ...troubles].join();
+      const appliedState = this.#describeState(process);
+      const told = [condition, ...troubles, appliedState].join();
       if (this.#conditions.get(process.name) === told) continue;
       this.#conditions.set(process.name, told);
-      this.add({ at, name: 'Condition', node: process.id, condition, troubles });
+      this.add({
+        at,
+        name: 'Condition',
+        node: process.id,
+        condition,
+        troubles,
+        ...(appliedState !== undefined && { appliedState }),
+      });
     }
     if (at >= this.#linksAt + linksEveryMs) this.lookAtLinks(group);
   }
@@ -120,6 +136,13 @@ export function textOf(entry: Entry): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Lists the registers as `x: 1, list: [1, 2]`. */
+export function registersText({ values }: Registers): string {
+  return Object.entries(values)
+    .map(([key, value]) => `${key}: ${Array.isArray(value) ? `[${value.join(', ')}]` : String(value)}`)
+    .join(', ');
 }
 
 export function commandText({ key, input }: Pick<RegisterCommand, 'key' | 'input'>): string {
