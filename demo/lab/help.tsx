@@ -4,13 +4,13 @@ import { Button, Dialog, Heading, Modal } from 'react-aria-components';
 import { shortcuts } from './shortcuts.ts';
 
 const signs: readonly (readonly [sign: string, meaning: string])[] = [
-  ['♥', 'heartbeat from the leader'],
+  ['♥', 'heartbeat: an empty AppendEntries'],
   ['?', 'Pre-Vote request'],
   ['?!', 'RequestVote'],
   ['+1', 'AppendEntries with one entry'],
-  ['=', 'commit index update'],
+  ['=', 'empty AppendEntries that checks the log or announces a commit'],
   ['✓', 'vote granted, or entries acknowledged'],
-  ['✗', 'no'],
+  ['✗', 'vote denied, or entries rejected'],
   ['★', 'TimeoutNow (leadership transfer)'],
   ['▣', 'snapshot chunk'],
 ];

@@ -1,8 +1,9 @@
-/** The detail panel of a message in flight, with the faults that can be applied to it. */
+/** The detail panel of a message in flight: its fields, and the faults that can be applied to it. */
 import type { FlightRecord } from 'flotilla/devtools';
 import type { ReactElement } from 'react';
 import { Button } from 'react-aria-components';
 import { letterOf, lookOf } from '../view/names.ts';
+import { describeRpc } from '../view/rpc-fields.ts';
 import type { Player } from './player.ts';
 
 export function MessagePanel({
@@ -12,14 +13,23 @@ export function MessagePanel({
   readonly player: Player;
   readonly flight: FlightRecord;
 }): ReactElement {
+  const { source, fields } = describeRpc(msg);
+  const summary = lookOf(msg)?.text ?? msg.kind;
   return (
-    <section className="panel" aria-label="Message">
+    <section className="panel message" aria-label="Message">
       <h2>
         {letterOf(msg.from)} → {letterOf(msg.to)} <small>{msg.kind}</small>
       </h2>
-      <p>
-        <q>{lookOf(msg)?.text}</q>
-      </p>
+      {summary !== msg.kind && <p className="summary">{summary}</p>}
+      <dl className="rpc-fields">
+        {fields.map(({ name, meaning, value }) => (
+          <div key={name} title={meaning}>
+            <dt>{name}</dt>
+            <dd className={value === null ? 'missing' : undefined}>{value ?? 'not recorded'}</dd>
+          </div>
+        ))}
+      </dl>
+      <p className="quiet">{source}.</p>
       <div className="deeds">
         <Button onPress={() => void player.act({ kind: 'drop', flight: id })}>Drop</Button>
         <Button onPress={() => void player.act({ kind: 'repeat', flight: id })}>Duplicate</Button>

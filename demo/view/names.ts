@@ -79,18 +79,25 @@ export interface MessageLook {
 
 const quiet = new Set(['Report', 'FetchRefused', 'CopySnapshot', 'SnapshotCopy']);
 
+function appendText({ prevIndex, needsNoAnswer }: MessageRecord, count: number): string {
+  if (needsNoAnswer === true) return 'announces a new commit index';
+  if (typeof prevIndex !== 'number') return 'AppendEntries';
+  if (count === 0) return `checks whether the logs match at entry ${prevIndex}`;
+  return count === 1 ? `replicates entry ${prevIndex + 1}` : `replicates ${count} entries`;
+}
+
 /** How a message looks; null for those that would only distract. */
 export function lookOf(message: MessageRecord): MessageLook | null {
   const { kind, reject, term } = message;
   if (quiet.has(kind)) return null;
   const answer: MessageForm = reject === true ? 'no' : 'answer';
   const count = Number(message.count ?? 0);
-  const entries = count === 1 ? `entry ${Number(message.prevIndex) + 1}` : `${count} entries`;
+  const forTerm = term === undefined ? '' : ` for term ${term}`;
   switch (kind) {
     case 'RequestPreVote':
-      return { sign: '?', form: 'question', text: `Pre-Vote request for term ${term}` };
+      return { sign: '?', form: 'question', text: `Pre-Vote request${forTerm}` };
     case 'RequestVote':
-      return { sign: '?!', form: 'question', text: `RequestVote for term ${term}` };
+      return { sign: '?!', form: 'question', text: `RequestVote${forTerm}` };
     case 'RequestPreVoteResponse':
     case 'RequestVoteResponse':
       return {
@@ -99,8 +106,7 @@ export function lookOf(message: MessageRecord): MessageLook | null {
         text: reject === true ? 'vote denied' : 'vote granted',
       };
     case 'AppendEntries':
-      if (count === 0) return { sign: '=', form: 'question', text: `commit index is ${String(message.commit)}` };
-      return { sign: `+${count}`, form: 'question', text: `AppendEntries with ${entries}` };
+      return { sign: count === 0 ? '=' : `+${count}`, form: 'question', text: appendText(message, count) };
     case 'AppendEntriesResponse':
       return {
         sign: reject === true ? '✗' : '✓',
@@ -108,7 +114,7 @@ export function lookOf(message: MessageRecord): MessageLook | null {
         text:
           reject === true
             ? 'rejected: the consistency check failed'
-            : `acknowledged up to entry ${String(message.ackIndex)}`,
+            : `acknowledged${typeof message.ackIndex === 'number' ? ` up to entry ${message.ackIndex}` : ''}`,
       };
     case 'Heartbeat':
       return { sign: '♥', form: 'question', text: 'heartbeat' };

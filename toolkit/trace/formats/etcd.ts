@@ -159,9 +159,12 @@ function linkMessages(events: readonly Event[]): void {
   }
 }
 
-function messageOf({ type, term, entries, index, commit, reject }: Fields): ReceivedMessage['message'] {
+function messageOf({ type, term, entries, index, logTerm, commit, reject }: Fields): ReceivedMessage['message'] {
   const kind = kinds[String(type)] ?? String(type);
-  return { kind, term: countOf(term) ?? 0, count: entries, prevIndex: index, ackIndex: index, commit, reject };
+  // etcd uses the same two fields for the last entry of a candidate, and for the entry that precedes new ones.
+  const position =
+    kind === 'RequestVote' ? { lastIndex: index, lastTerm: logTerm } : { prevIndex: index, prevTerm: logTerm };
+  return { kind, term: countOf(term) ?? 0, count: entries, ...position, ackIndex: index, commit, reject };
 }
 
 /**
