@@ -7,8 +7,7 @@ export interface Place {
 }
 
 export const nodeRadius = 42;
-/** Of a member's term, from the middle of the member. */
-export const badgePlace: Place = { x: nodeRadius - 4, y: 4 - nodeRadius };
+export const badgeRadius = 22;
 /** From the middle of a member to the middle of the next one, so that messages can be seen between them. */
 const apart = 178;
 /** A small group does not stand closer to its middle. */
@@ -17,6 +16,15 @@ const leastRadius = 132;
 const outerGap = 112;
 /** n2 comes before n10. */
 const { compare } = new Intl.Collator('en', { numeric: true });
+
+/** Whether a member's label is above it. Labels face away from the centre, where the messages travel. */
+export const isLabelAbove = ({ y }: Place): boolean => y < -1;
+
+/** Returns the place of a member's term, relative to the member. It faces away from the centre too. */
+export function badgePlaceOf({ x, y }: Place): Place {
+  const offset = nodeRadius - 4;
+  return { x: x < -1 ? -offset : offset, y: y > 1 ? offset : -offset };
+}
 
 /** The member that knows most: what it takes for the configuration is shown. */
 export function bestInformed({ members }: Picture): MemberPicture | null {
@@ -73,8 +81,8 @@ export interface Box {
   readonly height: number;
 }
 
-/** Around the middle of a member, for its outline, and for what stands below it. */
-const room = { above: 64, below: 88, beside: 74 };
+/** Around the middle of a member, for its outline, and for its label. */
+const room = { outline: 70, label: 86, beside: 74 };
 /** A single member does not fill the page. */
 const leastSide = 360;
 
@@ -82,7 +90,13 @@ const leastSide = 360;
 export function boxAround(places: ReadonlyMap<NodeId, Place>): Box {
   const all = places.size === 0 ? [{ x: 0, y: 0 }] : [...places.values()];
   const [left, width] = stretchOf(all.flatMap(({ x }) => [x - room.beside, x + room.beside]));
-  const [top, height] = stretchOf(all.flatMap(({ y }) => [y - room.above, y + room.below]));
+  const [top, height] = stretchOf(
+    all.flatMap((place) =>
+      isLabelAbove(place)
+        ? [place.y - room.label, place.y + room.outline]
+        : [place.y - room.outline, place.y + room.label],
+    ),
+  );
   return { left, top, width, height };
 }
 

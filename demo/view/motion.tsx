@@ -4,10 +4,16 @@
  */
 import type { FlightRecord, NodeId, Picture } from 'flotilla/devtools';
 import { type ReactElement, useRef } from 'react';
-import { badgePlace, type Box, fitted, nodeRadius, type Place } from './geometry.ts';
+import { badgePlaceOf, badgeRadius, type Box, fitted, nodeRadius, type Place } from './geometry.ts';
 import { lookOf } from './names.ts';
 import { cleared, type Palette, paletteOf } from './palette.ts';
 import { useDrawing } from './use-drawing.ts';
+
+/** Messages start and end this far from a member's centre, where those of a broadcast do not cover each other. */
+const launchRadius = nodeRadius + 14;
+const signSize = 18;
+
+const radiusOf = ({ flight }: MovingMessage): number => (flight.msg.kind.startsWith('Heartbeat') ? 12 : 17);
 
 /** A message at a moment. */
 export interface MovingMessage extends Place {
@@ -27,8 +33,8 @@ export function messagesAt(
     if (lookOf(msg) === null || from === undefined || to === undefined) return [];
     const share = Math.min(1, (time - sent) / Math.max(1, due - sent));
     const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
-    // From the edge of one member to the edge of the other.
-    const way = (nodeRadius + (length - 2 * nodeRadius) * share) / length;
+    const gap = Math.min(launchRadius, length / 2);
+    const way = (gap + (length - 2 * gap) * share) / length;
     // To the right of its way, so that question and answer pass each other.
     const sideX = (-(to.y - from.y) / length) * 12;
     const sideY = ((to.x - from.x) / length) * 12;
@@ -61,6 +67,7 @@ export function Motion(props: MotionProps): ReactElement {
     const palette = paletteOf(element);
     drawTimers(context, props, palette);
     for (const message of props.messages) drawMessage(context, message, props, palette);
+    drawSigns(context, props, palette);
   });
   const { length } = props.messages;
   return <canvas ref={canvas} role="img" aria-label={`${length} messages in flight`} />;
@@ -87,7 +94,8 @@ function drawTimers(
     // The badge of the term stands before it.
     context.globalCompositeOperation = 'destination-out';
     context.beginPath();
-    context.arc(place.x + badgePlace.x, place.y + badgePlace.y, 19, 0, 2 * Math.PI);
+    const badge = badgePlaceOf(place);
+    context.arc(place.x + badge.x, place.y + badge.y, badgeRadius, 0, 2 * Math.PI);
     context.fill();
     context.globalCompositeOperation = 'source-over';
   }
@@ -95,27 +103,46 @@ function drawTimers(
 
 function drawMessage(
   context: CanvasRenderingContext2D,
-  { flight: { id, msg, sent, lost }, x, y }: MovingMessage,
+  message: MovingMessage,
   { time, chosen }: MotionProps,
   palette: Palette,
 ): void {
+  const { flight, x, y } = message;
+  const { id, msg } = flight;
   const look = lookOf(msg);
   if (look === null) return;
-  const isSmall = msg.kind.startsWith('Heartbeat');
   const isQuestion = look.form === 'question';
   const colour = look.form === 'no' ? palette.bad : palette.term(msg.term ?? 0);
   const isChosen = chosen === id;
-  context.globalAlpha = lost === null ? 1 : Math.max(0.15, (lost - time) / Math.max(1, lost - sent));
+  context.globalAlpha = opacityOf(flight, time);
   context.beginPath();
-  context.arc(x, y, isSmall ? 10 : 15, 0, 2 * Math.PI);
+  context.arc(x, y, radiusOf(message), 0, 2 * Math.PI);
   context.fillStyle = isQuestion ? colour : palette.card;
   context.fill();
   context.lineWidth = isChosen ? 5 : isQuestion ? 2 : 3;
   context.strokeStyle = isChosen ? palette.sea : isQuestion ? palette.card : colour;
   context.stroke();
-  context.font = `700 ${isSmall ? 12 : 14}px system-ui, sans-serif`;
+  context.globalAlpha = 1;
+}
+
+/** A message fades until it is lost. */
+function opacityOf({ sent, lost }: FlightRecord, time: number): number {
+  return lost === null ? 1 : Math.max(0.15, (lost - time) / Math.max(1, lost - sent));
+}
+
+/** Draws the sign of each message that no later message covers. */
+function drawSigns(context: CanvasRenderingContext2D, { messages, time }: MotionProps, palette: Palette): void {
+  context.font = `700 ${signSize}px system-ui, sans-serif`;
   context.textAlign = 'center';
-  context.fillStyle = isQuestion ? palette['on-term'] : palette.ink;
-  context.fillText(look.sign, x, y + (isSmall ? 4 : 5));
+  for (const [i, message] of messages.entries()) {
+    const { flight, x, y } = message;
+    const look = lookOf(flight.msg);
+    const covers = (other: MovingMessage, place: number): boolean =>
+      place > i && Math.hypot(other.x - x, other.y - y) < radiusOf(other) + 0.4 * radiusOf(message);
+    if (look === null || messages.some(covers)) continue;
+    context.globalAlpha = opacityOf(flight, time);
+    context.fillStyle = look.form === 'question' ? palette['on-term'] : palette.ink;
+    context.fillText(look.sign, x, y + signSize / 3, 1.4 * radiusOf(message));
+  }
   context.globalAlpha = 1;
 }

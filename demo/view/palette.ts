@@ -18,6 +18,10 @@ export function paletteOf(element: Element): Palette {
 /** Pixels of the type of the page, which grows with the screen. */
 export const typeSize = (): number => Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
 
+/** Returns the size in pixels below which no text may be drawn; 0 unless the page is projected. */
+export const leastTypeSize = (): number =>
+  Number.parseFloat(getComputedStyle(document.documentElement).getPropertyValue('--least-type')) || 0;
+
 /** Makes a canvas as sharp as the screen, and empties it. Lengths are those of CSS. */
 export function cleared(canvas: HTMLCanvasElement): CanvasRenderingContext2D | null {
   const { clientWidth, clientHeight } = canvas;

@@ -1,7 +1,17 @@
 /** The cluster as a ring: the leader, the votes, the state of the links, and the messages in flight. */
 import { type FlightRecord, lastOf, type MemberPicture, type NodeId, pathOf, type Picture } from 'flotilla/devtools';
 import { type KeyboardEvent, memo, type MouseEvent, type ReactElement, useMemo } from 'react';
-import { badgePlace, bestInformed, boxAround, fitted, nodeRadius, outline, type Place, placesOf } from './geometry.ts';
+import {
+  badgePlaceOf,
+  bestInformed,
+  boxAround,
+  fitted,
+  isLabelAbove,
+  nodeRadius,
+  outline,
+  type Place,
+  placesOf,
+} from './geometry.ts';
 import { Motion, messagesAt } from './motion.tsx';
 import { initialsOf, letterOf, plainName, standing, termClass, unreachable } from './names.ts';
 import { TermBadge } from './term-badge.tsx';
@@ -281,11 +291,11 @@ const Member = memo(function Member({
       {role === 'leader' && condition !== 'gone' && (
         <path className="crown" d="M-13 -14 l-3 -13 l9 6 l7 -10 l7 10 l9 -6 l-3 13z" />
       )}
-      <text className="standing" y={nodeRadius + 32}>
+      <text className="standing" y={isLabelAbove({ x, y }) ? -nodeRadius - 23 : nodeRadius + 35}>
         {initials === plainName(id) ? what : isUsual ? name : `${name}, ${what}`}
         {troubles.length > 0 && `, ${troubles.join(', ')}`}
       </text>
-      <TermBadge term={term} {...badgePlace} />
+      <TermBadge term={term} {...badgePlaceOf({ x, y })} />
     </g>
   );
 });

@@ -2,9 +2,10 @@
 import { scaleLinear } from 'd3-scale';
 import type { FlightRecord, NodeId, OperationRecord, Recording } from 'flotilla/devtools';
 import { type PointerEvent, type ReactElement, useRef } from 'react';
+import { CanvasLabels } from './canvas-labels.ts';
 import type { LinkTrouble } from './link-troubles.ts';
 import { letterOf, lookOf, plainName } from './names.ts';
-import { cleared, type Palette, paletteOf, typeSize } from './palette.ts';
+import { cleared, leastTypeSize, type Palette, paletteOf, typeSize } from './palette.ts';
 import type { Selection } from './ring.tsx';
 import type { Stretch, Timeline } from './timeline.ts';
 import { useDrawing } from './use-drawing.ts';
@@ -59,7 +60,10 @@ export function SpaceTime(props: SpaceTimeProps): ReactElement {
     const context = element === null ? null : cleared(element);
     if (element === null || context === null) return;
     const { clientWidth: width, clientHeight: height } = element;
-    paint(context, { ...props, lanes, width, height, from, to, rem: typeSize(), palette: paletteOf(element) });
+    const palette = paletteOf(element);
+    const labels = new CanvasLabels(context, { width, leastSize: leastTypeSize(), background: palette.card });
+    paint(context, { ...props, lanes, width, height, from, to, rem: typeSize(), palette, labels });
+    labels.draw();
   });
 
   const seek = (event: PointerEvent<HTMLCanvasElement>): void => {
@@ -90,10 +94,12 @@ interface Scene extends SpaceTimeProps {
   readonly from: number;
   readonly to: number;
   readonly palette: Palette;
+  readonly labels: CanvasLabels;
 }
 
 function paint(context: CanvasRenderingContext2D, scene: Scene): void {
   const { recording, timeline, lanes, width, height, rem, from, to, time, palette, hidesHeartbeats, selection } = scene;
+  const { labels } = scene;
   const top = margin.top * rem;
   const lane = Math.min(laneHeight.most * rem, (height - top - margin.bottom * rem) / Math.max(1, lanes.length));
   const bottom = top + lanes.length * lane;
@@ -101,18 +107,11 @@ function paint(context: CanvasRenderingContext2D, scene: Scene): void {
   const x = scaleLinear([from, to], [edge, width]);
   const heights = new Map(lanes.map((id, i) => [id, top + (i + 0.5) * lane]));
   const y = (id: NodeId): number => heights.get(id) ?? 0;
-  context.font = fontOf(0.75 * rem);
-  context.textBaseline = 'middle';
 
-  context.fillStyle = palette.quiet;
-  context.textAlign = 'center';
   context.strokeStyle = palette.line;
   context.lineWidth = 1;
-  for (const tick of x.ticks(Math.max(2, width / rem / 7))) {
-    if (tick < 0 || x(tick) > width - rem) continue;
-    context.fillText(`${Number((tick / 1000).toFixed(2))} s`, x(tick), 0.5 * rem);
-    line(context, x(tick), top - 0.25 * rem, x(tick), bottom);
-  }
+  const ticks = x.ticks(Math.max(2, width / rem / 7)).filter((tick) => tick >= 0 && x(tick) <= width - rem);
+  for (const tick of ticks) line(context, x(tick), top - 0.25 * rem, x(tick), bottom);
 
   for (const flight of recording.flights(from, Math.min(to, time))) {
     const isHeartbeat = flight.msg.kind.startsWith('Heartbeat');
@@ -131,21 +130,23 @@ function paint(context: CanvasRenderingContext2D, scene: Scene): void {
   for (const id of lanes) {
     context.textAlign = 'left';
     context.fillStyle = palette.ink;
-    context.font = `600 ${fontOf(0.9 * rem)}`;
+    context.textBaseline = 'middle';
+    context.font = `600 ${labels.fontOf(0.9 * rem)}`;
     context.fillText(letterOf(id), 0.3 * rem, y(id), edge - 0.6 * rem);
     drawLane(context, timeline.stretches.get(id) ?? [], scene, x, y(id));
-    drawTroubles(context, timeline.troubles.get(id) ?? [], scene, x, y(id) + 0.62 * rem);
   }
-  // By member, where the last text ends.
-  const written = new Map<NodeId, number>();
-  for (const operation of recording.operations) drawOperation(context, operation, scene, { x, y, written });
+  for (const operation of recording.operations) drawOperation(context, operation, scene, x, y(operation.node));
+  for (const id of lanes) drawTroubles(context, timeline.troubles.get(id) ?? [], scene, x, y(id) + 0.7 * rem);
+  // Last, because an earlier label wins where two would overlap.
+  for (const tick of ticks) {
+    const text = `${Number((tick / 1000).toFixed(2))} s`;
+    labels.add({ text, x: x(tick), y: 0.55 * rem, size: 0.75 * rem, colour: palette.quiet, isCentred: true });
+  }
 
   context.strokeStyle = palette.ink;
   context.lineWidth = 1.5;
   line(context, x(time), top - 0.35 * rem, x(time), bottom);
 }
-
-const fontOf = (pixels: number): string => `${pixels}px system-ui, sans-serif`;
 
 type Scale = (value: number) => number;
 
@@ -200,43 +201,41 @@ function drawLane(
 function drawTroubles(
   context: CanvasRenderingContext2D,
   troubles: readonly LinkTrouble[],
-  { from, to, time, width: widest, palette, rem }: Scene,
+  { from, to, time, palette, rem, labels }: Scene,
   x: Scale,
   y: number,
 ): void {
   const end = Math.min(to, time);
-  context.font = fontOf(0.68 * rem);
+  const size = 0.68 * rem;
   for (const [i, { from: begins, text, isCut }] of troubles.entries()) {
     const ends = Math.min(end, troubles[i + 1]?.from ?? end);
     if (text === '' || ends < from || begins > end) continue;
     const start = Math.max(x(from), x(begins));
-    const { width } = context.measureText(text);
+    const width = labels.widthOf(text, size);
+    const colour = isCut ? palette.bad : palette.warn;
     // A short one has no room for words, unless nothing comes after it.
-    const textWidth = start + width < x(ends) || i === troubles.length - 1 ? width + 4 : 0;
-    context.strokeStyle = context.fillStyle = isCut ? palette.bad : palette.warn;
+    const hasRoom = start + width < x(ends) || i === troubles.length - 1;
+    const textWidth = hasRoom && labels.add({ text, x: start, y, size, colour }) ? width + 4 : 0;
+    context.strokeStyle = colour;
     context.lineWidth = 2;
-    if (textWidth > 0) context.fillText(text, Math.min(start, widest - width), y);
     if (start + textWidth < x(ends)) line(context, start + textWidth, y, x(ends), y);
   }
 }
 
 function drawOperation(
   context: CanvasRenderingContext2D,
-  { node, invoked, returned, outcome, text }: OperationRecord,
-  { from, to, time, palette, rem }: Scene,
-  { x, y, written }: { readonly x: Scale; readonly y: (id: NodeId) => number; readonly written: Map<NodeId, number> },
+  { invoked, returned, outcome, text }: OperationRecord,
+  { from, to, time, palette, rem, labels }: Scene,
+  x: Scale,
+  y: number,
 ): void {
   const end = Math.min(time, returned ?? time);
   if (end < from || invoked > Math.min(to, time)) return;
   const isAnswered = returned !== null && returned <= time;
   context.strokeStyle = !isAnswered ? palette.quiet : outcome === 'done' ? palette.good : palette.bad;
   context.lineWidth = 3;
-  const top = y(node) - 0.45 * rem;
+  const top = y - 0.45 * rem;
   line(context, Math.max(x(from), x(invoked)), top, x(end), top);
-  context.fillStyle = palette.ink;
-  context.textAlign = 'left';
-  context.font = fontOf(0.72 * rem);
-  if (invoked <= from || x(invoked) < (written.get(node) ?? 0)) return;
-  context.fillText(text, x(invoked) + 2, top - 0.4 * rem);
-  written.set(node, x(invoked) + context.measureText(text).width + 6);
+  if (invoked > from)
+    labels.add({ text, x: x(invoked) + 2, y: top - 0.5 * rem, size: 0.72 * rem, colour: palette.ink });
 }

@@ -21,7 +21,7 @@ export function TermBadge({
   readonly y: number;
 }): ReactElement {
   return (
-    <g className={`term-badge ${termClass(term)}`} transform={`translate(${x} ${y}) scale(1.35)`}>
+    <g className={`term-badge ${termClass(term)}`} transform={`translate(${x} ${y}) scale(1.5)`}>
       {shapes[term % shapes.length]}
       <text y={term % shapes.length === 2 ? 6 : 4}>{term}</text>
     </g>
