@@ -1,4 +1,5 @@
 /** All lessons, in the order in which they build on each other. */
+import { basics } from './basics.ts';
 import {
   disks,
   election,
@@ -19,6 +20,7 @@ export const lessonGroups: readonly { readonly title: string; readonly lessons: 
   {
     title: 'Raft, step by step',
     lessons: [
+      basics,
       election,
       splitVote,
       replication,

@@ -31,7 +31,9 @@ export const election: Lesson = {
       until: 'becomes leader in term 1',
     },
     {
-      say: 'The leader sends heartbeats (♥). Each heartbeat resets the election timer of the follower that receives it.',
+      say:
+        'The leader sends heartbeats (♥). A heartbeat is an empty AppendEntries, the message that otherwise ' +
+        'carries log entries. It resets the election timer of the follower.',
       ask: {
         question: 'What else resets a follower’s election timer?',
         answers: ['Granting a vote', 'Denying a vote', 'Receiving any message'],
@@ -324,7 +326,7 @@ export const snapshots: Lesson = {
         because: 'The snapshot contains the state after entry 9. Later entries are replicated as usual (§7).',
       },
       deeds: [{ kind: 'start', member: 'gone' }],
-      until: 'installs a snapshot',
+      until: 2000,
     },
   ],
 };

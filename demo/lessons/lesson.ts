@@ -36,6 +36,8 @@ export interface Step {
   readonly deeds?: readonly Deed[];
   /** Begins where this step has ended, from 0, in place of the one before. */
   readonly from?: number;
+  /** Begins with a new cluster, in place of the one of the step before. */
+  readonly setup?: Partial<ClusterSetup>;
   /** Plays until a sentence of the story contains this text, or for so many milliseconds. */
   readonly until: string | number;
   /** Plays slower or faster than usual. */

@@ -37,6 +37,11 @@ export function rehearse(
       cluster = SimulatedCluster.play(start.run, start.end);
       recording = new Recording();
     }
+    if (step.setup !== undefined) {
+      cluster = new SimulatedCluster(step.setup);
+      cluster.passTo(startedMs);
+      recording = new Recording();
+    }
     const begin = cluster.now;
     play(step, cluster, recording);
     const scene = { run: cluster.run, begin, end: cluster.now };

@@ -84,6 +84,21 @@ const checks: Readonly<Record<string, Check>> = {
     () => true,
   '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ says: name }) => name === rule),
 
+  // Clients, logs and state machines.
+  'circle is a server|client is a program|state is shown beside the log|bold number in each entry': () => true,
+  'applies the commands in log order': ({ shown }) =>
+    runningIn(shown).every(({ applied, log }) => applied === log.entries.length),
+  '^(x: \\d, y: \\d)$': ({ shown }, state) => runningIn(shown).every(({ appliedState }) => appliedState === state),
+  'only server crashes': ({ was, shown }) => was.members.size === 1 && runningIn(shown).length === 0,
+  '^Only wait$|No server is left|^No, it stops$': ({ shown }) => runningIn(shown).length === 0,
+  '^(?:Read|Write), but not': ({ shown }) => runningIn(shown).length > 0,
+  'Start again with {n} servers': ({ told }, n) =>
+    told.members.size === count(n) && membersOf(told).every(({ log }) => log.entries.length === 0),
+  'copies them into the logs of its followers|Equal logs produce equal states': ({ shown, all }) =>
+    membersOf(shown).every(({ appliedState }) => appliedState === leaderOf(all[1]?.shown ?? shown)?.appliedState),
+  '^Yes, (with all its data|but x is lost)$': ({ shown }, how) =>
+    runningIn(shown).every(({ appliedState }) => appliedState === (how === 'but x is lost' ? 'y: 4' : 'x: 3, y: 4')),
+
   // Majorities.
   '{n} members (?:start|elect)': ({ told }, n) => told.members.size === count(n),
   '{n} of {n} (?:votes, it becomes leader|are a majority)': (_, some, all) => isMajority(some, all),
@@ -130,6 +145,7 @@ const checks: Readonly<Record<string, Check>> = {
   '^It requests votes from the other members$': (played) =>
     sent(played, 'RequestVote').length === played.told.members.size - 1,
   'sends heartbeats': (played) => sent(played, 'Heartbeat').some(({ from }) => isLeader(played, from)),
+  'heartbeat is an empty AppendEntries': (played) => sent(played, 'Heartbeat').every(({ count: n }) => n === undefined),
   'resets the election timer': (played) => candidatesOf(played).length === 0 && played.end - played.begin > 3000,
   '^They stop receiving heartbeats$': (played) => !sent(played, 'Heartbeat').some(({ from }) => isLeader(played, from)),
   'learns of term {n} from the new leader': (played, n) => objectOf(played, 'start').term === count(n),

@@ -43,7 +43,7 @@ export function play(lesson: Lesson): readonly Played[] {
     const place = all.length;
     const step = lesson.steps[place];
     if (step === undefined) return;
-    const before = all[step.from ?? place - 1];
+    const before = step.setup === undefined ? all[step.from ?? place - 1] : undefined;
     const told = recording.pictureAt(scene.begin);
     const { headlines } = new Timeline(recording);
     const story = headlines.slice(heard.get(recording)).map(({ text }) => text);
