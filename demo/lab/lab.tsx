@@ -6,10 +6,12 @@ import type { Lesson } from '../lessons/lesson.ts';
 import { figure2 } from '../lessons/paper-figures.ts';
 import type { Task } from '../tasks/task.ts';
 import { TaskPanel } from '../tasks/task-panel.tsx';
+import { LogLegend } from '../view/log-legend.tsx';
 import { Logs } from '../view/logs.tsx';
 import type { Selection } from '../view/ring.tsx';
 import { Timeline } from '../view/timeline.ts';
 import { readSelection } from './address.ts';
+import { isSteered, tell } from './around.ts';
 import { ClusterMenu } from './cluster-menu.tsx';
 import { TimeControls } from './controls.tsx';
 import { Help } from './help.tsx';
@@ -54,9 +56,11 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
   const recording = useFrame(player, () => player.recording);
   const timeline = useMemo(() => new Timeline(recording), [recording]);
 
-  const begin = (chosen: Lesson): void => {
+  /** Opens a lesson as a new history entry, so that the browser's Back button returns to what was open before. */
+  const begin = (chosen: Lesson, step = 0): void => {
+    if (chosen !== lesson) history.pushState(null, '', `#lesson=${chosen.id}`);
     setSelection(null);
-    setFirstStep(0);
+    setFirstStep(step);
     setTask(null);
     setLesson(chosen);
   };
@@ -70,7 +74,7 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
   const beginTask = (chosen: Task): void => {
     setSelection(null);
     setLesson(null);
-    history.replaceState(null, '', `#task=${chosen.id}`);
+    if (chosen !== task) history.pushState(null, '', `#task=${chosen.id}`);
     setTask(chosen);
   };
   useEffect(() => {
@@ -110,6 +114,14 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
     selection?.kind === 'message' ? recording.flights(time).find(({ id }) => id === selection.id) : undefined,
   );
   const next = lesson === null ? undefined : lessons[lessons.indexOf(lesson) + 1];
+  const previous = lesson === null ? undefined : lessons[lessons.indexOf(lesson) - 1];
+  const backOut = (): void => {
+    if (isSteered) tell({ over: 'back' });
+    else if (previous !== undefined) begin(previous, previous.steps.length);
+  };
+  const [hasChosenMember, setHasChosenMember] = useState(false);
+  if (member !== undefined && !hasChosenMember) setHasChosenMember(true);
+  const isHinted = !hasChosenMember && selection === null && lesson === null && recordedMs === null && !isWall;
   const isTaught = lesson !== null || task !== null;
   return (
     <div className="workbench">
@@ -135,7 +147,11 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
       )}
       <Stage player={player} selection={selection} onSelect={setSelection} problem={problem} />
       <section className="log-view" aria-label="Logs of all members">
+        <h2>
+          Logs <small>Each entry has a term and a command.</small>
+        </h2>
         <AllLogs player={player} selection={selection} onSelect={setSelection} />
+        <LogLegend />
       </section>
       <aside>
         {!isTaught && (
@@ -155,6 +171,7 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
             onNext={() => {
               if (next !== undefined) begin(next);
             }}
+            onPrevious={isSteered || (!isEmbedded && previous !== undefined) ? backOut : null}
             onEnd={
               isEmbedded
                 ? null
@@ -184,6 +201,11 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
         )}
       </aside>
       <div className="under">
+        {isHinted && (
+          <p className="first-hint">
+            <strong>Click a member</strong> to write to it, crash it or isolate it.
+          </p>
+        )}
         {member !== undefined && (
           <MemberPanel player={player} id={member}>
             {isTaught && <MemberDetails player={player} id={member} />}

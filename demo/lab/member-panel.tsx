@@ -95,7 +95,7 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
   const picture = useFrame(player, (frame) => frame.picture);
   const member = picture.members.get(id);
   if (member === undefined) return null;
-  const { role, term, vote, leader, commit, applied, durable, log } = member;
+  const { role, term, vote, leader, commit, applied, appliedState, durable, log } = member;
   const waiting = role === 'leader' ? whyNotCommitted(picture, member) : null;
   return (
     <section className="panel details" tabIndex={0} aria-label={`State of ${letterOf(id)}`}>
@@ -107,6 +107,7 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
         <Fact name="On disk" value={durable} />
         <Fact name="Committed" value={commit} />
         <Fact name="Applied" value={applied} />
+        {appliedState !== undefined && <Fact name="State" value={appliedState || 'empty'} />}
       </dl>
       {waiting !== null && <p className="why">{waiting}</p>}
       <Decisions player={player} id={id} />

@@ -4,7 +4,7 @@ import { useEffect } from 'react';
 import { tinykeys } from 'tinykeys';
 import { lookOf } from '../view/names.ts';
 import type { Selection } from '../view/ring.tsx';
-import { onPress, tell } from './around.ts';
+import { isSteered, onPress, tell } from './around.ts';
 import type { Player } from './player.ts';
 import { steer } from './steering.ts';
 
@@ -41,9 +41,6 @@ function stepLesson(direction: 'next' | 'back'): void {
   const isLoading = isDone === null && /^#(lesson|figure|task)=/.test(location.hash);
   if (isDone !== true && !isLoading) tell({ over: direction });
 }
-
-/** With `?steered`, the page around this one hears the keys of a clicker in here as well, and passes them on. */
-const isSteered = new URLSearchParams(location.search).has('steered');
 
 let written = 0;
 

@@ -17,6 +17,8 @@ interface LessonPanelProps {
   /** The lesson after this one; null after the last, and in a frame. */
   readonly next: Lesson | null;
   readonly onNext: () => void;
+  /** Goes back from the start of this lesson to the previous one; null if there is none. */
+  readonly onPrevious: (() => void) | null;
 }
 
 /** A command stays in one line. */
@@ -25,7 +27,7 @@ const whole = (text: string): string => text.replaceAll(' = ', '\u00A0=\u00A0');
 const forward = { told: 'Show me', playing: 'Skip to the end', shown: 'Continue' } as const;
 
 export function LessonPanel(props: LessonPanelProps): ReactElement | null {
-  const { lesson, player, firstStep, onStep, onEnd, next, onNext } = props;
+  const { lesson, player, firstStep, onStep, onEnd, next, onNext, onPrevious } = props;
   const [lessonPlayer] = useState(() => new LessonPlayer(lesson, player, firstStep));
   const { place, answers } = useSyncExternalStore(lessonPlayer.subscribe, () => lessonPlayer.state);
   useEffect(() => lessonPlayer.start(), [lessonPlayer]);
@@ -63,9 +65,9 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
       <div className="deeds">
         <Button
           aria-label="Back"
-          isDisabled={place.step === 0 && place.phase === 'told'}
+          isDisabled={place.step === 0 && place.phase === 'told' && onPrevious === null}
           onPress={() => {
-            lessonPlayer.back();
+            if (!lessonPlayer.back()) onPrevious?.();
           }}
         >
           ←

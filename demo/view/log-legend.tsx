@@ -11,8 +11,8 @@ const marks: readonly (readonly [sample: string, sign: string, meaning: string])
   ['compacted', '', 'in snapshot'],
   ['sign', '·', 'no-op'],
   ['sign', '★', 'leader'],
-  ['sign', '▲', 'matchIndex'],
-  ['sign', '△', 'nextIndex'],
+  ['match', '', 'matchIndex'],
+  ['next', '', 'nextIndex'],
 ];
 
 export function LogLegend(): ReactElement {

@@ -48,9 +48,10 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
     leader === member ? undefined : leader?.progress.get(member.id);
   const chosen = selection?.kind === 'entry' ? selection.index : null;
   const room = rooms.find((count) => indexes.length <= count) ?? rooms.at(-1);
+  const hasStates = members.some(({ appliedState }) => appliedState !== undefined);
   return (
     <div
-      className="logs"
+      className={hasStates ? 'logs with-states' : 'logs'}
       role="region"
       aria-label="Logs"
       tabIndex={0}
@@ -75,6 +76,11 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 </button>
               </th>
             ))}
+            {hasStates && (
+              <th scope="col" className="applied-state">
+                <span>State</span>
+              </th>
+            )}
           </tr>
         </thead>
         <tbody>
@@ -96,6 +102,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 name={letterOf(member.id)}
                 leader={letterOf(leader?.id ?? member.id)}
               />
+              {hasStates && <AppliedState member={member} />}
             </tr>
           ))}
         </tbody>
@@ -103,6 +110,17 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
     </div>
   );
 });
+
+function AppliedState({ member }: { readonly member: MemberPicture }): ReactElement {
+  const { condition, applied, appliedState = '' } = member;
+  const isDown = condition === 'gone' || condition === 'starting';
+  const text = isDown ? 'down' : appliedState || 'empty';
+  return (
+    <td className="applied-state" title={isDown ? undefined : `State after entry ${applied}: ${text}`}>
+      <span className={text === appliedState ? undefined : 'none'}>{text}</span>
+    </td>
+  );
+}
 
 interface EntriesProps {
   readonly first: number;
