@@ -195,18 +195,36 @@ function showAudience(): void {
   find('#try').hidden = task === null;
 }
 
+/** Moves to an adjacent stop as a new history entry, so that the browser's Back button returns to this one. */
+function move(by: 1 | -1): void {
+  const stop = stops[here + by];
+  if (stop === undefined) return;
+  // Saves the current step in the entry that is left.
+  tick();
+  history.pushState(null, '', stop.hash);
+  show(here + by);
+}
+
+addEventListener('popstate', () => {
+  const { hash } = location;
+  const at = stops.findIndex(({ id }) => id === idIn(hash));
+  if (at < 0) leave();
+  else if (stage.hidden) resumeAt(hash);
+  else show(at, hash);
+});
+
 function press(key: 'PageDown' | 'PageUp'): void {
   // After a reload, and after the first Escape, the browser waits for a key before it lets the page fill the screen.
   fillScreen();
   if (slide.hidden) frames.get(here)?.frame.contentWindow?.postMessage({ flotilla: 'press', key }, location.origin);
-  else show(here + (key === 'PageDown' ? 1 : -1));
+  else move(key === 'PageDown' ? 1 : -1);
 }
 
 addEventListener(
   'message',
   ({ origin, source, data }: MessageEvent<{ flotilla?: string; direction?: string } | null>) => {
     const isOver = data?.flotilla === 'over' && source === frames.get(here)?.frame.contentWindow;
-    if (origin === location.origin && isOver) show(here + (data.direction === 'next' ? 1 : -1));
+    if (origin === location.origin && isOver) move(data.direction === 'next' ? 1 : -1);
   },
 );
 
@@ -262,6 +280,11 @@ function begin(): void {
   opening ??= openAudience().catch(complain);
 }
 
+function resumeAt(hash: string): void {
+  begun = { at: Date.now(), ...begun, hash };
+  begin();
+}
+
 function leave(): void {
   stage.hidden = true;
   plan.inert = false;
@@ -287,7 +310,5 @@ find('#restart').addEventListener('click', () => {
   begin();
 });
 // After a reload, or with the address in another window.
-if (stops.some(({ id }) => id === idIn(location.hash))) {
-  begun = { at: Date.now(), ...begun, hash: location.hash };
-  begin();
-} else offer();
+if (stops.some(({ id }) => id === idIn(location.hash))) resumeAt(location.hash);
+else offer();

@@ -15,8 +15,14 @@ test('each section of the lecture states its duration, and the total is 45 minut
 
 test('all lessons and tasks of the lecture exist', () => {
   const idsOf = (list: readonly { readonly id: string }[]): string[] => list.map(({ id }) => id);
-  expect(all(/#lesson=([\w-]+)/g)).toHaveLength(7);
+  expect(all(/#lesson=([\w-]+)/g)).toHaveLength(9);
   expect(idsOf(lessons)).toEqual(expect.arrayContaining(all(/#lesson=([\w-]+)/g)));
   expect(all(/#task=([\w-]+)/g)).toHaveLength(2);
   expect(idsOf(tasks)).toEqual(expect.arrayContaining(all(/#task=([\w-]+)/g)));
+});
+
+test('the lecture opens with the first lesson, and teaches the election restriction before figure 8', () => {
+  const taught = all(/#lesson=([\w-]+)/g);
+  expect(taught[0]).toBe(lessons[0]?.id);
+  expect(taught.slice(0, taught.indexOf('figure-8'))).toContain('up-to-date');
 });
