@@ -2,10 +2,10 @@
  * Tests the Raft visualizer (the lab) through its user interface: the simulated cluster, fault injection, lessons and
  * shareable links.
  */
-import { AxeBuilder } from '@axe-core/playwright';
 import type { Locator, Page } from 'playwright/test';
 import { packRun } from '../demo/lab/address.ts';
 import { defaultClusterSetup } from '../toolkit/simulation/cluster-actions.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test as base } from './fixtures.ts';
 
 const test = base.extend<{ lab: (address?: string) => Promise<Page> }>({
@@ -308,11 +308,65 @@ test('the visualizer has no accessibility violations in light or dark mode @long
   await expect(leader(page)).toHaveCount(1);
   await leader(page).click();
   await press(page, 'Pause');
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
-    expect(violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(' ')}`)).toEqual([]);
-  }
+  expect(await accessibilityViolations(page)).toEqual([]);
+});
+
+for (const [address, text] of [
+  ['#lesson=basics&step=2', 'What is the state afterwards?'],
+  ['#figure=8&step=99', 'S5 gets only two of five'],
+  ['#figure=2&step=99', 'in memory'],
+  ['#figure=10&step=99', 'Safety violated'],
+  ['#task=lost-entry', 'Click a member'],
+] as const) {
+  test(`lab/${address} has no accessibility violations in light or dark mode @long`, async ({ lab }) => {
+    const page = await lab(address);
+    await expect(page.getByText(text).first()).toBeVisible();
+    await expect(leader(page).or(page.locator('[data-role="gone"]')).first()).toBeVisible();
+    expect(await accessibilityViolations(page)).toEqual([]);
+  });
+}
+
+test('a first visitor is told to click a member, and sees a write reach the state of every member', async ({ lab }) => {
+  const page = await lab();
+  const hint = page.getByText('Click a member');
+  await expect(hint).toBeInViewport();
+  await expect(page.getByRole('heading', { name: 'Logs' })).toBeVisible();
+  await expect(page.getByRole('list', { name: 'Legend of the logs' })).toContainText('not committed');
+  await expect(page.getByRole('cell', { name: 'empty' })).toHaveCount(5);
+  await leader(page).click();
+  await press(page, 'Write');
+  await expect(page.getByRole('cell', { name: 'x: 1' })).toHaveCount(5);
+  await page.keyboard.press('Escape');
+  await expect(page.getByRole('region', { name: /^Member/ })).toHaveCount(0);
+  await expect(hint).toHaveCount(0);
+});
+
+test('a selected AppendEntries lists the arguments of figure 2 @long', async ({ lab }) => {
+  const page = await lab('#figure=7&step=3');
+  await expect(leader(page)).toHaveCount(1);
+  const message = page.getByRole('region', { name: 'Message' });
+  await expect(async () => {
+    await page.keyboard.press('ArrowRight');
+    await page.keyboard.press('m');
+    await expect(message).toContainText('prevLogIndex10prevLogTerm6', { timeout: 500 });
+  }).toPass({ intervals: [0] });
+  const names = ['term', 'leaderId', 'prevLogIndex', 'prevLogTerm', 'entries[]', 'leaderCommit'];
+  await expect(message.getByRole('term')).toHaveText(names);
+  await expect(message.getByRole('button', { name: 'Drop' })).toBeInViewport({ ratio: 1 });
+  expect(await accessibilityViolations(page)).toEqual([]);
+});
+
+test('the Back buttons of the browser and of a lesson both return to the previous lesson @long', async ({ lab }) => {
+  const page = await lab('#lesson=basics&step=99');
+  const lesson = page.getByRole('region', { name: 'Lesson' });
+  await press(page, 'Next: Leader election');
+  await expect(lesson).toContainText('Leader election 1 of 4');
+  await page.goBack();
+  await expect(lesson).toContainText('Why replicate? 5 of 5');
+  await page.goForward();
+  await expect(lesson).toContainText('Leader election 1 of 4');
+  await press(page, 'Back');
+  await expect(lesson).toContainText('Why replicate? 5 of 5');
 });
 
 test('a link can be cut in one direction, slowed down, and made lossy @long', async ({ lab }) => {

@@ -1,7 +1,10 @@
 /** Runs the whole lecture with the keys of a presentation remote, while students solve its tasks on phones. */
 import type { FrameLocator, Locator, Page } from 'playwright/test';
 import { lessons } from '../demo/lessons/all.ts';
+import { tasks } from '../demo/tasks/all.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
+import { illegibleTexts, watchCanvasText } from './legibility.ts';
 import { loseAnEntry, makeTwoLeaders } from './tasks.ts';
 
 const asPhone = { viewport: { width: 390, height: 664 }, isMobile: true, hasTouch: true };
@@ -67,6 +70,7 @@ for (const [phoneCount, tag] of [
     await phones[0]?.getByRole('button', { name: 'Set a task' }).click();
     await phones[0]?.getByRole('menuitem', { name: 'Two leaders' }).click();
     await projector.keyboard.press('PageDown');
+    await teach(projector, 'basics');
     await teach(projector, 'election');
 
     await expect(count).toHaveText(`0 of ${phoneCount} finished`);
@@ -85,6 +89,7 @@ for (const [phoneCount, tag] of [
     await expect(count).toHaveText(`${phoneCount} of ${phoneCount} finished`);
 
     await projector.keyboard.press('PageDown');
+    await teach(projector, 'up-to-date', 2);
     await teach(projector, 'figure-8');
     // Goes back into the previous lesson, then forward again.
     await expect(onStage(projector)).toContainText('Snapshots and log compaction');
@@ -101,3 +106,82 @@ for (const [phoneCount, tag] of [
     await Promise.all(browser.contexts().map((context) => context.close()));
   });
 }
+
+test.describe('on a projector with 1280×720 pixels', () => {
+  test.use({ viewport: { width: 1280, height: 720 } });
+
+  async function expectLegible(projector: Page): Promise<void> {
+    const frame = await (await projector.locator('iframe.shown').elementHandle()).contentFrame();
+    if (frame === null) throw new Error('the lecture shows no lab');
+    await expect(frame.locator('.awaited')).toHaveCount(0);
+    await expect.poll(() => illegibleTexts(frame, 'body'), { timeout: 10_000 }).toEqual([]);
+    // The buttons of a lesson would cover text that overflows.
+    const overflow = await frame.locator('.lesson').evaluate((panel) => panel.scrollHeight - panel.clientHeight);
+    expect(overflow).toBeLessThanOrEqual(1);
+  }
+
+  test('no text of the lecture is under 16 pixels, overlaps or is out of sight @long', async ({ page, demo }) => {
+    await watchCanvasText(page);
+    await page.goto(`${demo}lecture/`);
+    expect(await illegibleTexts(page.mainFrame(), '#plan')).toEqual([]);
+    const stops = await page.locator('.stops a').evaluateAll((links: HTMLAnchorElement[]) => links.map((a) => a.hash));
+    await page.keyboard.press('F5');
+    await expect(page.locator('#class')).toBeVisible();
+    expect(await illegibleTexts(page.mainFrame(), '#stage')).toEqual([]);
+    await page.keyboard.press('PageDown');
+    const lab = page.frameLocator('iframe.shown');
+    for (const stop of stops) {
+      const fields = new URLSearchParams(stop.slice(1));
+      const steps = lessons.find(({ id }) => id === fields.get('lesson'))?.steps ?? [];
+      for (const { say, ask } of steps.slice(Number(fields.get('step') ?? 1) - 1)) {
+        await expect(lab.getByText(say)).toBeInViewport({ ratio: 1 });
+        await expectLegible(page);
+        await page.keyboard.press('PageDown');
+        await expect(lab.getByRole('button', { name: /^(Show me|Skip to the end)$/ })).toHaveCount(0);
+        if (ask !== undefined) await expect(lab.getByText(ask.because)).toBeInViewport({ ratio: 1 });
+        await expectLegible(page);
+        await page.keyboard.press('PageDown');
+      }
+      const task = tasks.find(({ id }) => id === fields.get('task'));
+      if (task === undefined) continue;
+      await expect(lab.getByRole('heading', { name: task.title })).toBeVisible();
+      await lab.locator('[data-role="leader"]').click();
+      await lab.getByRole('button', { name: 'Pause' }).click();
+      for (const hint of task.hints) {
+        await page.keyboard.press('PageDown');
+        await expect(lab.getByText(hint)).toBeInViewport({ ratio: 1 });
+      }
+      await expectLegible(page);
+      await page.keyboard.press('PageDown');
+    }
+    await expect(page.getByRole('heading', { name: 'Your questions', exact: true })).toBeVisible();
+  });
+
+  test('the Back buttons of the browser and of a lesson both return to the previous lesson @long', async ({
+    page,
+    demo,
+  }) => {
+    await page.goto(`${demo}lecture/#lesson=basics&step=99`);
+    await expect(onStage(page)).toContainText('Why replicate? 5 of 5');
+    for (const goBack of [() => page.goBack(), () => onStage(page).getByRole('button', { name: 'Back' }).click()]) {
+      await page.keyboard.press('PageDown');
+      await expect(onStage(page)).toContainText('Leader election 1 of 4');
+      await goBack();
+      await expect(onStage(page)).toContainText('Why replicate? 5 of 5');
+    }
+  });
+
+  test('the plan, a slide and a lesson have no accessibility violations in light or dark mode @long', async ({
+    page,
+    demo,
+  }) => {
+    await page.goto(`${demo}lecture/`);
+    expect(await accessibilityViolations(page)).toEqual([]);
+    await page.keyboard.press('F5');
+    await expect(page.locator('#class')).toBeVisible();
+    expect(await accessibilityViolations(page)).toEqual([]);
+    await page.keyboard.press('PageDown');
+    await expect(onStage(page)).toContainText('Why replicate?');
+    expect(await accessibilityViolations(page)).toEqual([]);
+  });
+});
