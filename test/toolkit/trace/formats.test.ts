@@ -511,7 +511,7 @@ describe('Flotilla trace records', () => {
     ]);
   });
 
-  test('treat a renamed member as the same member', () => {
+  test.each(['OLD is now called NEW.', 'OLD is called NEW now.'])('follow a member through "%s"', (sentence) => {
     const state = (node: string, role: string, vote: string): object => ({
       at: 0,
       name: 'InitState',
@@ -528,7 +528,7 @@ describe('Flotilla trace records', () => {
     const renames = (from: string, to: string): object => ({
       at: 0,
       name: 'Note',
-      text: `${from} is called ${to} now.`,
+      text: sentence.replace('OLD', from).replace('NEW', to),
       nodes: [to],
     });
     const text = linesOf(

@@ -53,25 +53,33 @@ export function readOwn(lines: readonly JsonLine[]): ReadTrace {
 }
 
 /**
- * Renames each member to its final name throughout a trace. A class session records members by display name, and
- * `classroom.ts` notes renames; without this, a renamed leader would appear as two leaders.
+ * Renames each member to its final name throughout a trace. Saved class sessions can record members by display name,
+ * with a note for each rename; without this, a renamed leader would appear as two leaders.
  */
 function withLastNames(records: readonly TraceRecord[]): TraceRecord[] {
   const names = new Map<NodeId, NodeId>();
   const last = (id: NodeId): NodeId => names.get(id) ?? id;
   const renamed = records.toReversed().map((record) => {
     const result = names.size === 0 ? record : withNames(record, last);
-    const [now] = record.name === 'Note' ? record.nodes : [];
-    const end = ` is called ${now} now.`;
-    if (now !== undefined && record.name === 'Note' && record.text.endsWith(end)) {
-      const name = last(now);
+    const rename = renameIn(record);
+    if (rename !== null) {
+      const name = last(rename.to);
       // Before the rename, the new name may have belonged to a different member.
-      names.delete(now);
-      names.set(record.text.slice(0, -end.length) as NodeId, name);
+      names.delete(rename.to);
+      names.set(rename.from, name);
     }
     return result;
   });
   return renamed.reverse();
+}
+
+/** Returns the rename that a record notes, in either wording that a release has written; null for other records. */
+function renameIn(record: TraceRecord): { readonly from: NodeId; readonly to: NodeId } | null {
+  if (record.name !== 'Note') return null;
+  const [to] = record.nodes;
+  if (to === undefined) return null;
+  const ending = [` is now called ${to}.`, ` is called ${to} now.`].find((each) => record.text.endsWith(each));
+  return ending === undefined ? null : { from: record.text.slice(0, -ending.length) as NodeId, to };
 }
 
 /** Maps the member ids in a record. Supports only the record kinds of a class session. */
