@@ -15,16 +15,36 @@ export interface BrokenRule {
   readonly rule: string;
 }
 
+/** A `BrokenRule` with the rule's stable identifier, such as `election-safety`, which graders' scripts rely on. */
+export interface RuleViolation extends BrokenRule {
+  readonly id: string;
+}
+
 type Judged = Pick<MemberPicture, 'id' | 'role' | 'term' | 'vote' | 'commit' | 'log'>;
 
 const rules = {
-  term: 'latest term server has seen (initialized to 0 on first boot, increases monotonically)',
-  leader: 'at most one leader can be elected in a given term',
-  vote: 'Each server will vote for at most one candidate in a given term',
-  commit: 'index of highest log entry known to be committed (initialized to 0, increases monotonically)',
-  entry:
-    'if a server has applied a log entry at a given index to its state machine, no other server will ever apply a ' +
-    'different log entry for the same index',
+  term: {
+    id: 'monotonic-term',
+    rule: 'latest term server has seen (initialized to 0 on first boot, increases monotonically)',
+  },
+  leader: {
+    id: 'election-safety',
+    rule: 'at most one leader can be elected in a given term',
+  },
+  vote: {
+    id: 'single-vote',
+    rule: 'Each server will vote for at most one candidate in a given term',
+  },
+  commit: {
+    id: 'monotonic-commit',
+    rule: 'index of highest log entry known to be committed (initialized to 0, increases monotonically)',
+  },
+  entry: {
+    id: 'state-machine-safety',
+    rule:
+      'if a server has applied a log entry at a given index to its state machine, no other server will ever apply a ' +
+      'different log entry for the same index',
+  },
 };
 
 /** Checks the states that members report against each other. */
@@ -40,20 +60,20 @@ export class SafetyJudge {
    * @param before the member's previous state; null if this is its first
    * @param checked the index up to which its committed entries are known to be unchanged
    */
-  judge(after: Judged, before: Judged | null, checked: Index = before?.commit ?? 0): BrokenRule | null {
+  judge(after: Judged, before: Judged | null, checked: Index = before?.commit ?? 0): RuleViolation | null {
     return this.#checkTerm(after, before) ?? this.#checkCommit(after, before?.commit ?? 0, checked);
   }
 
-  #checkTerm({ id, role, term, vote }: Judged, before: Judged | null): BrokenRule | null {
+  #checkTerm({ id, role, term, vote }: Judged, before: Judged | null): RuleViolation | null {
     if (before !== null && term < before.term) {
       const message = `${id} goes back from term ${before.term} to ${term}: a term must never decrease (figure 2)`;
-      return { message, rule: rules.term };
+      return { message, ...rules.term };
     }
     const leader = this.#leaders.get(term);
     if (role === 'leader') this.#leaders.set(term, id);
     if (role === 'leader' && leader !== undefined && leader !== id) {
       const message = `${leader} and ${id} both lead term ${term}, which violates Election Safety (section 5.2)`;
-      return { message, rule: rules.leader };
+      return { message, ...rules.leader };
     }
     if (vote === null) return null;
     const key = `${id} ${term}`;
@@ -61,13 +81,13 @@ export class SafetyJudge {
     this.#votes.set(key, vote);
     if (known === undefined || known === vote) return null;
     const message = `${id} votes for ${known} and for ${vote} in term ${term}: only one vote per term is allowed (figure 2)`;
-    return { message, rule: rules.vote };
+    return { message, ...rules.vote };
   }
 
-  #checkCommit({ id, commit, log }: Judged, before: Index, checked: Index): BrokenRule | null {
+  #checkCommit({ id, commit, log }: Judged, before: Index, checked: Index): RuleViolation | null {
     if (commit < before) {
       const message = `${id} lowers its commit index from ${before} to ${commit}: it must never decrease (section 5.3)`;
-      return { message, rule: rules.commit };
+      return { message, ...rules.commit };
     }
     for (let index = Math.max(checked, log.start.index) + 1; index <= Math.min(commit, lastOf(log)); index++) {
       const term = termIn(log, index);
@@ -76,7 +96,7 @@ export class SafetyJudge {
       this.#committed.set(index, term);
       if (known !== undefined && known !== term) {
         const message = `${id} commits a different entry at index ${index} than was committed before, which violates State Machine Safety (section 5.4)`;
-        return { message, rule: rules.entry };
+        return { message, ...rules.entry };
       }
     }
     return null;

@@ -284,13 +284,9 @@ test.each([3_600_000, -3_600_000])(
     const asks = { process: 'a', event: 'asks', clock: { a: 1 }, time: 1000 };
     const hears = { process: 'b', event: 'hears', clock: { a: 1, b: 1 }, time: 1010 + ahead };
     const goesOn = { process: 'a', event: 'goes on', clock: { a: 2 }, time: 2000 };
-    const { records } = readTrace(linesOf(asks, hears, goesOn));
-    expect(records.flatMap((record) => (record.name === 'Note' ? [record.text] : []))).toEqual([
-      'a: asks',
-      'b: hears',
-      'a: goes on',
-    ]);
-    expect(records.at(-1)?.at).toBe(1000);
+    const trace = readTrace(linesOf(asks, hears, goesOn));
+    expect(notesIn(trace)).toEqual(['a: asks', 'b: hears', 'a: goes on']);
+    expect(trace.records.at(-1)?.at).toBe(1000);
   },
 );
 

@@ -15,6 +15,7 @@ const line =
     clock: {},
     term,
     role,
+    votedFor: null,
     commit,
     log,
     first: 1,

@@ -9,7 +9,7 @@ export const linesOf = (...events: readonly object[]): string =>
 export const election: readonly { readonly process: string; readonly [field: string]: unknown }[] = [
   { process: 'a', event: 'stands for election', clock: { a: 1 }, term: 1, role: 'candidate', votedFor: 'a' },
   { process: 'b', event: 'votes for a', clock: { a: 1, b: 1 }, term: 1, votedFor: 'a' },
-  { process: 'a', event: 'leads', clock: { a: 2, b: 1 }, role: 'leader', log: [1] },
+  { process: 'a', event: 'leads', clock: { a: 2, b: 1 }, role: 'leader', commit: 0, log: [1] },
 ];
 
 export function membersAtEnd({ records }: ReadTrace): readonly MemberPicture[] {

@@ -19,8 +19,7 @@ export interface Lines {
   readonly damaged: SourceLocation | null;
 }
 
-export const placeIn = ({ name }: TraceFile, line: number): SourceLocation =>
-  (name === '' ? '' : `${name}, `) + `line ${line}`;
+export const placeIn = ({ name }: TraceFile, line: number): SourceLocation => ({ file: name, line });
 
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null;

@@ -1,12 +1,13 @@
 /**
- * Derives a process's state after each of its events, for `replay.ts`. A trace may omit unchanged fields and implied
- * changes: a new term clears the vote and resets the role to follower, and a restart resets the commit index (figure
- * 2).
+ * Derives a process's state after each of its events, for `replay.ts` and `verdict.ts`. A trace may omit unchanged
+ * fields and implied changes: a new term clears the vote and resets the role to follower, and a restart resets the
+ * commit index (figure 2).
  */
 import type { RoleName } from '../../../src/core/trace.ts';
 import type { Index, NodeId, Term } from '../../../src/core/types.ts';
 import { lastOf, type LogPicture, termIn } from '../picture.ts';
 import type { EntryRecord } from '../records.ts';
+import { inOrder } from './order.ts';
 import { isolated, type TracedEvent } from './traced-event.ts';
 
 export interface State {
@@ -24,6 +25,13 @@ export interface State {
   readonly isRestart: boolean;
   /** Whether an event text since the last reported commit index mentions a restart, of this or another process. */
   readonly mentionsRestart: boolean;
+}
+
+/** An event with its display time, and the state of its process after the event. */
+export interface Step {
+  readonly event: TracedEvent;
+  readonly at: number;
+  readonly state: State;
 }
 
 const mentionOfRestart = /\b(?:crash|kill|re-?boot|re-?start|recover|starts? again)/i;
@@ -50,7 +58,17 @@ export function firstState(process: string): State {
   };
 }
 
-export function stateAfter(before: State, event: TracedEvent): State {
+/** Orders the events causally, and derives the state after each. */
+export function stepsOf(events: readonly TracedEvent[]): Step[] {
+  const states = new Map<string, State>();
+  return inOrder(events).map(({ event, at }) => {
+    const state = stateAfter(states.get(event.process) ?? firstState(event.process), event);
+    states.set(event.process, state);
+    return { event, at, state };
+  });
+}
+
+function stateAfter(before: State, event: TracedEvent): State {
   const { said, text } = event;
   const term = said.term ?? before.term;
   const isNewTerm = term > before.term;

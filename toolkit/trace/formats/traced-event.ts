@@ -19,8 +19,16 @@ export interface ReportedState {
   readonly voters?: readonly string[] | undefined;
 }
 
-/** A source location for messages, for example `a.jsonl, line 7`. */
-export type SourceLocation = string;
+/** A line of a trace file. */
+export interface SourceLocation {
+  /** The file name; empty if the trace was given as a string. */
+  readonly file: string;
+  /** The line number, from 1. */
+  readonly line: number;
+}
+
+/** Formats a location for messages, for example `a.jsonl, line 7`. */
+export const placeText = ({ file, line }: SourceLocation): string => (file === '' ? '' : `${file}, `) + `line ${line}`;
 
 export interface TracedEvent {
   readonly place: SourceLocation;
@@ -60,7 +68,7 @@ export interface JsonLine {
 /** Returns an error that names the line and field that could not be parsed. */
 export function unreadable(place: SourceLocation, field: string, expected: string, found: unknown): Error {
   const what = found === undefined ? 'but the field is missing' : `but found ${shortened(JSON.stringify(found), 60)}`;
-  return new Error(`${place}, "${field}": expected ${expected}, ${what}`);
+  return new Error(`${placeText(place)}, "${field}": expected ${expected}, ${what}`);
 }
 
 const longestText = 200;
