@@ -17,6 +17,7 @@ export {
 export { eventRecord, formatRecord, parseRecords } from '../trace/records.ts';
 export { type BrokenRule, TraceSafety } from '../trace/safety.ts';
 export { readTrace } from '../trace/formats/read-trace.ts';
+export { loadTraceFiles, maxTraceMegabytes } from '../trace/formats/trace-files.ts';
 export type { ReadTrace } from '../trace/formats/replay.ts';
 export { flightsOf, Recording } from '../trace/recording.ts';
 export type {

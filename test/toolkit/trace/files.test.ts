@@ -1,5 +1,5 @@
 /** Tests reading trace files as users save and submit them, through the same code as the visualizer. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { readFiles } from '../../../demo/lab/read-files.ts';
 import { fileInLink, linkTo } from '../../../demo/lab/trace-link.ts';
 import { Recording } from '../../../toolkit/trace/recording.ts';
@@ -13,6 +13,8 @@ describe('reading trace files', () => {
   test.each([
     ['CRLF and a byte order mark', `\u{FEFF}${text.replaceAll('\n', '\r\n')}\r\n`, 0],
     ['UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le')), 0],
+    ['UTF-16 without a byte order mark', new Uint8Array(Buffer.from(text, 'utf16le')), 0],
+    ['big-endian UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le').swap16()), 0],
     ['blank lines', `\n\n${text.replaceAll('\n', '\n \n')}\n\n`, 0],
     ['a timestamp prefix on each line', text.replaceAll(/^/gm, '2031/01/02 03:04:05 '), 0],
     ['events concatenated without line breaks', text.replaceAll('\n', ''), 0],
@@ -36,6 +38,22 @@ describe('reading trace files', () => {
     ).toEqual(remarks);
   });
 
+  test.each([
+    ['Windows-1252', (names: string) => Buffer.from(names, 'latin1')],
+    ['UTF-8 that ends within a character', (names: string) => Buffer.from(`${names}\né`).subarray(0, -1)],
+  ])('keeps accented names apart in %s', async (_, encode) => {
+    const names = linesOf(...['é', 'è'].map((process) => ({ process, event: 'starts', clock: {} })));
+    const trace = await readFiles([file(new Uint8Array(encode(names)))]);
+    expect(membersAtEnd(trace).map(({ id }) => id)).toEqual(['é', 'è']);
+  });
+
+  test.each([
+    [{ process: 'a', event: 'starts', clock: {} }, 'Nothing was checked: no event has a "term" above 0.'],
+    [{ at: 7, name: 'Note', text: '', nodes: [] }, 'This is a Flotilla recording. It is played, but not checked.'],
+  ])('says so if nothing was checked', async (line, remark) => {
+    expect(remarksIn(await readFiles([file(linesOf(line))]))).toEqual([remark]);
+  });
+
   test('merges several files even if one is truncated and one is empty', async () => {
     const files = [file(`${votes}\n{"process":"b","ev`, 'b'), file('', 'c'), file(`${stands}\n${leads}`, 'a')];
     expect(messagesIn(await readFiles(files))).toEqual(['a b', 'b a']);
@@ -53,9 +71,12 @@ describe('reading trace files', () => {
     await expect(readFiles([file(stands), file(content, 'b.jsonl')])).rejects.toThrow(message);
   });
 
-  test('rejects files that exceed 200 MB in total', async () => {
-    const files = Array<File>(201).fill(file(new Uint8Array(1e6)));
-    await expect(readFiles(files)).rejects.toThrow('This trace is 201 MB, and the limit is 200 MB.');
+  test('rejects files that exceed 50 MB in total, without reading them', async () => {
+    const megabyte = file(new Uint8Array(1e6));
+    const read = vi.spyOn(megabyte, 'arrayBuffer');
+    const files = Array<File>(51).fill(megabyte);
+    await expect(readFiles(files)).rejects.toThrow('This trace is 51 MB, and the limit is 50 MB.');
+    expect(read).not.toHaveBeenCalled();
   });
 });
 
