@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { readTrace } from '../../../toolkit/trace/formats/read-trace.ts';
+import { remarksIn } from './read-traces.ts';
 
 const program = `
 from enum import IntEnum
@@ -32,6 +33,7 @@ for thread in threads: thread.start()
 for thread in threads: thread.join()
 `;
 
+const env = { ...process.env, PYTHONPATH: resolve('examples/loggers'), PYTHONDONTWRITEBYTECODE: '1' };
 const hasPython = spawnSync('python3', ['--version']).status === 0;
 
 test.skipIf(!hasPython)(
@@ -39,7 +41,6 @@ test.skipIf(!hasPython)(
   () => {
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-logger-'));
     try {
-      const env = { ...process.env, PYTHONPATH: resolve('examples/loggers'), PYTHONDONTWRITEBYTECODE: '1' };
       expect(spawnSync('python3', ['-c', program], { cwd: folder, env, encoding: 'utf8' }).stderr).toBe('');
       const [a = '', b = ''] = ['a', 'b'].map((name) => readFileSync(join(folder, `raft-${name}.jsonl`), 'utf8'));
       const { records, broken } = readTrace(b + a);
@@ -57,3 +58,27 @@ test.skipIf(!hasPython)(
     }
   },
 );
+
+/** Runs a Raft implementation in Python, and returns the concatenated logs of its servers. */
+function traceOf(source: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-logger-'));
+  try {
+    expect(spawnSync('python3', ['-c', source], { cwd: folder, env, encoding: 'utf8' }).stderr).toBe('');
+    return ['a', 'b', 'c'].map((name) => readFileSync(join(folder, `raft-${name}.jsonl`), 'utf8')).join('');
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+test.skipIf(!hasPython)('the sample is the output of buggy_raft.py, which passes once its bug is fixed', () => {
+  const source = readFileSync('examples/loggers/buggy_raft.py', 'utf8');
+  const sample = readFileSync('examples/loggers/buggy-raft.jsonl', 'utf8');
+  expect(traceOf(source)).toBe(sample);
+  expect(readTrace(sample).broken?.message).toContain('Leader Completeness');
+
+  const fixed = source.replace(
+    'is_up_to_date = last_index >= len(self.log) - 1',
+    'is_up_to_date = (last_term, last_index) >= (self.log[-1], len(self.log) - 1)',
+  );
+  expect(remarksIn(readTrace(traceOf(fixed)))).toEqual([expect.stringMatching(/^No rule is broken/)]);
+});
