@@ -1,4 +1,4 @@
-/** The menu for the whole cluster: lessons, a new cluster, partitions, and the link to this run. */
+/** The menu for the whole cluster: lessons, the trace checker, a new cluster, partitions, and the link to this run. */
 import type { ClusterSetup } from 'flotilla/simulation';
 import { type ReactElement, useRef, useState } from 'react';
 import {
@@ -23,7 +23,7 @@ import { PartitionMenu } from './partition-menu.tsx';
 import type { Player } from './player.ts';
 import { RemoteControl } from './remote-control.tsx';
 import { RuleBreaker } from './rule-breaker.tsx';
-import { TraceFile } from './trace-file.tsx';
+import { TraceCheck } from './trace-check.tsx';
 import { useFrame } from './use-frame.ts';
 
 export interface ClusterMenuProps {
@@ -31,6 +31,8 @@ export interface ClusterMenuProps {
   readonly lessonGroups: readonly { readonly title: string; readonly lessons: readonly Lesson[] }[];
   readonly onLesson: (lesson: Lesson) => void;
   readonly onTask: (task: Task) => void;
+  /** A trace has replaced the cluster. */
+  readonly onTrace: () => void;
   readonly selection: Selection;
   /** A lesson or a task is open. */
   readonly isTaught: boolean;
@@ -41,7 +43,7 @@ export interface ClusterMenuProps {
 }
 
 export function ClusterMenu(props: ClusterMenuProps): ReactElement {
-  const { player, lessonGroups, onLesson, onTask, selection, isTaught, onHelp, onProblem, onKey } = props;
+  const { player, lessonGroups, onLesson, onTask, onTrace, selection, isTaught, onHelp, onProblem, onKey } = props;
   const file = useRef<HTMLInputElement>(null);
   const [isRemoteShown, setIsRemoteShown] = useState(false);
   return (
@@ -74,6 +76,7 @@ export function ClusterMenu(props: ClusterMenuProps): ReactElement {
         </Popover>
       </MenuTrigger>
       <TaskMenu onTask={onTask} />
+      <TraceCheck player={player} onProblem={onProblem} onOpen={onTrace} input={file} />
       <DialogTrigger>
         <Button>Cluster</Button>
         <Popover className="popover">
@@ -104,7 +107,6 @@ export function ClusterMenu(props: ClusterMenuProps): ReactElement {
       <Button aria-label="How to read this page" onPress={onHelp}>
         ?
       </Button>
-      <TraceFile player={player} onProblem={onProblem} input={file} />
       <RemoteControl press={onKey} isShown={isRemoteShown} onShow={setIsRemoteShown} />
     </div>
   );

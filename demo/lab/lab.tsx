@@ -131,6 +131,11 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
           lessonGroups={lessonGroups}
           onLesson={begin}
           onTask={beginTask}
+          onTrace={() => {
+            setLesson(null);
+            setTask(null);
+            history.replaceState(null, '', location.pathname + location.search);
+          }}
           selection={selection}
           isTaught={isTaught}
           onHelp={help}

@@ -1,47 +1,27 @@
 /**
- * Opens a trace from a file, or from one for each process: of a failed browser test, of `npm run simulate -- --trace`,
- * of a class, or of another Raft.
+ * The file input for traces, and the verdict on an open one. A trace is one file, or one for each process: of a failed
+ * browser test, of `npm run simulate -- --trace`, of a class, or of another Raft.
  */
-import { type ReactElement, type RefObject, useCallback, useEffect } from 'react';
+import { type ReactElement, type RefObject, useEffect } from 'react';
 import { Button } from 'react-aria-components';
 import { CopyLink } from './copy-link.tsx';
-import { openFirst } from './opening.ts';
 import type { Player } from './player.ts';
 import { linkTo } from './trace-link.ts';
 import { useFrame } from './use-frame.ts';
 
-/** Opens what is chosen, and what is dropped anywhere on the page. */
-export function TraceFile({
-  player,
-  onProblem,
-  input,
-}: {
-  readonly player: Player;
+interface TraceFileProps {
   /** To be clicked for a choice of files. */
   readonly input: RefObject<HTMLInputElement | null>;
-  readonly onProblem: (problem: string | null) => void;
-}): ReactElement {
-  const open = useCallback(
-    (files: readonly File[]): void => {
-      if (files.length === 0) return;
-      onProblem(null);
-      // What the page begins with would take the place of the trace.
-      openFirst(player)
-        .then(async () => {
-          await player.watchFiles(files);
-          player.play();
-        })
-        .catch((error: unknown) => {
-          onProblem(error instanceof Error ? error.message : String(error));
-        });
-    },
-    [player, onProblem],
-  );
+  readonly onFiles: (files: readonly File[]) => void;
+}
+
+/** Reports the files that are chosen, or dropped anywhere on the page. */
+export function TraceFile({ input, onFiles }: TraceFileProps): ReactElement {
   useEffect(() => {
     const drop = (event: DragEvent): void => {
       if (event.dataTransfer?.types.includes('Files') !== true) return;
       event.preventDefault();
-      if (event.type === 'drop') open([...event.dataTransfer.files]);
+      if (event.type === 'drop') onFiles([...event.dataTransfer.files]);
     };
     addEventListener('dragover', drop);
     addEventListener('drop', drop);
@@ -49,7 +29,7 @@ export function TraceFile({
       removeEventListener('dragover', drop);
       removeEventListener('drop', drop);
     };
-  }, [open]);
+  }, [onFiles]);
   return (
     <input
       ref={input}
@@ -58,7 +38,7 @@ export function TraceFile({
       multiple
       accept=".jsonl,.ndjson,.json,.log,.txt,text/plain"
       onChange={({ target }) => {
-        open([...(target.files ?? [])]);
+        onFiles([...(target.files ?? [])]);
         // The same file can be chosen again.
         target.value = '';
       }}

@@ -1,0 +1,138 @@
+/** "Check your own Raft": the button and the dialog at `lab/#check`, and the opening of trace files. */
+import { maxTraceMegabytes } from 'flotilla/devtools';
+import { type ReactElement, type RefObject, useState } from 'react';
+import { Button, Dialog, Heading, Modal } from 'react-aria-components';
+import { openFirst } from './opening.ts';
+import type { Player } from './player.ts';
+import { TraceFile } from './trace-file.tsx';
+import './trace-check.css';
+
+const address = '#check';
+const sampleName = 'buggy-raft.jsonl';
+const sampleUrl = new URL('../../examples/loggers/buggy-raft.jsonl', import.meta.url).href;
+
+const exampleEvent = `{"process": "a", "event": "leads", "clock": {"a": 2, "b": 1},
+ "term": 1, "role": "leader", "votedFor": "a", "commit": 0, "log": [1]}`;
+
+type Reading =
+  | { readonly kind: 'idle' }
+  | { readonly kind: 'busy' }
+  | { readonly kind: 'failed'; readonly problem: string };
+
+interface TraceCheckProps {
+  readonly player: Player;
+  /** The hidden file input, which other menus can click too. */
+  readonly input: RefObject<HTMLInputElement | null>;
+  /** A trace has replaced the cluster. */
+  readonly onOpen: () => void;
+  /** Receives the problems that occur while the dialog is closed. */
+  readonly onProblem: (problem: string | null) => void;
+}
+
+async function fetchSample(): Promise<File[]> {
+  const response = await fetch(sampleUrl).catch(() => null);
+  if (response?.ok !== true) throw new Error('The sample could not be downloaded. Check your connection.');
+  return [new File([await response.blob()], sampleName)];
+}
+
+export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps): ReactElement {
+  const [isShown, setIsShown] = useState(() => location.hash === address);
+  const [reading, setReading] = useState<Reading>({ kind: 'idle' });
+  const close = (): void => {
+    setIsShown(false);
+    setReading({ kind: 'idle' });
+    if (location.hash === address) history.replaceState(null, '', location.pathname + location.search);
+  };
+  const open = async (load: () => Promise<readonly File[]> | readonly File[]): Promise<void> => {
+    onProblem(null);
+    setReading({ kind: 'busy' });
+    try {
+      // The page's first view would otherwise replace the trace.
+      await openFirst(player);
+      await player.watchFiles(await load());
+      close();
+      onOpen();
+      player.play();
+    } catch (error) {
+      const problem = error instanceof Error ? error.message : String(error);
+      setReading(isShown ? { kind: 'failed', problem } : { kind: 'idle' });
+      if (!isShown) onProblem(problem);
+    }
+  };
+  return (
+    <>
+      <Button
+        onPress={() => {
+          setIsShown(true);
+        }}
+      >
+        Check your own Raft
+      </Button>
+      <TraceFile
+        input={input}
+        onFiles={(files) => {
+          if (files.length > 0) void open(() => files);
+        }}
+      />
+      <Modal className="modal" isOpen={isShown} isDismissable onOpenChange={close}>
+        <Dialog className="dialog trace-check">
+          <header>
+            <Heading slot="title">Check your own Raft</Heading>
+            <Button onPress={close}>Close</Button>
+          </header>
+          <p>
+            Replay a run of your implementation, in any language, and see the first line that violates a safety rule of
+            the Raft paper. Your files stay in this browser.
+          </p>
+          <div className="trace-sources">
+            <section className="trace-drop">
+              <h3>Your trace</h3>
+              <p>Drop the files of one run here, up to {maxTraceMegabytes} MB in total.</p>
+              <Button className="primary" onPress={() => input.current?.click()}>
+                Choose files
+              </Button>
+            </section>
+            <section>
+              <h3>A sample with a real bug</h3>
+              <p>A small Python Raft whose voters compare only the lengths of logs.</p>
+              <Button onPress={() => void open(fetchSample)}>Open the sample</Button>
+              <a href={sampleUrl} download={sampleName}>
+                Download
+              </a>
+            </section>
+          </div>
+          <div role="status">{reading.kind === 'busy' && <p>Reading the trace…</p>}</div>
+          {reading.kind === 'failed' && (
+            <p role="alert" className="error">
+              {reading.problem}
+            </p>
+          )}
+          <Formats />
+        </Dialog>
+      </Modal>
+    </>
+  );
+}
+
+function Formats(): ReactElement {
+  return (
+    <>
+      <h3>What to log</h3>
+      <p>
+        Write one line of JSON per event, in one file or one per server. <code>clock</code> is a vector clock, and{' '}
+        <code>log</code> lists the term of each entry.
+      </p>
+      <pre>
+        <code>{exampleEvent}</code>
+      </pre>
+      <p>
+        GoVector’s ShiViz and DisViz logs, and the traces of etcd-io/raft, open too. The package has loggers for Go,
+        Java, Python and Rust in <code>examples/loggers</code>.
+      </p>
+      <h3>For graders</h3>
+      <p>
+        <code>npx flotilla check raft-*.jsonl</code> runs the same checks, with an exit status and <code>--json</code>.
+      </p>
+    </>
+  );
+}

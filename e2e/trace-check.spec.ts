@@ -1,0 +1,55 @@
+/** Tests "Check your own Raft" in the visualizer. */
+import { readFileSync } from 'node:fs';
+import { AxeBuilder } from '@axe-core/playwright';
+import type { Page } from 'playwright/test';
+import { at } from '../scripts/shared/pages.ts';
+import { expect, test } from './fixtures.ts';
+
+const title = 'Check your own Raft';
+const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+
+async function choose(page: Page, text: string): Promise<void> {
+  const chosen = page.waitForEvent('filechooser');
+  await press(page, 'Choose files');
+  await (await chosen).setFiles({ name: 'mine.jsonl', mimeType: 'text/plain', buffer: Buffer.from(text) });
+}
+
+test('lab/#check offers a sample that can be downloaded, and that opens with its violation', async ({
+  browserContext,
+  demo,
+}) => {
+  const page = await browserContext.newPage();
+  await page.goto(`${demo}lab/#check`);
+  const dialog = page.getByRole('dialog', { name: title });
+  const saved = page.waitForEvent('download');
+  await dialog.getByRole('link', { name: 'Download' }).click();
+  const download = await saved;
+  expect(download.suggestedFilename()).toBe('buggy-raft.jsonl');
+  expect(readFileSync(await download.path())).toEqual(readFileSync(at('examples/loggers/buggy-raft.jsonl')));
+
+  await press(page, 'Open the sample');
+  await expect(page.getByRole('alert')).toContainText(/Leader Completeness.*buggy-raft\.jsonl, line \d+/);
+  await expect(dialog).toBeHidden();
+  expect(new URL(page.url()).hash).toBe('');
+});
+
+test('the checker explains an unreadable file and an unchecked trace, ends a lesson, and passes axe @long', async ({
+  browserContext,
+  demo,
+}) => {
+  const page = await browserContext.newPage();
+  await page.goto(`${demo}lab/#figure=8`);
+  const lesson = page.getByRole('heading', { name: 'Figure 8' });
+  await expect(lesson).toBeVisible();
+  await press(page, title);
+  await choose(page, '{"process": "a", "event": "starts"}');
+  await expect(page.getByRole('dialog').getByRole('alert')).toContainText('mine.jsonl, line 1, "clock"');
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme });
+    expect((await new AxeBuilder({ page }).include('.trace-check').analyze()).violations).toEqual([]);
+  }
+
+  await choose(page, '{"process": "a", "event": "starts", "clock": {"a": 1}}');
+  await expect(page.getByRole('status').filter({ hasText: 'Nothing was checked' })).toBeVisible();
+  await expect(lesson).toBeHidden();
+});
