@@ -47,6 +47,7 @@ const tools = {
   'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'server', 'world'],
   devtools: ['core', 'encoding', 'machine', 'group', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'identity', 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
+  bin: ['cli', 'trace'],
 };
 
 /** The same within `transport`: the contracts at its top know none of its folders. */
@@ -160,7 +161,9 @@ const layers = [
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
-      ...(['node', 'server', 'cli', 'server-simulation', 'testing'].includes(layer) ? ['^signaling-server/'] : []),
+      ...(['node', 'server', 'cli', 'bin', 'server-simulation', 'testing'].includes(layer)
+        ? ['^signaling-server/']
+        : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
       ...(layer === 'playwright' ? ['^src/index\\.ts$', '^signaling-server/index\\.ts$'] : []),
     ],
@@ -289,7 +292,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(server-simulation/|world/(globals|instant-crypto|instant-gzip|web-socket)|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|server-simulation/|world/(globals|instant-crypto|instant-gzip|web-socket)|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },

@@ -192,6 +192,10 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
   const installed = Object.keys(lock.packages).map((path) => path.replace('node_modules/', ''));
   const dependencies = ['@noble/ciphers', '@standard-schema/spec', 'commander', 'ws'];
   expect(installed.sort()).toEqual(['', 'flotilla', ...dependencies].sort());
+  // `flotilla check` needs none of the optional packages.
+  const sample = 'node_modules/flotilla/examples/loggers/buggy-raft.jsonl';
+  const checked = spawnSync(join(project, 'node_modules/.bin/flotilla'), ['check', sample], { cwd: project });
+  expect([checked.status, String(checked.stdout)]).toEqual([1, expect.stringContaining('leader-completeness')]);
   // The declarations must compile in a project that has only the DOM types.
   writeFileSync(join(project, 'page.ts'), "import { joinGroup } from 'flotilla'; export const join = joinGroup;\n");
   const options = '--noEmit --strict --target es2022 --module esnext --moduleResolution bundler --skipLibCheck false';

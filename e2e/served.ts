@@ -24,7 +24,7 @@ export interface Served {
  * @param port the port to listen on; 0 picks a free port
  */
 export async function serve(port: number, ...given: readonly string[]): Promise<Served> {
-  const command = ['--import', 'tsx', at('src/cli/cli.ts'), 'serve', '--json', '--port', String(port), ...given];
+  const command = ['--import', 'tsx', at('toolkit/bin/cli.ts'), 'serve', '--json', '--port', String(port), ...given];
   const server = spawn(process.execPath, command, { cwd: at(''), stdio: ['ignore', 'pipe', 'inherit'] });
   for await (const line of createInterface(server.stdout)) {
     const { event, address } = JSON.parse(line) as Started;

@@ -105,7 +105,7 @@ function entriesOf(manifest: string, outDir: string, folder: string): [string, s
 
 const run = promisify(execFile);
 
-const programs = { flotilla: 'src/cli/cli.ts', 'flotilla-signaling': 'signaling-server/cli.ts' };
+const programs = { flotilla: 'toolkit/bin/cli.ts', 'flotilla-signaling': 'signaling-server/cli.ts' };
 
 /** The titled sections of a command's `--help` output, such as its options. */
 const listed = (help: string, title: string): string[] => {

@@ -33,7 +33,7 @@ function isExternal(id: string): boolean {
 
 /** The entries whose source has another path. Service files and scripts name the released paths, so those stay. */
 const sources: Readonly<Record<string, string>> = {
-  'src/node/cli': 'src/cli/cli.ts',
+  'src/node/cli': 'toolkit/bin/cli.ts',
   'src/edge/index': 'src/server/edge/index.ts',
   'src/storage/custom/index': 'src/storage/key-value/index.ts',
 };

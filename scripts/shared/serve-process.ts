@@ -29,7 +29,7 @@ export async function compileProgram(source: string): Promise<string> {
 
 /** Compiles the command, so that memory use and start time match what users see. */
 export async function compileServe(): Promise<void> {
-  await compileProgram('src/cli/cli.ts');
+  await compileProgram('toolkit/bin/cli.ts');
 }
 
 const keptLines = 50;

@@ -237,7 +237,7 @@ interface Line {
   readonly port?: number;
 }
 
-const cli = await compileCommand('src/cli/cli.ts');
+const cli = await compileCommand('toolkit/bin/cli.ts');
 
 describe('flotilla member', () => {
   const root = mkdtempSync(join(tmpdir(), 'flotilla-member-'));

@@ -11,7 +11,7 @@ import { openNodeHost } from '../../src/node/index.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { list } from '../host/tabs.ts';
 
-const cli = await compileCommand('src/cli/cli.ts');
+const cli = await compileCommand('toolkit/bin/cli.ts');
 const root = mkdtempSync(join(tmpdir(), 'flotilla-copied-'));
 const running = new Set<ChildProcess>();
 

@@ -44,7 +44,7 @@ test('flotilla inspect escapes the name of a machine, and its error messages', a
   host.close();
   await database.close();
 
-  const cli = await compileCommand('src/cli/cli.ts');
+  const cli = await compileCommand('toolkit/bin/cli.ts');
   const inspect = (...args: readonly string[]) => promisify(execFile)(process.execPath, [cli, 'inspect', ...args]);
   expect((await inspect(directory)).stdout).toContain(` ${escaped}\n`);
   expect((await inspect(directory, '--json')).stdout).toContain(`"${escaped}"`);

@@ -20,7 +20,7 @@ import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { compileCommand } from '../compiled-command.ts';
 import type { List } from '../host/tabs.ts';
 
-const cli = await compileCommand('src/cli/cli.ts');
+const cli = await compileCommand('toolkit/bin/cli.ts');
 
 export function freshDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-serve-'));

@@ -108,7 +108,7 @@ test('`flotilla inspect` writes, inspects and imports a compressed file', async 
   await (await host.create(notes, null)).propose(text);
   host.close();
   await database.close();
-  const cli = await compileCommand('src/cli/cli.ts');
+  const cli = await compileCommand('toolkit/bin/cli.ts');
   const inspect = (...args: string[]): string =>
     execFileSync(process.execPath, [cli, 'inspect', ...args], { encoding: 'utf8' });
   const file = join(files, 'backup.gz');

@@ -69,7 +69,7 @@ test('inspection reports corrupt snapshot chunks and names a corrupt log start r
   expect(report?.problems.join()).toContain('the start of the log fails its checksum');
 });
 
-const cli = await compileCommand('src/cli/cli.ts');
+const cli = await compileCommand('toolkit/bin/cli.ts');
 
 function run(...args: string[]) {
   return spawnSync(process.execPath, [cli, ...args], { encoding: 'utf8' });

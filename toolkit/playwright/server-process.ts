@@ -13,7 +13,7 @@ import type { ServeOptions, ServerCommand } from './server-options.ts';
 
 /** The arguments with which Node runs the `flotilla` command. Its sources, unlike the package, need a loader. */
 const flotilla = import.meta.url.endsWith('.ts')
-  ? ['--import', 'tsx', fileURLToPath(new URL('../../src/cli/cli.ts', import.meta.url))]
+  ? ['--import', 'tsx', fileURLToPath(new URL('../bin/cli.ts', import.meta.url))]
   : [fileURLToPath(new URL('../../src/node/cli.js', import.meta.url))];
 
 const maxLogLines = 1000;

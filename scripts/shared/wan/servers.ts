@@ -69,7 +69,7 @@ export class WanServers {
   async startServe(): Promise<string> {
     const port = this.#nextPort++;
     const options = ['--json', '--url', socketUrl(port), '--data', join(this.#namespaces.directory, `data-${port}`)];
-    const command = [...typeScriptCommand('src/cli/cli.ts'), 'serve', ...options, ...this.#listenOptions(port)];
+    const command = [...typeScriptCommand('toolkit/bin/cli.ts'), 'serve', ...options, ...this.#listenOptions(port)];
     const { match } = await this.#namespaces.start('server', command, { ready: /"listening","address":"([^"]+)"/ });
     return match[1] ?? '';
   }

@@ -1,7 +1,6 @@
-#!/usr/bin/env node
 /**
- * The entry point of the `flotilla` command. Implements `flotilla inspect`, which examines, exports and imports stores.
- * The other commands are in `member-command.ts`, `key-command.ts` and `cli/serve-command.ts`.
+ * The `flotilla` program, which `toolkit/bin/cli.ts` runs. Implements `flotilla inspect`, which examines, exports and
+ * imports stores. The other commands are in `member-command.ts`, `key-command.ts` and `serve-command.ts`.
  */
 import { openAsBlob, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -138,53 +137,70 @@ function endWithReader({ code, message }: NodeJS.ErrnoException): void {
   if (code !== 'EPIPE') process.stderr.write(`${message}\n`);
   process.exit(failure);
 }
-process.stdout.on('error', endWithReader);
 
-const program = new Command('flotilla').exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : failure));
-program
-  .command('inspect')
-  .summary('shows what a store contains, and whether its records are intact')
-  .description(
-    'Shows for each group in a LevelDB database: the hard state, the configuration, the range of the log, the snapshots, ' +
-      'the size of the outbox, and whether all records are intact. No process may have the database open. Shows the same ' +
-      'for an exported store, from Node or a browser.',
-  )
-  .argument('<path>', 'the directory of a database, or an exported store')
-  .option('--json', 'print one line of JSON for each group')
-  .option(
-    '--export <file>',
-    'write the store of a group to a file, for a backup or a bug report: it contains everything that the group has committed, and its secret',
-  )
-  .option('--compress', 'with --export: write the file in gzip format')
-  .option('--group <id>', 'the group to export; needed only if there are several')
-  .option('--import <file>', 'import an exported store first, as a new member; creates the database if there is none')
-  .addOption(
-    new Option(
-      '--as <kind>',
-      'with --import: a new member of the same group, which the group must accept, or the only member of a new group',
-    ).choices(restoreKinds),
-  )
-  .addHelpText('after', '\nExit status: 0 if all records are intact, 1 if some are damaged, 2 if the command failed.')
-  .action(inspect);
-const member = program
-  .command('member')
-  .summary('runs an always-on member for any group')
-  .description(
-    "Runs a member of each group, without the application's code: it stores the log and votes, so that the group " +
-      'stays available when every browser is closed. It reopens the groups in its data directory, so an invite is ' +
-      'needed only once.',
-  )
-  .argument('[invites...]', `invites with write access, or URLs that contain one; also read from ${invitesVariable}`)
-  .option('--data <directory>', 'the data directory for the host key, logs and snapshots', 'flotilla-data')
-  .option('--json', 'log one line of JSON for each event')
-  .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
-  .option('--ice-servers <file>', 'a JSON list of STUN and TURN servers, as for RTCPeerConnection')
-  .addOption(new Option('--metrics-port <n>', 'serve Prometheus metrics at /metrics on this port').argParser(parsePort))
-  .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1')
-  .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 1 if no group is left, 2 if it could not start.')
-  .action(runMember);
-addTimingFlags(member);
-addServe(program);
-addKey(program);
-for (const command of [program, ...program.commands]) command.version(version, '--version', 'print the version');
-await program.parseAsync();
+function addInspect(program: Command): void {
+  program
+    .command('inspect')
+    .summary('shows what a store contains, and whether its records are intact')
+    .description(
+      'Shows for each group in a LevelDB database: the hard state, the configuration, the range of the log, the snapshots, ' +
+        'the size of the outbox, and whether all records are intact. No process may have the database open. Shows the same ' +
+        'for an exported store, from Node or a browser.',
+    )
+    .argument('<path>', 'the directory of a database, or an exported store')
+    .option('--json', 'print one line of JSON for each group')
+    .option(
+      '--export <file>',
+      'write the store of a group to a file, for a backup or a bug report: it contains everything that the group has committed, and its secret',
+    )
+    .option('--compress', 'with --export: write the file in gzip format')
+    .option('--group <id>', 'the group to export; needed only if there are several')
+    .option('--import <file>', 'import an exported store first, as a new member; creates the database if there is none')
+    .addOption(
+      new Option(
+        '--as <kind>',
+        'with --import: a new member of the same group, which the group must accept, or the only member of a new group',
+      ).choices(restoreKinds),
+    )
+    .addHelpText('after', '\nExit status: 0 if all records are intact, 1 if some are damaged, 2 if the command failed.')
+    .action(inspect);
+}
+
+function addMember(program: Command): void {
+  const member = program
+    .command('member')
+    .summary('runs an always-on member for any group')
+    .description(
+      "Runs a member of each group, without the application's code: it stores the log and votes, so that the group " +
+        'stays available when every browser is closed. It reopens the groups in its data directory, so an invite is ' +
+        'needed only once.',
+    )
+    .argument('[invites...]', `invites with write access, or URLs that contain one; also read from ${invitesVariable}`)
+    .option('--data <directory>', 'the data directory for the host key, logs and snapshots', 'flotilla-data')
+    .option('--json', 'log one line of JSON for each event')
+    .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
+    .option('--ice-servers <file>', 'a JSON list of STUN and TURN servers, as for RTCPeerConnection')
+    .addOption(
+      new Option('--metrics-port <n>', 'serve Prometheus metrics at /metrics on this port').argParser(parsePort),
+    )
+    .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1')
+    .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 1 if no group is left, 2 if it could not start.')
+    .action(runMember);
+  addTimingFlags(member);
+}
+
+/**
+ * Runs the command that the arguments of this process name.
+ * @param addTools adds the commands from `toolkit/`, which the library must not import
+ */
+export async function runProgram(addTools: (program: Command) => void): Promise<void> {
+  process.stdout.on('error', endWithReader);
+  const program = new Command('flotilla').exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : failure));
+  addInspect(program);
+  addMember(program);
+  addServe(program);
+  addKey(program);
+  addTools(program);
+  for (const command of [program, ...program.commands]) command.version(version, '--version', 'print the version');
+  await program.parseAsync();
+}

@@ -1,0 +1,111 @@
+/** Tests `flotilla check` as a grader's script runs it. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import type { CheckReport } from '../../toolkit/trace/formats/check-trace.ts';
+import { maxTraceMegabytes } from '../../toolkit/trace/formats/trace-files.ts';
+import { compileCommand } from '../compiled-command.ts';
+import { election, linesOf } from '../toolkit/trace/read-traces.ts';
+
+const cli = resolve(await compileCommand('toolkit/bin/cli.ts'));
+const folder = mkdtempSync(join(tmpdir(), 'flotilla-check-'));
+afterAll(() => {
+  rmSync(folder, { recursive: true });
+});
+
+function saved(name: string, content: string): string {
+  writeFileSync(join(folder, name), content);
+  return name;
+}
+
+const check = (...args: readonly string[]) =>
+  spawnSync(process.execPath, [cli, 'check', ...args], { cwd: folder, encoding: 'utf8' });
+
+function checkAsJson(...files: readonly string[]): CheckReport & { readonly status: number | null } {
+  const { status, stdout } = check('--json', ...files);
+  return { status, ...(JSON.parse(stdout) as CheckReport) };
+}
+
+const leads = (process: string, term = 1): object => ({ process, event: 'leads', clock: {}, term, role: 'leader' });
+
+test('exits with 0 for a correct run, also if a file is named twice', () => {
+  const file = saved('correct.jsonl', linesOf(...election, { ...leads('a', 2), clock: { a: 3 } }));
+  expect(check(file, `./${file}`)).toMatchObject({ status: 0, stdout: 'No violation in 4 events of 2 processes.\n' });
+});
+
+test('exits with 1 for the sample, and prints the rule at the line where the stale leader wins', () => {
+  const sample = readFileSync('examples/loggers/buggy-raft.jsonl', 'utf8');
+  const line = sample.split('\n').findIndex((text) => text.includes('"term": 4, "role": "leader"')) + 1;
+  const { status, stdout } = check(saved('sample.jsonl', sample));
+  expect(status).toBe(1);
+  expect(stdout).toMatch(new RegExp(`^sample.jsonl:${line}: leader-completeness: a leads term 4 without entry 2`));
+});
+
+test('--json locates a violation among several files, and says what was skipped or not checked', () => {
+  const files = [saved('n1.jsonl', linesOf(leads('n1'))), saved('n2.jsonl', `starting\n\n${linesOf(leads('n2'))}`)];
+  expect(checkAsJson(...files)).toEqual({
+    status: 1,
+    result: 'violation',
+    events: 2,
+    processes: ['n1', 'n2'],
+    violations: [
+      {
+        rule: 'election-safety',
+        file: 'n2.jsonl',
+        line: 3,
+        process: 'n2',
+        message: 'n1 and n2 both lead term 1, which violates Election Safety (section 5.2)',
+        quote: 'at most one leader can be elected in a given term',
+      },
+    ],
+    notes: [
+      'Some rules are not checked: no event has "votedFor" or "log" or "commit".',
+      'Skipped lines that are not complete events: n2.jsonl, line 1.',
+    ],
+  });
+});
+
+test('lists ten violations as text, and all of them as JSON', () => {
+  const file = saved('many.jsonl', linesOf(...Array.from({ length: 13 }, (_, i) => leads(`s${i}`))));
+  const { stdout } = check(file);
+  expect(stdout.match(/election-safety/g)).toHaveLength(10);
+  expect(stdout).toContain('12 violations in 13 events');
+  expect(checkAsJson(file).violations).toHaveLength(12);
+});
+
+mkdirSync(join(folder, 'folder'));
+truncateSync(join(folder, saved('large.jsonl', '')), maxTraceMegabytes * 1e6 + 1);
+
+test.each([
+  ['missing.jsonl', 'missing.jsonl does not exist'],
+  ['folder', 'folder is not a file'],
+  [saved('empty.jsonl', ''), 'it is empty'],
+  [saved('invalid.jsonl', linesOf({ ...leads('a'), term: 'x' })), 'invalid.jsonl, line 1, "term"'],
+  ['large.jsonl', `the limit is ${maxTraceMegabytes} MB`],
+])('exits with 2 for %s', (file, reason) => {
+  expect(checkAsJson(file)).toMatchObject({
+    status: 2,
+    result: 'unreadable',
+    notes: [expect.stringContaining(reason)],
+  });
+});
+
+test.each([
+  ['events without terms', linesOf({ process: 'a', event: 'starts', clock: { a: 1 } })],
+  ['a ShiViz log', 'a {"a":1}\nInitialization Complete\n'],
+  ['a Flotilla recording', linesOf({ at: 0, name: 'Note', text: 'No rule is broken.', nodes: [], isRemark: true })],
+])('exits with 3 for %s, in which nothing can be checked', (_, content) => {
+  const { status, stdout, stderr } = check(saved('unchecked.jsonl', content));
+  expect({ status, stdout }).toEqual({ status: 3, stdout: '' });
+  expect(stderr).toMatch(/^Nothing was checked/);
+});
+
+test('escapes control characters in the names of processes and files', () => {
+  const name = 'b\u001b[2J\u009b\u202e\nNo violation';
+  const file = saved('names.jsonl', linesOf(leads('a'), leads(name)));
+  const outputs = [check(file).stdout, check(file, '--json').stdout, check(name).stderr];
+  for (const output of outputs) expect(output).toContain(String.raw`b\u001b[2J\u009b\u202e\nNo violation`);
+  expect(outputs.join('').replaceAll('\n', '')).toMatch(/^[ -~]*$/);
+});
