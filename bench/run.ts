@@ -34,6 +34,7 @@ import { startup } from './startup.ts';
 import { state } from './state.ts';
 import { storage } from './storage.ts';
 import { burst, digests, memory, signed, throughput } from './throughput.ts';
+import { traces } from './traces.ts';
 import { traffic } from './traffic.ts';
 import { wan, wanCases } from './wan/cases.ts';
 
@@ -76,6 +77,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   startup: ['processor time of a page that opens a stored group of 9,000 commands; floor: one of 10', startup],
   groups: ['three hosts with 1 to 100 groups at rest; floor: one group', groups],
   class: ['what the page that leads a class pays for 10, 30 and 60 phones; floor: for none', ofTheClass],
+  traces: ['time and memory to check a large trace, in Node and Chromium. Needs Linux', traces],
   hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
   'page-cpu': ['CPU time of three pages, idle and at one command a second; floor: Yjs', pageCpu],
   traffic: ['messages, synced writes and connections of 3 to 200 browsers, counted in virtual time', traffic],
@@ -104,7 +106,7 @@ ${caseLists.join('\n\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
   --rooms N   the number of rooms in server-load, idle-rooms, failover and capacity (default: 100)
-  --sizes N,N the numbers of browsers in traffic (default: 3,10,30,60,200)
+  --sizes N,N the numbers of browsers in traffic (default: 3,10,30,60,200), or the megabytes in traces
   --seconds N how long page-cpu measures each load (default: 60)
   --quiet N   the seconds without a command before page-cpu measures idle pages (default: 70)
   --json      one line of JSON for each figure, and nothing else on standard output`;
