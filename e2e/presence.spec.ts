@@ -116,3 +116,23 @@ test('presence values appear in every tab, and disappear when their tab freezes,
     }
   });
 });
+
+test('N8 24 pages on a server keep at most 21 direct links, and see each other @alone', async ({ cluster }) => {
+  test.setTimeout(900_000);
+  const size = 24;
+  const group = await cluster({ members: 2, server: true, timeoutMs: 120_000 });
+  while (group.members.length < size) await group.join();
+  for (const member of group.members) await show(member, { name: member.name });
+  const waiting = { timeout: 120_000 };
+  for (const member of group.members)
+    await expect.poll(async () => (await seen(member)).length, waiting).toBe(size - 1);
+  const linksOf = async (member: Member): Promise<number> => {
+    const { members } = (await member.status()).member;
+    // The server is a member too.
+    return members.filter(({ connected, isSelf }) => connected && !isSelf).length - 1;
+  };
+  const links = async () => (await Promise.all(group.members.map(linksOf))).sort((one, other) => one - other);
+  await expect.poll(links, waiting).toEqual([...Array<number>(size - 1).fill(21), size - 1]);
+  await group.members.at(-1)?.propose({ id: 1, key: 'last', input: { operation: 'put', value: 1 } });
+  await expect(group).toAgree();
+});
