@@ -2,6 +2,7 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Lab } from './lab.tsx';
+import { isSandboxed } from './start-worker.ts';
 import { keepOffline } from '../shared/keep-offline.ts';
 import '../shared/frame.css';
 
@@ -9,7 +10,7 @@ const isEmbedded = document.documentElement.className === 'embedded';
 const isWall = new URLSearchParams(location.search).has('wall');
 
 // Once loaded, the lab works without a network. `npm start` and the development server have other files each time.
-if (import.meta.env.MODE === 'production' && 'serviceWorker' in navigator) void keepOffline();
+if (import.meta.env.MODE === 'production' && !isSandboxed && 'serviceWorker' in navigator) void keepOffline();
 
 // A link that is pasted into the open page changes only its fragment. The lab's own changes raise no such event.
 addEventListener('hashchange', ({ newURL }) => {

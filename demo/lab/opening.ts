@@ -7,6 +7,7 @@ import { tasks } from '../tasks/all.ts';
 import type { Task } from '../tasks/task.ts';
 import { readAddress, unpackRun } from './address.ts';
 import { Player } from './player.ts';
+import { startWorker } from './start-worker.ts';
 import { fileInLink } from './trace-link.ts';
 
 /** The first election of this run begins a moment after the page opens. */
@@ -29,7 +30,7 @@ let opening: Promise<Opening> | null = null;
 
 /** One for the page, however often it renders. */
 export function thePlayer(): Player {
-  only ??= new Player(new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' }));
+  only ??= new Player(startWorker());
   return only;
 }
 
