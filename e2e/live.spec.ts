@@ -182,7 +182,7 @@ test('the classroom page has no accessibility violations in light or dark mode, 
   await expectAccessible(start);
   await start.getByRole('button', { name: 'Invite' }).click();
   await expect(start.getByRole('dialog')).toContainText('Join this class');
-  await expect(start.getByRole('img', { name: 'Link to this class' })).toBeVisible();
+  await expect(start.getByRole('dialog').getByRole('alert')).toContainText('The link only works on this computer');
 });
 
 async function expectAccessible(page: Page): Promise<void> {

@@ -6,12 +6,9 @@ import { linkForOthers, signalingHere } from '../shared/signaling.ts';
 
 /** @returns the address for the phone */
 async function openRemote(press: (key: string) => void): Promise<string> {
-  const server = signalingHere();
-  if (server.signaling === undefined)
-    throw new Error('A phone cannot connect to this page, because the site has no signaling server.');
   // Most visitors need no group here.
   const [{ createGroup }, { remote }] = await Promise.all([import('flotilla'), import('../remote/machine.ts')]);
-  const group = await createGroup({ machine: remote, ...server, iceServers: [], storage: 'memory' });
+  const group = await createGroup({ machine: remote, ...signalingHere(), iceServers: [], storage: 'memory' });
   let known = group.state.count;
   group.on('state', ({ count, key }) => {
     if (count > known) press(key);
@@ -53,8 +50,9 @@ export function RemoteControl({ press, isShown, onShow }: RemoteControlProps): R
             <p role="status">{problem === '' ? 'One moment…' : problem}</p>
           ) : (
             <>
-              <p>Open this link on the phone:</p>
-              <LinkCode address={address} title="Link to the remote control" />
+              <LinkCode address={address} title="Link to the remote control">
+                <p>Scan the code with the phone.</p>
+              </LinkCode>
               <p>
                 <a href={address} target="_blank" rel="noreferrer">
                   Or open it in another tab

@@ -4,6 +4,7 @@
  */
 import type { ClassProgress } from '../live/class-tasks.ts';
 import type { LectureClass } from '../live/lecture-class.tsx';
+import { reachableSignaling } from '../shared/signaling-probe.ts';
 import './lecture.css';
 
 /** A lesson or a task in the lab, or else a slide with the question of its part. */
@@ -298,6 +299,7 @@ function offer(): void {
   find('#begin').focus();
 }
 
+void reachableSignaling().then((address) => (find('#no-signaling').hidden = address !== null));
 find('#try').addEventListener('click', () => {
   isDoneHere = true;
   showAudience();

@@ -5,7 +5,7 @@
 import { createGroup, type GroupId, openGroup, RaftError } from 'flotilla';
 import { createRoot } from 'react-dom/client';
 import { LinkCode } from '../shared/link-code.tsx';
-import { linkForOthers, signalingHere } from '../shared/signaling.ts';
+import { linkForOthers, signalingHere, signalingOf } from '../shared/signaling.ts';
 import { type ClassProgress, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
 import { asMember, ofClass } from './classmates.ts';
 import { showMember } from './self-portrait.ts';
@@ -34,7 +34,12 @@ async function open(id: string | undefined): Promise<DemoGroup> {
   const create = (): Promise<DemoGroup> => createGroup({ ...options, ...signalingHere() });
   if (id === undefined) return create();
   try {
-    return await openGroup({ ...options, id: id as GroupId });
+    const group = await openGroup({ ...options, id: id as GroupId });
+    // A class keeps its signaling address, so a server that was supplied later needs a new class.
+    const { signaling } = signalingHere();
+    if (signaling === undefined || signaling === signalingOf(group.invite)) return group;
+    group.close();
+    return await create();
   } catch (error) {
     if (error instanceof RaftError && error.code === 'NO_SUCH_GROUP') return create();
     throw error;
@@ -82,7 +87,7 @@ export async function openClass(id?: string): Promise<LectureClass> {
   };
 }
 
-/** Draws the way into a class: the QR code, the link, and a warning where phones cannot get in. */
+/** Draws the way into a class: the QR code, or the reason why phones cannot join. */
 export function drawCode(element: Element, address: string): void {
   createRoot(element).render(<LinkCode address={address} title="Link to this class" isClass />);
 }

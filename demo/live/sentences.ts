@@ -48,14 +48,19 @@ const advice: Partial<Record<Cause['kind'], string>> = {
   'no-webrtc': noWebRtc,
   'peers-unreachable':
     'The class is online, but cannot be reached. Check that you are on the same Wi-Fi as the others.',
-  'server-unreachable': 'The class cannot be reached. Check that you are on the same Wi-Fi as your teacher.',
+  'server-unreachable': 'The server that connects the class does not answer. If this lasts, tell your teacher.',
 };
+
+/** Another tab of the teacher's browser also shows this, until it has found the class. */
+const noSignaling =
+  'Looking for the class in this browser… Other devices cannot join, because this site has no signaling server.';
 
 /** What keeps this page from taking part, and what to do; null for nothing. */
 export function troubleOf({ stopped, member, cause, noLeader }: GroupStatus): string | null {
   const ending = stopped ?? member.halted;
   if (ending !== null) return sentenceFor(ending);
   if (cause === undefined || noLeader === null) return null;
+  if (cause.kind === 'no-members-online' && cause.isLocalOnly) return noSignaling;
   const hasOwnAdvice = cause.kind === 'peers-unreachable' && cause.mayNeedPermission;
   return (hasOwnAdvice ? undefined : advice[cause.kind]) ?? whole(noLeader);
 }

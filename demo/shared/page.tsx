@@ -33,11 +33,14 @@ const storedGroup = '#id=';
 
 const room = new URLSearchParams(location.search).get('room');
 
-/** Replacements for the library's sentences while a group is opening. */
-const ownSentences: Partial<Record<Cause['kind'], string>> = {
-  loading: 'Loading the latest data…',
-  'no-members-online': 'Too few members are online. Ask them to open it, and this page will continue automatically.',
-};
+/** Replaces the library's sentence while a group is opening; null to keep it. */
+function ownSentence(cause: Cause | undefined): string | null {
+  if (cause?.kind === 'loading') return 'Loading the latest data…';
+  if (cause?.kind !== 'no-members-online') return null;
+  return cause.isLocalOnly
+    ? 'This link only works in the browser that created it, because the site has no signaling server.'
+    : 'Too few members are online. Ask them to open it, and this page will continue automatically.';
+}
 
 type OpenedGroup<State, Command, Result> = Group<State, Command, Result, Here>;
 
@@ -111,7 +114,7 @@ function OpenedPage<State, Command, Result>({
       )}
       {opened.status === 'opening' && (
         <Notice kind={kind} title={`Waiting for this ${kind}`} cause={opened.cause} isPassing>
-          {(opened.cause && ownSentences[opened.cause.kind]) ?? opened.waiting?.reason ?? 'One moment…'}
+          {ownSentence(opened.cause) ?? opened.waiting?.reason ?? 'One moment…'}
         </Notice>
       )}
       {opened.status === 'failed' && (

@@ -1,9 +1,8 @@
 /** A button that shares a link: sends or copies it, shows it as a QR code, and says who can open it. */
-import type { SignalingState } from 'flotilla';
-import { useConnection, useGroup, useUsers } from 'flotilla/react';
+import { useGroup, useUsers } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useRef, useState } from 'react';
 import { LinkCode } from './link-code.tsx';
-import { linkForOthers, whyNotForOthers } from './signaling.ts';
+import { linkForOthers } from './signaling.ts';
 import './share-link.css';
 
 interface ShareLinkProps {
@@ -15,19 +14,13 @@ interface ShareLinkProps {
   readonly link?: () => string | Promise<string>;
 }
 
-function whoCanOpen(signaling: SignalingState, address: string): string {
-  if (signaling === 'none') return 'The link only works in this browser, because the page has no signaling server.';
-  return whyNotForOthers(address) === null ? 'Anyone with the link can open it and share it.' : '';
-}
-
 export function ShareLink({
   label = 'Share',
   title = 'Share this page',
-  children = 'Open the link in another browser, or send it to a friend, to view and edit together.',
+  children,
   link,
 }: ShareLinkProps): ReactElement {
   const group = useGroup();
-  const { signaling } = useConnection();
   const { me, users, invites } = useUsers();
   const cameBy = users.find(({ id }) => id === me?.id)?.cameBy;
   const hasEnded =
@@ -73,12 +66,11 @@ export function ShareLink({
       </button>
       <dialog ref={dialog} className="share" closedby="any" aria-label={title}>
         <h2>{title}</h2>
-        <p>{children}</p>
+        {children !== undefined && <p>{children}</p>}
         {address !== '' && (
-          <>
-            <LinkCode address={address} size={200} title="The link as a QR code" />
-            <p className="quiet">{whoCanOpen(signaling, address)}</p>
-          </>
+          <LinkCode address={address} size={200} title="The link as a QR code">
+            {!link && <p>Anyone with the link can view, edit and share it.</p>}
+          </LinkCode>
         )}
         <p role="status">{word}</p>
         <form method="dialog">

@@ -4,22 +4,24 @@ import { signalingHere } from './signaling.ts';
 const timeoutMs = 4000;
 
 /** Resolves with the address of this site's signaling server if it accepts a connection, and otherwise with null. */
-export function reachableSignaling(): Promise<string | null> {
+export async function reachableSignaling(): Promise<string | null> {
   const { signaling } = signalingHere();
-  return signaling === undefined ? Promise.resolve(null) : probe(signaling).catch(() => null);
+  return signaling !== undefined && (await acceptsConnections(signaling)) ? signaling : null;
 }
 
-/** Rejects if the browser refuses the address itself. */
-function probe(address: string): Promise<string | null> {
-  return new Promise((resolve) => {
+/** Resolves with whether a WebSocket to `address` opens in time. */
+export function acceptsConnections(address: string): Promise<boolean> {
+  const probing = new Promise<boolean>((resolve) => {
     const socket = new WebSocket(address);
-    const end = (result: string | null): void => {
+    const end = (isOpen: boolean): void => {
       clearTimeout(timer);
       socket.close();
-      resolve(result);
+      resolve(isOpen);
     };
-    const timer = setTimeout(end, timeoutMs, null);
-    socket.addEventListener('open', () => end(address));
-    socket.addEventListener('error', () => end(null));
+    const timer = setTimeout(end, timeoutMs, false);
+    socket.addEventListener('open', () => end(true));
+    socket.addEventListener('error', () => end(false));
   });
+  // The browser may refuse the address itself.
+  return probing.catch(() => false);
 }

@@ -1,15 +1,21 @@
 /** Determines the signaling server of the demo pages, and builds links that work on other devices. */
 
-/** From `npm start` a path, since its signaling server has the port of the pages. */
-const configured = import.meta.env.VITE_SIGNALING as string | undefined;
+/**
+ * From `npm start` a path, since its signaling server has the port of the pages. A workflow passes a variable that is
+ * not set as an empty string.
+ */
+const configured =
+  import.meta.env.VITE_SIGNALING === '' ? undefined : (import.meta.env.VITE_SIGNALING as string | undefined);
 const isOfStart = configured?.startsWith('/') === true;
 
 const isThisComputer = (hostname: string): boolean => /^(.*\.)?localhost$|^127\.|^\[::1\]$/.test(hostname);
 
 const socketAt = (path: string, page: string): string => new URL(path, page).href.replace(/^http/, 'ws');
 
+const fromBase64Url = (text: string): string => atob(text.replaceAll('-', '+').replaceAll('_', '/'));
+
 /**
- * The signaling server of these pages, as an option: from the address, from `npm start`, or on the usual port of this
+ * The signaling server of these pages, as an option: from the address, from the build, or on the usual port of this
  * host. There is none on a site that only serves files with `https:`. Its groups are for the tabs of one browser.
  */
 export function signalingHere(): { readonly signaling?: string } {
@@ -17,6 +23,12 @@ export function signalingHere(): { readonly signaling?: string } {
   const usual = location.protocol === 'https:' ? undefined : `ws://${location.hostname}:8787`;
   const signaling = asked ?? (configured === undefined ? usual : socketAt(configured, location.href));
   return signaling === undefined ? {} : { signaling };
+}
+
+/** Returns the signaling address in an invite; null if its group is limited to the tabs of one browser. */
+export function signalingOf(invite: string): string | null {
+  const encoded = /^#flotilla=\d\.[\w-]+\.([\w-]{2,})\./.exec(invite)?.[1];
+  return encoded === undefined ? null : fromBase64Url(encoded);
 }
 
 /**
@@ -34,7 +46,7 @@ export function withSignaling(invite: string, path: string, page: string): strin
   const [, group = '', known = '', secret = '', suffixes = ''] =
     /^(#flotilla=\d\.[\w-]+\.)([\w-]{2,})(\.[\w-]+)(?:\.-[\w-]+)?((?:\.\w[\w-]*)*)$/.exec(invite) ?? [];
   if (known === '') return invite;
-  const { hostname, pathname } = new URL(atob(known.replaceAll('-', '+').replaceAll('_', '/')));
+  const { hostname, pathname } = new URL(fromBase64Url(known));
   if (!isThisComputer(hostname) && pathname !== path) return invite;
   const text = btoa(socketAt(path, page)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   // The checksum was for the other address. An invite is valid without one.
@@ -73,10 +85,14 @@ export async function shortLink(link: string): Promise<string | null> {
 
 /** Explains why other devices cannot open a link, and what to do; null if no problem is known. */
 export function whyNotForOthers(link: string, isByStart: boolean = isOfStart): string | null {
-  const { protocol, hostname } = new URL(link);
+  const { protocol, hostname, hash } = new URL(link);
   const remedy = isByStart ? ' Start the demo with: npm start -- --host --https. See docs/teaching.md for more.' : '';
   if (isThisComputer(hostname))
     return `The link only works on this computer, because ${hostname} is a local address.${remedy}`;
-  if (protocol === 'https:') return null;
-  return `Phones and other computers cannot join, because their browsers require an https address.${remedy}`;
+  if (protocol !== 'https:')
+    return `Phones and other computers cannot join, because their browsers require an https address.${remedy}`;
+  const server = new URL(signalingOf(hash) ?? link).hostname;
+  if (isThisComputer(server))
+    return `The link only works on this computer, because its signaling server has the local address ${server}.`;
+  return null;
 }

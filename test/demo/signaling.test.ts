@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite, type DecodedInvite } from '../../src/identity/invite.ts';
 
 vi.stubGlobal('location', { href: 'http://localhost:5173/live/', hostname: 'localhost', search: '' });
-const { whyNotForOthers, withSignaling } = await import('../../demo/shared/signaling.ts');
+const { signalingOf, whyNotForOthers, withSignaling } = await import('../../demo/shared/signaling.ts');
 vi.unstubAllGlobals();
 
 const invite = (signaling: string | null): DecodedInvite =>
@@ -19,6 +19,15 @@ test.each([
   const moved = withSignaling(encodeInvite(invite(known)), '/signaling', 'https://192.168.1.5:5173');
   expect(decodeInvite(moved)).toEqual(invite(expected));
   expect(withSignaling(moved, '/signaling', 'https://192.168.1.5:5173')).toBe(moved);
+});
+
+test.each(['wss://signaling.example/?a=~~~', null])('reads the signaling address %s from an invite', (signaling) => {
+  expect(signalingOf(encodeInvite(invite(signaling)))).toBe(signaling);
+});
+
+test('a published page with a signaling server on this computer is not for other devices', () => {
+  const link = `https://pages.example/live/${encodeInvite(invite('ws://localhost:8787'))}`;
+  expect(whyNotForOthers(link)).toMatch(/signaling server has the local address localhost/);
 });
 
 test('a single-use link stays marked when it is rewritten for another device', () => {
