@@ -1,5 +1,5 @@
 /** The page on the presenter's phone: buttons for the lab on the projector. */
-import { joinGroup, RaftError } from 'flotilla';
+import { type Cause, joinGroup, RaftError } from 'flotilla';
 import { useOpenGroup } from 'flotilla/react';
 import { type ReactElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
@@ -27,27 +27,42 @@ const buttons: readonly (readonly [key: string, label: string])[] = [
   ['r', 'Read'],
 ];
 
+function classOf(key: string): string {
+  if (key === 'PageDown') return 'next primary';
+  return /^\d$/.test(key) ? 'member' : '';
+}
+
 function whyNot(error: unknown): string {
   if (!isSecureContext)
     return 'This phone cannot control the visualizer, because its browser requires an https address.';
   return `Could not connect to the visualizer: ${error instanceof RaftError ? error.userMessage : String(error)}`;
 }
 
+function waitingFor(cause: Cause | undefined): string {
+  if (cause?.kind === 'server-unreachable')
+    return 'Connecting to the visualizer… Its signaling server does not answer.';
+  if (cause?.kind === 'no-members-online' && cause.isLocalOnly)
+    return 'Looking for the visualizer in this browser… A phone cannot connect, because this site has no signaling server.';
+  return 'Connecting to the visualizer…';
+}
+
 function Remote(): ReactElement {
   const opened = useOpenGroup(joinGroup, { machine: remote, invite: inviteAt(location.hash), iceServers: [] });
-  if (opened.status === 'failed') return <p role="alert">{whyNot(opened.error)}</p>;
-  if (opened.status !== 'open') return <p>Connecting to the visualizer…</p>;
+  if (opened.status !== 'open') {
+    const hasFailed = opened.status === 'failed';
+    return (
+      <main>
+        <h1>Visualizer remote control</h1>
+        <p role={hasFailed ? 'alert' : 'status'}>{hasFailed ? whyNot(opened.error) : waitingFor(opened.cause)}</p>
+      </main>
+    );
+  }
   const { group } = opened;
   return (
     <main>
       <h1>Visualizer remote control</h1>
       {buttons.map(([key, label]) => (
-        <button
-          key={key}
-          type="button"
-          className={key === 'PageDown' ? 'next' : ''}
-          onClick={() => void group.propose(key)}
-        >
+        <button key={key} type="button" className={classOf(key)} onClick={() => void group.propose(key)}>
           {label}
         </button>
       ))}
