@@ -5,6 +5,7 @@ import react from '@vitejs/plugin-react';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { realTimeRetries } from './scripts/shared/flaky/retry-policy.ts';
 import { flakyReporter } from './scripts/shared/flaky/vitest-reporter.ts';
+import { linkPreview } from './scripts/shared/link-preview.ts';
 import { filledIn } from './scripts/shared/masthead.ts';
 import { nodeShims } from './scripts/shared/node-shims/plugin.ts';
 
@@ -29,7 +30,7 @@ const config: ViteUserConfig = defineConfig({
   root: at('demo'),
   // The built pages work in any folder of any web server.
   base: './',
-  plugins: [react(), nodeShims, filledIn],
+  plugins: [react(), nodeShims, filledIn, linkPreview],
   resolve: {
     alias: [
       ...Object.entries(paths).map(([name, [path = '']]) => ({ find: new RegExp(`^${name}$`), replacement: at(path) })),

@@ -11,7 +11,7 @@ import { at } from './shared/pages.ts';
 const help = `Usage: npm run docs
 
 Builds the site into dist/site, for any folder of any web server: the pages of demo/, and in docs/ the documentation.
-Fails when a link leads to nothing.`;
+Fails when a link leads to nothing. docs/teaching.md lists the environment variables for a published site.`;
 
 commandLine(help, {});
 

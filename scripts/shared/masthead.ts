@@ -1,10 +1,11 @@
 /**
- * A Vite plugin that replaces placeholder comments in the demo's HTML with the navigation bar and with highlighted
- * source code. Both are static HTML, so they render before any script runs.
+ * A Vite plugin that replaces placeholder comments in the demo's HTML with the navigation bar, a link to the
+ * repository, and highlighted source code. All are static HTML, so they render before any script runs.
  */
 import { readFileSync } from 'node:fs';
 import type { Plugin } from 'vite';
 import { at } from './pages.ts';
+import { repositoryUrl } from './site-addresses.ts';
 
 /** The links of the top bar, by folder. The documentation has the same ones. */
 export const sections = {
@@ -43,6 +44,12 @@ function mastheadOf(path: string): string {
     </nav>`;
 }
 
+/** Returns nothing if the build does not know the repository. */
+function repositoryLink(): string {
+  const url = repositoryUrl();
+  return url === null ? '' : `<a href="${url}">Source on GitHub</a>`;
+}
+
 /** Highlights a source file of the demo, without its header comment. */
 async function highlight(file: string): Promise<string> {
   const source = readFileSync(at(`demo/${file}`), 'utf8')
@@ -61,6 +68,7 @@ export const filledIn: Plugin = {
     order: 'pre',
     handler: async (html, { path }) => {
       let filled = html.replace('<!-- masthead -->', () => mastheadOf(path));
+      filled = filled.replaceAll('<!-- repository -->', repositoryLink);
       for (const [placeholder, file = ''] of html.matchAll(/<!-- code (\S+) -->/g)) {
         const code = await highlight(file);
         filled = filled.replace(placeholder, () => code);
