@@ -1,8 +1,11 @@
 /** The look and the navigation of the documentation. `npm run docs` writes its pages into `dist/docs` first. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { type DefaultTheme, defineConfig, type UserConfig } from 'vitepress';
+import { type DefaultTheme, defineConfig, type HeadConfig, type UserConfig } from 'vitepress';
 import { portableBase } from '../../scripts/docs/portable.ts';
+import { previewTags } from '../../scripts/shared/link-preview.ts';
 import { icon, sections } from '../../scripts/shared/masthead.ts';
+import { repositoryUrl } from '../../scripts/shared/site-addresses.ts';
+import { accessibleTheme } from './accessibility.ts';
 import { search } from './search.ts';
 
 const pages = new URL('../../dist/docs/', import.meta.url);
@@ -73,6 +76,9 @@ const nav = Object.entries(sections).map(([folder, text]): DefaultTheme.NavItemW
     : { text, link: `/../${folder}/`, target: '_self', noIcon: true },
 );
 
+const repository = repositoryUrl();
+const repositoryLinks = repository === null ? [] : [{ text: 'Source on GitHub', link: repository }];
+
 const config: UserConfig<DefaultTheme.Config> = defineConfig({
   title: 'Flotilla',
   description: 'Raft consensus for browsers and the edge, over WebRTC and IndexedDB',
@@ -80,8 +86,9 @@ const config: UserConfig<DefaultTheme.Config> = defineConfig({
   outDir: '../dist/site/docs',
   cacheDir: '../dist/docs-cache',
   base: portableBase,
-  // GitHub's heading anchors, so that one link works both in the repository and on the site.
   markdown: {
+    theme: { light: 'github-light-high-contrast', dark: 'github-dark-high-contrast' },
+    // GitHub's heading anchors, so that one link works both in the repository and on the site.
     anchor: {
       slugify: (heading) =>
         heading
@@ -95,11 +102,16 @@ const config: UserConfig<DefaultTheme.Config> = defineConfig({
     if (relativePath === 'errors.md') frontmatter.aside = false;
   },
   head: [['link', icon]],
+  transformHead: ({ page, title, description }) => {
+    const path = `docs/${page.replace(/\.md$/, '.html')}`;
+    return previewTags({ path, title, description }).map((attributes): HeadConfig => ['meta', attributes]);
+  },
+  vite: { plugins: [accessibleTheme] },
   themeConfig: {
     logo: { light: icon.href, dark: icon.href.replace('0b6e99', '58b7de') },
     logoLink: { link: `${portableBase}../`, target: '_self' },
     nav,
-    sidebar,
+    sidebar: [...sidebar, ...repositoryLinks],
     outline: [2, 3],
     search: { provider: 'local', options: search },
   },

@@ -16,6 +16,8 @@ const escapeComment = (text: string): string =>
 
 const textOf = (parts: ts.SymbolDisplayPart[] | undefined): string => escapeComment(ts.displayPartsToString(parts));
 
+const capitalize = (word: string): string => word.replace(/^./, (letter) => letter.toUpperCase());
+
 /** The name of an entry's page. */
 const fileOf = (entry: string): string => entry.replace('/', '-');
 
@@ -126,7 +128,7 @@ class Reference {
 
   /** Renders code with type names as links. */
   #code(text: string, { types, page }: Section): string {
-    const linked = escape(text.replace(/;$/, '')).replaceAll(/\b[A-Z]\w+/g, (name) => {
+    const linked = escape(text.replace(/;$/, '').replaceAll(/,(?=\s*})/g, '')).replaceAll(/\b[A-Z]\w+/g, (name) => {
       const type = [...types].find((each) => each.name === name);
       const section = type && this.#sections.get(type);
       return section === undefined ? name : this.#link(section, name, page);
@@ -137,7 +139,7 @@ class Reference {
   #comment(symbol: ts.Symbol): string {
     const tags = symbol.getJsDocTags(this.#checker).map(({ name, text }) => {
       const [first = '', ...rest] = textOf(text).split(' ');
-      return name === 'param' ? `\`${first}\`: ${rest.join(' ')}` : `*${name}* ${textOf(text)}`;
+      return name === 'param' ? `\`${first}\`: ${rest.join(' ')}` : `**${capitalize(name)}** ${textOf(text)}`;
     });
     return [textOf(symbol.getDocumentationComment(this.#checker)), ...tags].join('\n\n').trim();
   }
