@@ -11,8 +11,9 @@ const address = '#check';
 const sampleName = 'buggy-raft.jsonl';
 const sampleUrl = new URL('../../examples/loggers/buggy-raft.jsonl', import.meta.url).href;
 
-const exampleEvent = `{"process": "a", "event": "leads", "clock": {"a": 2, "b": 1},
- "term": 1, "role": "leader", "votedFor": "a", "commit": 0, "log": [1]}`;
+const exampleEvent =
+  '{"process": "a", "event": "leads", "clock": {"a": 2, "b": 1}, "term": 1, ' +
+  '"role": "leader", "votedFor": "a", "commit": 0, "log": [1]}';
 
 type Reading =
   | { readonly kind: 'idle' }
@@ -131,7 +132,8 @@ function Formats(): ReactElement {
       </p>
       <h3>For graders</h3>
       <p>
-        <code>npx flotilla check raft-*.jsonl</code> runs the same checks, with an exit status and <code>--json</code>.
+        With the package installed, <code>npx flotilla check FILE...</code> runs the same checks in a terminal. It sets
+        an exit status, and prints JSON with <code>--json</code>.
       </p>
     </>
   );

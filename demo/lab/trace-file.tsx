@@ -65,16 +65,22 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   const { message, rule, at } = broken;
   return (
     <div role="alert" className="violation">
-      <strong>Violation at {(at / 1000).toFixed(1)} s:</strong> {message}. The paper says: <q>{rule}</q>. {remarks}{' '}
-      <Button
-        onPress={() => {
-          player.pause();
-          player.seek(at);
-        }}
-      >
-        Jump to the violation
-      </Button>{' '}
-      <CopyLink key={`${at} ${message}`} label="Copy a link to submit" address={() => linkTo(recording, at)} />
+      <strong>Violation at {(at / 1000).toFixed(1)} s:</strong> {message}.{' '}
+      <span className="trace-quote">
+        The paper says: <q>{rule}</q>.
+      </span>{' '}
+      {remarks}
+      <div className="trace-actions">
+        <Button
+          onPress={() => {
+            player.pause();
+            player.seek(at);
+          }}
+        >
+          Jump to the violation
+        </Button>
+        <CopyLink key={`${at} ${message}`} label="Copy a link to submit" address={() => linkTo(recording, at)} />
+      </div>
     </div>
   );
 }

@@ -2,7 +2,7 @@
 
 /**
  * The largest total size of a trace's files that `loadTraceFiles` accepts, in megabytes (1,000,000 bytes). Parsing a
- * trace needs up to 50 times its size in memory.
+ * trace can need 50 times its size in memory.
  */
 export const maxTraceMegabytes = 50 as number;
 
