@@ -185,3 +185,13 @@ test.describe('on a projector with 1280×720 pixels', () => {
     expect(await accessibilityViolations(page)).toEqual([]);
   });
 });
+
+test('the measurement of text finds small HTML, SVG and canvas text @long', async ({ page, demo }) => {
+  await watchCanvasText(page);
+  await page.setViewportSize({ width: 1024, height: 600 });
+  await page.goto(`${demo}lab/#figure=7`);
+  for (const text of ['not committed', 'Follower', '0 s'])
+    await expect
+      .poll(() => illegibleTexts(page.mainFrame(), 'body'))
+      .toContainEqual(expect.stringMatching(`^"${text}" is`));
+});
