@@ -26,7 +26,9 @@ export const election: Lesson = {
         question: 'What does a follower do when its election timer expires?',
         answers: ['It becomes leader immediately', 'It waits for a leader', 'It requests votes from the other members'],
         right: 2,
-        because: 'S1 starts term 1 as a candidate and votes for itself. With three of five votes, it becomes leader.',
+        because:
+          'Each election starts a numbered period, called a term (§5.1). S1 starts term 1 as a candidate and ' +
+          'votes for itself. With three of five votes, it becomes leader.',
       },
       until: 'becomes leader in term 1',
     },

@@ -205,7 +205,7 @@ describe('etcd-io/raft traces', () => {
     );
     expect(trace.broken).toBeNull();
     expect(trace.records.filter(({ name }) => name === 'Flight')).toMatchObject([
-      { msg: { kind: 'AppendEntries', from: '1', to: '2', count: 1 } },
+      { msg: { kind: 'AppendEntries', from: '1', to: '2', count: 1, prevIndex: 0, prevTerm: 0 } },
     ]);
     expect(membersAtEnd(trace)).toMatchObject([
       { id: '1', role: 'leader', voters: ['1', '2'], log: { entries: [{ term: 2 }] } },
