@@ -5,7 +5,7 @@ import { databasePrefix, tabDatabaseLock } from './database-names.ts';
 import { requestLock } from './web-locks.ts';
 
 /** The `sessionStorage` key for the number of this tab's database. */
-const rememberedKey = 'flotilla.slot';
+const tabKey = 'flotilla.slot';
 
 /** The `localStorage` key for the number of the most recently closed database. */
 const closedLastKey = 'flotilla.closed';
@@ -18,6 +18,12 @@ const maxTabDatabases = 1000;
 
 /** The global object. A worker has neither `sessionStorage` nor `localStorage`, and takes the first free database. */
 const scope = globalThis as Partial<typeof globalThis>;
+
+/** The frames of a tab share its `sessionStorage`, so a frame with a name has a key of its own. */
+function rememberedKey(): string {
+  const { name, top, window } = scope as { readonly name?: string; readonly top?: unknown; readonly window?: unknown };
+  return top === window || !name ? tabKey : `${tabKey}.${name}`;
+}
 
 export interface LockedDatabase {
   readonly name: string;
@@ -41,18 +47,23 @@ export async function takeDatabase(lost: (reason: RaftError) => void): Promise<L
 }
 
 async function lockFirstFree(): Promise<LockedDatabase> {
-  const remembered = readNumber(scope.sessionStorage, rememberedKey);
+  const key = rememberedKey();
+  // Before 0.5, a frame used the tab's key.
+  const remembered = readNumber(scope.sessionStorage, key) ?? readNumber(scope.sessionStorage, tabKey);
   if (remembered !== null) {
     const database = await lock(remembered, { signal: AbortSignal.timeout(reloadGraceMs) });
-    if (database !== null) return database;
+    if (database !== null) return remember(key, remembered, database);
   }
   for (const number of candidates()) {
     const database = await lock(number, { ifAvailable: true });
-    if (database === null) continue;
-    scope.sessionStorage?.setItem(rememberedKey, String(number));
-    return database;
+    if (database !== null) return remember(key, number, database);
   }
   throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are in use: close some tabs`);
+}
+
+function remember(key: string, number: number, database: LockedDatabase): LockedDatabase {
+  if (readNumber(scope.sessionStorage, key) !== number) scope.sessionStorage?.setItem(key, String(number));
+  return database;
 }
 
 function* candidates(): Generator<number> {
