@@ -1,0 +1,67 @@
+/** The part of a member's frame that connects it to the page around it. */
+import { forgetGroup, type Group, type RaftError, type TabOptions, type TimingOptions } from 'flotilla';
+import type { FrameHandle, FrameMessage } from './frame-cluster.ts';
+import { countedTerms, timing } from './timing.ts';
+
+const query = new URLSearchParams(location.search);
+const signaling = query.get('signaling');
+
+const tabOptions: TabOptions = {
+  // Usually, all tabs and frames of a browser are one member.
+  member: 'tab',
+  // On one computer and in a local network, members connect without STUN or TURN servers.
+  iceServers: [],
+  tabLinks: query.get('links') !== 'webrtc',
+  requestPersistence: false,
+};
+
+/** The options with which a frame opens its group. */
+export const frameOptions: TabOptions & {
+  readonly signaling?: string;
+  readonly immediate: boolean;
+  readonly timing: TimingOptions;
+  readonly autopilot: { readonly minVoters: number; readonly stableMs: number };
+} = {
+  ...tabOptions,
+  ...(signaling !== null && { signaling }),
+  ...countedTerms,
+  timing,
+  immediate: true,
+  // As in the paper, a closed member keeps its vote.
+  autopilot: { minVoters: 3, stableMs: 500 },
+};
+
+/** The member's name, such as `A`; null in a page that was opened directly. */
+export const frameName: string | null = query.get('name');
+
+function tell(detail: FrameMessage<unknown>): void {
+  frameElement?.dispatchEvent(new CustomEvent('flotilla-frame', { detail, bubbles: true }));
+}
+
+/** Gives the page access to this frame's open group, and to `member`. */
+export function handOver(
+  group: Pick<Group<unknown, never, unknown>, 'id' | 'memberId' | 'invite' | 'on' | 'close'>,
+  member: unknown,
+): void {
+  const handle: FrameHandle<unknown> = {
+    group: group.id,
+    id: group.memberId,
+    invite: group.invite,
+    member,
+    discard() {
+      group.close();
+      return forgetGroup(group.id, tabOptions);
+    },
+  };
+  // For the developer console, and for tests.
+  Object.assign(globalThis, { group });
+  tell({ kind: 'opened', handle });
+  group.on('stopped', ({ code, userMessage }) => {
+    if (code !== 'CLOSED') tell({ kind: 'failed', problem: userMessage });
+  });
+}
+
+// A frame awaits its group at the top level, so a failure to open it arrives here.
+addEventListener('error', ({ error }: ErrorEvent) => {
+  tell({ kind: 'failed', problem: (error as Partial<RaftError> | null)?.userMessage ?? String(error) });
+});

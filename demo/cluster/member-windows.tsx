@@ -1,0 +1,98 @@
+/** The frames of a `FrameCluster` as small windows, each with its member's role and the faults that it can suffer. */
+import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
+import { type ReactElement, useEffect } from 'react';
+import { standing } from '../view/names.ts';
+import type { Frame, FrameCluster } from './frame-cluster.ts';
+import type { TraceCollector } from './trace-collector.ts';
+import './member-windows.css';
+
+interface MemberWindowsProps<Member> {
+  readonly cluster: FrameCluster<Member>;
+  readonly frames: readonly Frame<Member>[];
+  /** Null until the group exists. */
+  readonly collector: TraceCollector | null;
+  readonly picture: Picture | null;
+}
+
+/** The longest delay of a timer, about 25 days. */
+const untilHealedMs = 2 ** 31 - 1;
+/** How long the frames may stay without any link before they stop trying WebRTC. */
+const webRtcTimeoutMs = 15_000;
+
+/** Cuts all links of a member, or heals them. */
+export function setIsolated(collector: TraceCollector, id: NodeId, isIsolated: boolean): void {
+  collector.cut({ one: id, other: null, ms: isIsolated ? untilHealedMs : 0 });
+}
+
+/** Returns whether a member's links to all other running members are cut, at its own end too. */
+export function isIsolated({ members }: TraceCollector, id: NodeId): boolean {
+  const { cutFrom = [] } = members.get(id) ?? {};
+  return cutFrom.length > 1 && [...members.keys()].every((other) => other === id || cutFrom.includes(other));
+}
+
+export function MemberWindows<Member>(props: MemberWindowsProps<Member>): ReactElement {
+  const { cluster, frames, collector, picture } = props;
+  const isUnlinked = frames.every(({ state }) => state === 'open') && collector?.hasLinked === false;
+  useEffect(() => {
+    const timer = isUnlinked ? setTimeout(() => cluster.avoidWebRtc(), webRtcTimeoutMs) : undefined;
+    return () => clearTimeout(timer);
+  }, [cluster, isUnlinked]);
+  return (
+    <div className="windows">
+      {frames.map((frame) => {
+        const id = frame.state === 'open' ? collector?.cluster.shownId(frame.handle.id) : undefined;
+        return <Window key={frame.name} {...{ cluster, frame, collector }} member={id && picture?.members.get(id)} />;
+      })}
+    </div>
+  );
+}
+
+interface WindowProps<Member> extends Pick<MemberWindowsProps<Member>, 'cluster' | 'collector'> {
+  readonly frame: Frame<Member>;
+  readonly member: MemberPicture | undefined;
+}
+
+function Window<Member>({ cluster, collector, frame, member }: WindowProps<Member>): ReactElement {
+  const { name } = frame;
+  const id = frame.state === 'open' ? frame.handle.id : null;
+  const isCut = id !== null && collector !== null && isIsolated(collector, id);
+  const isDown = frame.state === 'closed' || frame.state === 'failed';
+  const isReady = id !== null && member?.condition === 'running';
+  const isLeader = isReady && member.role === 'leader';
+  return (
+    <section
+      className={['window', isDown && 'closed', isCut && 'isolated', isLeader && 'leads'].filter(Boolean).join(' ')}
+      aria-label={`Frame ${name}`}
+      data-name={name}
+    >
+      <header>
+        <strong>{name}</strong>
+        <span className="role">{isDown ? 'Closed' : isReady ? standing(member) : 'Starting…'}</span>
+        <span className="faults">
+          <button
+            disabled={!isReady}
+            aria-label={`${isCut ? 'Reconnect' : 'Isolate'} ${name}`}
+            onClick={() => id !== null && collector !== null && setIsolated(collector, id, !isCut)}
+          >
+            {isCut ? 'Reconnect' : 'Isolate'}
+          </button>
+          <button
+            disabled={!isReady && !isDown}
+            aria-label={`${isDown ? 'Reopen' : 'Close'} ${name}`}
+            onClick={() => (isDown ? cluster.reopen(name) : cluster.close(name))}
+          >
+            {isDown ? 'Reopen' : 'Close'}
+          </button>
+        </span>
+      </header>
+      {'src' in frame ? (
+        // The frame's name lets it find its own store again.
+        <iframe key={frame.src} name={`member ${name}`} data-name={name} title={`Member ${name}`} src={frame.src} />
+      ) : (
+        <p role={frame.state === 'failed' ? 'alert' : undefined}>
+          {frame.state === 'failed' ? frame.problem : isDown && 'Its log and vote stay in IndexedDB.'}
+        </p>
+      )}
+    </section>
+  );
+}
