@@ -1,5 +1,8 @@
-/** Renders one live tab, and reports its events to the landing page when it is embedded there. */
-import type { OneTabContext, RaftError } from 'flotilla';
+/** Renders one member's boats, and connects the member to the landing page when it runs in a frame there. */
+import type { Group, RaftError } from 'flotilla';
+import { breakableLinks } from 'flotilla/devtools';
+import { frameName, handOver } from '../cluster/member-frame.ts';
+import { TraceReporter } from '../cluster/trace-reporter.ts';
 
 /** The boat at each place that is taken. */
 export type Boats = Readonly<Record<number, string>>;
@@ -10,29 +13,27 @@ export interface Move {
   readonly boat: string;
 }
 
-export interface Places {
-  /** The number of places with a boat. */
-  readonly taken: number;
-  /** The other places. */
-  readonly free: readonly number[];
+export type Outcome = 'added' | 'removed' | 'refused' | 'failed';
+
+/** What the landing page can do with a member. */
+export interface BoatMember {
+  /** The places that have no boat, and for which this member has no pending command. */
+  freePlaces(): readonly number[];
+  /** Acts like a click on the place. */
+  click(place: number): Promise<Outcome>;
+  /** Called with the outcome of each click. */
+  onOutcome: (outcome: Outcome) => void;
 }
 
-/** A message from a tab to the landing page. */
-export type TabEvent =
-  | ({ readonly kind: 'rendered' } & Places)
-  | { readonly kind: 'elected' }
-  /** A click had this outcome. */
-  | { readonly kind: 'added' | 'removed' | 'refused'; readonly place: number };
+type Propose = (move: Move) => Promise<string> & { readonly settled: Promise<string> };
 
+export { frameOptions as options } from '../cluster/member-frame.ts';
+
+const breaker = breakableLinks();
 const places = 12;
-
 /** How long a refusal shows. */
-const refusalMs = 3000;
-
-const asked = new URLSearchParams(location.search).get('boat');
-
-/** The colour of this tab's boats: the landing page's tabs are blue and orange. */
-const boat: string = asked === 'blue' || asked === 'orange' ? asked : 'green';
+const refusalMs = 4000;
+const boat = { B: 'orange', C: 'green' }[frameName ?? ''] ?? 'blue';
 
 const find = (selector: string): HTMLElement => {
   const element = document.querySelector<HTMLElement>(selector);
@@ -46,64 +47,65 @@ const buttons = Array.from({ length: places }, (_, i) => {
   const button = document.createElement('button');
   button.disabled = true;
   button.setAttribute('aria-label', `Place ${i + 1}`);
+  button.addEventListener('click', () => void member.click(i + 1));
   water.append(button);
   return button;
 });
 
 document.documentElement.dataset.boat = boat;
-document.title = `The ${boat} tab`;
-find('main').setAttribute('aria-label', document.title);
+find('main').setAttribute('aria-label', `Boats of member ${frameName ?? ''}`.trim());
+find('.alone').hidden = frameName !== null;
 
-const isInFrame = parent !== window;
-find('.alone').hidden = isInFrame;
+let propose: Propose | null = null;
+let clearStatus: ReturnType<typeof setTimeout> | undefined;
 
-function report(event: TabEvent): void {
-  if (isInFrame) parent.postMessage(event, location.origin);
+const member: BoatMember = {
+  freePlaces: () => buttons.flatMap(({ dataset, ariaBusy }, i) => (dataset.boat || ariaBusy ? [] : i + 1)),
+  async click(place) {
+    const button = buttons[place - 1];
+    if (propose === null || button === undefined) return 'failed';
+    status.textContent = '';
+    button.ariaBusy = 'true';
+    const proposed = propose({ place, boat });
+    // A command of an isolated member may time out, and still be committed later.
+    proposed.catch(() => undefined);
+    const outcome = await proposed.settled.then((result) => result as Outcome, showFailure);
+    button.ariaBusy = null;
+    member.onOutcome(outcome);
+    return outcome;
+  },
+  onOutcome: () => undefined,
+};
+
+function showFailure({ code, userMessage }: RaftError): Outcome {
+  status.textContent = userMessage;
+  clearTimeout(clearStatus);
+  clearStatus = setTimeout(() => (status.textContent = ''), refusalMs);
+  return code === 'REJECTED' ? 'refused' : 'failed';
 }
 
 export function draw(boats: Boats): void {
-  const free: number[] = [];
   for (const [i, button] of buttons.entries()) {
     const there = boats[i + 1];
-    if (there === undefined) free.push(i + 1);
     button.disabled = false;
     button.dataset.boat = there ?? '';
     button.setAttribute('aria-label', `Place ${i + 1}, ${there === undefined ? 'free' : `${there} boat`}`);
   }
-  report({ kind: 'rendered', taken: places - free.length, free });
 }
 
-/** Marks this tab as the leader until it loses that role. Runs in one tab at a time. */
-export function showLeader({ signal }: OneTabContext): void {
-  document.documentElement.classList.add('leader');
-  find('.role').textContent = 'Leader';
-  report({ kind: 'elected' });
-  signal.addEventListener('abort', () => {
-    document.documentElement.classList.remove('leader');
-    find('.role').textContent = 'Replica';
-  });
+export function onClick(listener: Propose): void {
+  propose = listener;
 }
 
-/** @param propose proposes the move for a click, and resolves with its result */
-export function onClick(propose: (move: Move) => Promise<string>): void {
-  const click = async (place: number): Promise<void> => {
-    status.textContent = '';
-    try {
-      report({ kind: (await propose({ place, boat })) as 'added' | 'removed', place });
-    } catch (error) {
-      status.textContent = (error as RaftError).userMessage;
-      setTimeout(() => (status.textContent = ''), refusalMs);
-      report({ kind: 'refused', place });
-    }
-  };
-  for (const [i, button] of buttons.entries()) button.addEventListener('click', () => void click(i + 1));
-  // The landing page triggers a click in both tabs at once.
-  addEventListener('message', ({ origin, data }: MessageEvent<unknown>) => {
-    if (origin === location.origin && typeof data === 'number') void click(data);
-  });
+/** Sends the member's trace to the landing page. */
+export function visualize(group: Group<Boats, Move, string>): void {
+  if (frameName === null) return;
+  const name = { name: frameName, namedAt: 0 };
+  new TraceReporter({ group, breaker, name: () => name, print: (move: Move) => `${move.boat} ${move.place}` });
+  handOver(group, member);
 }
 
 // Also reports a failure to open the group, because `main.ts` awaits it at the top level.
 addEventListener('error', ({ error }: ErrorEvent) => {
-  status.textContent = (error as Partial<RaftError>).userMessage ?? String(error);
+  status.textContent = (error as Partial<RaftError> | null)?.userMessage ?? String(error);
 });

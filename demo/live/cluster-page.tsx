@@ -1,0 +1,63 @@
+/** The page of a visitor's own cluster, whose members run in its frames. Tabs and phones can join them. */
+import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
+import type { FrameCluster } from '../cluster/frame-cluster.ts';
+import { isIsolated, MemberWindows } from '../cluster/member-windows.tsx';
+import type { ClassMember } from './class-member.ts';
+import { ClassMenu } from './class-menu.tsx';
+import { Score } from './class-task.tsx';
+import { ClassView } from './class-view.tsx';
+import { Classroom } from './classroom.ts';
+import { CommandLine } from './command-line.tsx';
+
+type Cluster = FrameCluster<ClassMember>;
+
+/** Returns the first open member that is not isolated, or else any open one. */
+function homeOf(cluster: Cluster, classroom: Classroom | null): ClassMember | null {
+  const handles = cluster.getFrames().flatMap((frame) => (frame.state === 'open' ? frame.handle : []));
+  const connected = handles.find(({ id }) => classroom === null || !isIsolated(classroom.collector, id));
+  return (connected ?? handles[0])?.member ?? null;
+}
+
+export function ClusterPage({ cluster }: { readonly cluster: Cluster }): ReactElement {
+  const frames = useSyncExternalStore(cluster.subscribe, cluster.getFrames);
+  const [classroom, setClassroom] = useState<Classroom | null>(null);
+  const [writerName, setWriterName] = useState('A');
+  const group = cluster.saved?.group;
+  useEffect(() => {
+    if (group === undefined) return undefined;
+    const opened: Classroom = new Classroom({ group, home: () => homeOf(cluster, opened) });
+    setClassroom(opened);
+    return () => {
+      opened.stop();
+      setClassroom(null);
+    };
+  }, [cluster, group]);
+  const open = frames.flatMap((frame) => (frame.state === 'open' ? frame : []));
+  const writer = open.find(({ name }) => name === writerName) ?? open[0];
+  return (
+    <ClassView classroom={classroom} home={() => homeOf(cluster, classroom)}>
+      {({ picture, home }) => ({
+        above: home && <Score group={home.group} />,
+        menu: <ClassMenu {...{ classroom, cluster }} group={home?.group ?? null} canAdd={cluster.canAdd} />,
+        windows: <MemberWindows {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />,
+        own: (
+          <section className="panel my-place" aria-label="Client">
+            <CommandLine group={writer?.handle.member.group ?? null}>
+              <select
+                aria-label="Member that proposes"
+                value={writer?.name ?? ''}
+                onChange={({ target }) => setWriterName(target.value)}
+              >
+                {open.map(({ name }) => (
+                  <option key={name} value={name}>
+                    In {name}
+                  </option>
+                ))}
+              </select>
+            </CommandLine>
+          </section>
+        ),
+      })}
+    </ClassView>
+  );
+}
