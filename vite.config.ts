@@ -58,7 +58,7 @@ const config: ViteUserConfig = defineConfig({
     emptyOutDir: true,
     target: 'es2022',
     rolldownOptions: {
-      input: ['index.html', ...applications.map((name) => `${name}/index.html`)].map(inDemo),
+      input: ['index.html', 'live/member.html', ...applications.map((name) => `${name}/index.html`)].map(inDemo),
       // `use client` is for servers that render React.
       checks: { moduleLevelDirective: false, bundlerTimings: false },
     },

@@ -1,15 +1,15 @@
 /**
- * Measures the load of a classroom group on its leader's page. The live page runs in its own browser; the students'
+ * Measures the load of a classroom group on the teacher's page. The live page runs in its own browser; the students'
  * phones are members in this process, which connect and publish presence as pages do. One writes a command per second.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { CDPSession, Page } from 'playwright';
+import type { CDPSession, Frame, Page } from 'playwright';
+import { ClassMember } from '../demo/live/class-member.ts';
 import { type Classmate, ofClass } from '../demo/live/classmates.ts';
 import type { Command, Table } from '../demo/live/machine.ts';
-import { showMember } from '../demo/live/self-portrait.ts';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { progress } from '../scripts/shared/figures.ts';
 import { serve } from '../scripts/shared/pages.ts';
@@ -19,7 +19,9 @@ import type { Host } from '../src/host/host.ts';
 import { openNodeHost } from '../src/node/index.ts';
 import type { Measure } from './measure.ts';
 
-const sizes = [10, 30, 60];
+const sizes = [10, 30];
+/** The members in the page's own frames. */
+const frames = 3;
 const measuredMs = 10_000;
 /** The warm-up period, in which new members are promoted and connect to each other. */
 const settledMs = 8000;
@@ -45,8 +47,18 @@ const watchConnections = `
     }
   };`;
 
-const bytesOf = (page: Page): Promise<{ readonly sent: number; readonly received: number }> =>
-  page.evaluate(async () => {
+interface Bytes {
+  readonly sent: number;
+  readonly received: number;
+}
+
+async function bytesOf(page: Page): Promise<Bytes> {
+  const all = await Promise.all(page.frames().map(bytesOfFrame));
+  return all.reduce((sum, { sent, received }) => ({ sent: sum.sent + sent, received: sum.received + received }));
+}
+
+const bytesOfFrame = (frame: Frame): Promise<Bytes> =>
+  frame.evaluate(async () => {
     const sum = { sent: 0, received: 0 };
     for (const connection of connections) {
       if (connection.connectionState !== 'connected') continue;
@@ -101,6 +113,15 @@ async function costOf(page: Page, browser: CDPSession, writer: Phone | undefined
   };
 }
 
+const countShown = (page: Page): Promise<number> =>
+  page.locator('[data-role="leader"], [data-role="follower"]').count();
+
+async function untilShown(page: Page, count: number): Promise<void> {
+  for (const end = performance.now() + patienceMs; (await countShown(page)) !== count; await pause(500)) {
+    if (performance.now() > end) throw new Error(`the page shows ${await countShown(page)} of ${count} members`);
+  }
+}
+
 export const ofTheClass: Measure = async (report) => {
   const profile = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
   const [site, signaling, context] = await Promise.all([
@@ -115,8 +136,7 @@ export const ofTheClass: Measure = async (report) => {
     const page = await context.newPage();
     await page.addInitScript({ content: watchConnections });
     await page.goto(`${site.url}live/?signaling=${encodeURIComponent(signaling.url)}`);
-    await page.getByRole('button', { name: 'Start a cluster' }).click();
-    await page.locator('[data-role="leader"]').waitFor();
+    await untilShown(page, frames);
     const invite = await page.evaluate(() => location.hash);
     const phones: Phone[] = [];
     const floor = await costOf(page, browser, undefined);
@@ -127,22 +147,20 @@ export const ofTheClass: Measure = async (report) => {
           const host = await openNodeHost();
           hosts.push(host);
           const phone = await host.join(ofClass.machine, invite, ofClass);
-          showMember(phone, `Phone ${phones.length + i + 1}`);
+          new ClassMember(phone, { name: `Phone ${phones.length + i + 1}`, namedAt: Date.now() });
           return phone;
         });
         phones.push(...(await Promise.all(added)));
-        await page.waitForFunction(
-          (count) => document.querySelectorAll('[data-role="leader"], [data-role="follower"]').length === count,
-          phones.length + 1,
-          { timeout: patienceMs, polling: 500 },
-        );
+        await untilShown(page, frames + phones.length);
       }
       await pause(settledMs);
-      if (!(await page.title()).startsWith('★')) throw new Error('the page leads no more: the machine is too busy');
+      if ((await page.locator('.window.leads').count()) === 0)
+        throw new Error('the page leads no more: the machine is too busy');
       const cost = await costOf(page, browser, phones[0]);
       const figure = (name: string, part: keyof Cost, unit: string): void => {
         report({ name: `class.${size}.${name}`, value: cost[part], floor: floor[part], unit, n: 1 });
       };
+      report({ name: `class.${size}.shown`, value: (await countShown(page)) - frames, unit: 'phones', n: 1 });
       figure('load', 'load', '% of a core');
       figure('memory', 'megabytes', 'MB');
       report({ name: `class.${size}.sent`, value: cost.sent, unit: 'kB/s', n: 1 });

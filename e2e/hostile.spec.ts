@@ -174,7 +174,6 @@ async function joinHostile(
   { openTab, demo, harness, signalingUrl, context }: SceneParts,
 ): Promise<Scene> {
   const first = await openTab(`${demo}${path}?signaling=${encodeURIComponent(signalingUrl)}`);
-  if (path === 'live/') await first.getByRole('button', { name: 'Start a cluster' }).click();
   await first.waitForURL(/#flotilla=/);
   const honest: [Page, Page] = [first, await openTab(first.url())];
   const hostile = await context.newPage();

@@ -1,25 +1,27 @@
 /** Tests the demo's live classroom page with real tabs, WebRTC, IndexedDB and a signaling server. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import type { Readable } from 'node:stream';
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Page } from 'playwright/test';
 import { openBrowser } from '../scripts/shared/chromium.ts';
-import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
+import { performStory } from './landing-story.ts';
+import { withNpmStart } from './npm-start.ts';
 
 const member = (page: Page, role: string) => page.locator(`[data-role="${role}"]`);
 
-/** Starts a classroom cluster and opens it in `count` tabs. Each tab is a separate member. */
-async function openClass(openTab: (address?: string) => Promise<Page>, count: number): Promise<Page[]> {
+const frames = ['A', 'B', 'C'];
+
+/** Opens the live view, which has three members in frames, and `count` further tabs that each join as a member. */
+async function openClass(openTab: (address?: string) => Promise<Page>, count: number): Promise<[Page, ...Page[]]> {
   const first = await openTab();
-  await first.getByRole('button', { name: 'Start a cluster' }).click();
-  await expect(member(first, 'leader')).toHaveCount(1);
-  const tabs = [first];
-  while (tabs.length < count) tabs.push(await openTab(first.url()));
-  for (const tab of tabs) await expectMembers(tab, count);
+  await expectMembers(first, frames.length);
+  const tabs: [Page, ...Page[]] = [first];
+  while (tabs.length <= count) tabs.push(await openTab(first.url()));
+  for (const tab of tabs) await expectMembers(tab, frames.length + count);
   return tabs;
 }
+
+/** Returns the same address at another origin, which shares no storage or channel with it, like another device. */
+const onAnotherDevice = (address: string): string => address.replace('://', '://phone.');
 
 /** Waits until the page shows `count` online members: one leader, and the rest followers. */
 async function expectMembers(page: Page, count: number): Promise<void> {
@@ -47,7 +49,7 @@ async function rename(page: Page, name: string): Promise<void> {
 /** Waits until each page shows all of these names, and marks its own name with "(you)". */
 async function expectNames(shown: ReadonlyMap<Page, string>): Promise<void> {
   for (const [page, own] of shown) {
-    const expected = [...shown.values()].map((name) => (name === own ? `${name} (you)` : name)).sort();
+    const expected = [...frames, ...shown.values()].map((name) => (name === own ? `${name} (you)` : name)).sort();
     const here = page.locator('[data-role="leader"], [data-role="follower"]');
     await expect
       .poll(async () => (await here.evaluateAll((all) => all.map((each) => each.getAttribute('data-member')))).sort())
@@ -61,36 +63,50 @@ async function choose(page: Page, item: string): Promise<void> {
   await page.getByRole('menuitem', { name: item }).click();
 }
 
-/** Waits until exactly one tab's title shows that it is the leader, and returns that tab. */
-async function leading(tabs: readonly Page[]): Promise<Page> {
-  const titles = () => Promise.all(tabs.map((tab) => tab.title()));
-  await expect.poll(async () => (await titles()).filter((title) => title.startsWith('★')).length).toBe(1);
-  const tab = tabs[(await titles()).findIndex((title) => title.startsWith('★'))];
-  if (tab === undefined) throw new Error('the leader changed during the check');
-  return tab;
-}
+test('the live view starts with three real members, and shows them as it shows simulated ones', async ({ openTab }) => {
+  const [page] = await openClass(openTab, 0);
+  await expect(page.locator('.links .transport')).toHaveText(['WebRTC', 'WebRTC', 'WebRTC']);
+  await page.getByLabel('Member that proposes').selectOption('C');
+  await propose(page, 'set x 1');
+  for (const name of frames)
+    await expect(page.frameLocator(`[title="Member ${name}"]`).getByText('x = 1')).toBeVisible();
+  await expect(page.getByRole('cell', { name: 'set x 1' })).toHaveCount(3);
+  await expect(page.locator('.logs td.match')).toHaveCount(2);
+  await page.getByRole('button', { name: 'Add a member' }).click();
+  await expectMembers(page, 4);
+  const events = page.getByRole('region', { name: 'Events' });
+  await expect(events).toContainText('is committed');
+  await expect(events).toContainText(/Voters: [ABC ]+; learners: D/);
+  await page.reload();
+  await expectMembers(page, 4);
+  await expectState(page, 'x', '1');
+});
 
-test('three classroom tabs show all members, commands and unique names, and a tab that left can rejoin @long', async ({
+test('two more tabs show all members, commands and unique names, and a tab that left can rejoin @long', async ({
   openTab,
 }) => {
-  const tabs = await openClass(openTab, 3);
+  const tabs = await openClass(openTab, 2);
   const [first, second, third] = tabs as [Page, Page, Page];
   for (const tab of tabs) await propose(tab, 'add boats 1');
   for (const tab of tabs) await expectState(tab, 'boats', '3');
-  await expect(second.getByRole('cell', { name: 'add boats 1' })).toHaveCount(9);
+  // A command that was retried after a leader change appears twice, but is applied once.
+  await expect.poll(() => second.getByRole('cell', { name: 'add boats 1' }).count()).toBeGreaterThanOrEqual(15);
+  await first.getByLabel('Command').fill('sail away');
+  await first.getByLabel('Command').press('Enter');
+  await expect(first.locator('.outcome')).toContainText('Unknown command');
+  const invite = second.url();
   await choose(second, 'Leave the class');
   await expect(member(first, 'gone')).toHaveCount(1);
-  await second.getByRole('button', { name: /^Group/ }).click();
+  await expect(second.getByRole('button', { name: 'Add a member' })).toBeEnabled();
+  await second.goto(invite);
   await expectState(second, 'boats', '3');
-  await expectMembers(first, 3);
+  await expectMembers(first, 5);
 
   await test.step('names stay unique and stable when tabs reload or close', async () => {
-    await rename(first, 'Grace');
     await rename(second, 'Ann');
     await expect(third.locator('[data-member="Ann"]')).toHaveCount(1);
     await rename(third, 'ann');
     const all = new Map([
-      [first, 'Grace'],
       [second, 'Ann'],
       [third, 'ann 2'],
     ]);
@@ -103,83 +119,75 @@ test('three classroom tabs show all members, commands and unique names, and a ta
   });
 });
 
-test('five classroom tabs keep committing when the leader is isolated and when the leader closes its tab @alone', async ({
+test('an isolated member of this browser is shown as it is, and one on another device as unreachable @alone', async ({
   openTab,
   demo,
 }) => {
-  const tabs = await openClass(openTab, 5);
-  const [first, second] = tabs as [Page, Page];
+  const [first, tab] = (await openClass(openTab, 1)) as [Page, Page];
+  const phone = await openTab(onAnotherDevice(first.url()));
+  const tabs = [first, tab, phone];
+  await rename(phone, 'Grace');
+  const grace = first.locator('[data-member="Grace"]');
 
-  await test.step('a command from each reaches all', async () => {
-    for (const tab of tabs) await propose(tab, 'add boats 1');
-    for (const tab of tabs) await expectState(tab, 'boats', '5');
-    // All five logs contain all five commands. A command that was retried after a leader change appears twice, but is
-    // applied once.
-    const entries = second.getByRole('cell', { name: 'add boats 1' });
-    await expect.poll(() => entries.count()).toBeGreaterThanOrEqual(25);
-    await first.getByLabel('Command').fill('sail away');
-    await first.getByLabel('Command').press('Enter');
-    await expect(first.locator('.outcome')).toContainText('Unknown command');
-  });
-
-  await test.step('a name shows on the other screens', async () => {
-    await rename(first, 'Grace');
-    for (const tab of tabs) await expect(tab.locator('[data-member^="Grace"]')).toHaveCount(1);
-    for (const tab of tabs) await expectMembers(tab, 5);
-    for (const tab of tabs) await expect(member(tab, 'gone')).toHaveCount(0);
-  });
-
-  await test.step('the leader is cut off: the others elect another, and it comes back by itself', async () => {
-    const leader = await leading(tabs);
-    const others = tabs.filter((tab) => tab !== leader);
-    const [watcher] = others as [Page];
-    const led = await member(watcher, 'leader').getAttribute('data-member');
-    await member(watcher, 'leader').click();
-    await watcher.getByRole('button', { name: 'Isolate for 10 s' }).click();
-    await expect(watcher.locator('.links .cut, .links .half-cut')).not.toHaveCount(0);
-    // The old leader may still consider itself leader, because it receives no message of the new term.
-    const other = watcher.locator(`:not([data-member="${led}"])`);
-    await expect(member(watcher, 'leader').and(other)).toHaveCount(1);
-    await propose(watcher, 'add boats 1');
-    // The links have to reconnect first, with backoff between attempts.
-    for (const tab of tabs) {
-      await expect(tab.locator('.state td').last()).toHaveText('6');
-      await expectMembers(tab, 5);
+  await test.step('a command from each reaches all, and every log has its text', async () => {
+    for (const page of tabs) await expectMembers(page, 5);
+    for (const page of tabs) await propose(page, 'add boats 1');
+    for (const page of tabs) {
+      await expectState(page, 'boats', '3');
+      await expect.poll(() => page.getByRole('cell', { name: 'add boats 1' }).count()).toBeGreaterThanOrEqual(15);
     }
   });
 
+  await test.step('the leader is cut off: it steps down, the others elect another, and it comes back', async () => {
+    const name = await member(tab, 'leader').getAttribute('data-member');
+    await member(tab, 'leader').click();
+    await tab.getByRole('button', { name: 'Isolate for 10 s' }).click();
+    await expect(tab.locator('.links .cut')).toHaveCount(4);
+    await expect(tab.locator(`[data-member="${name}"]`)).toHaveAttribute('data-role', /follower|candidate/);
+    await expect(member(tab, 'leader')).toHaveCount(1);
+    await propose(tab, 'add boats 1');
+    for (const page of tabs) {
+      await expectState(page, 'boats', '4');
+      await expectMembers(page, 5);
+    }
+    await expect(tab.getByRole('region', { name: 'Events' })).not.toContainText('is down');
+  });
+
+  await test.step('the other device is cut off', async () => {
+    await grace.click();
+    await first.getByRole('button', { name: 'Isolate for 10 s' }).click();
+    await expect(grace).toHaveAttribute('aria-label', /^Grace: Unreachable/);
+    await expectMembers(first, 5);
+  });
+
   await test.step('the run of the class is saved, and opens in the lab', async () => {
-    const saved = second.waitForEvent('download');
-    await choose(second, 'Save the run');
-    const lab = await openTab(`${demo}lab/`);
-    const chosen = lab.waitForEvent('filechooser');
-    await choose(lab, 'Open a trace');
-    await (await chosen).setFiles(await (await saved).path());
+    const saved = tab.waitForEvent('download');
+    await choose(tab, 'Save the run');
+    const lab = await openTab(`${demo}lab/#check`);
+    await lab
+      .locator('input[type=file]')
+      .first()
+      .setInputFiles(await (await saved).path());
     await lab.keyboard.press('End');
+    await expect(lab.locator('[data-member="Grace"]')).toHaveCount(1);
     await expect(member(lab, 'leader')).toHaveCount(1);
+    await expect(lab.locator('.violation:not(.remark)')).toHaveCount(0);
     await lab.close();
   });
 
-  await test.step('the leader closes its tab: the others keep committing', async () => {
-    const leader = await leading(tabs);
-    const others = tabs.filter((tab) => tab !== leader);
-    await leader.close();
-    for (const tab of others) await expect(member(tab, 'gone')).toHaveCount(1);
-    await leading(others);
-    const [watcher] = others as [Page];
-    await propose(watcher, 'add boats 1');
-    for (const tab of others) await expectState(tab, 'boats', '7');
+  await test.step('a tab closes: the others keep committing', async () => {
+    await tab.close();
+    await expect(member(first, 'gone')).toHaveAttribute('aria-label', /: Down/);
+    await propose(phone, 'add boats 1');
+    await expectState(first, 'boats', '5');
   });
 });
 
 test('the classroom page has no accessibility violations in light or dark mode, and shows an invite dialog @long', async ({
   openTab,
 }) => {
-  const start = await openTab();
-  await expectAccessible(start);
-  await start.getByRole('button', { name: 'Start a cluster' }).click();
-  await expect(member(start, 'leader')).toHaveCount(1);
-  await expectAccessible(start);
+  const [start, tab] = (await openClass(openTab, 1)) as [Page, Page];
+  for (const page of [start, tab]) await expectAccessible(page);
   await start.getByRole('button', { name: 'Invite' }).click();
   await expect(start.getByRole('dialog')).toContainText('Join this class');
   await expect(start.getByRole('dialog').getByRole('alert')).toContainText('The link only works on this computer');
@@ -198,18 +206,17 @@ async function expectAccessible(page: Page): Promise<void> {
 }
 
 test('on a phone, the role and command field are above the fold, and an http address shows an https error @long', async ({
-  demo,
-  signaling,
+  openTab,
   profile,
 }) => {
+  const [teacher] = await openClass(openTab, 0);
   // Uses a host name other than localhost, like the address at which phones reach a teacher's computer.
   const browser = await openBrowser(profile, { more: ['--host-resolver-rules=MAP phone.test 127.0.0.1'] });
   try {
     const phone = await browser.newPage();
     await phone.setViewportSize({ width: 390, height: 800 });
-    await phone.goto(`${demo}live/?signaling=${encodeURIComponent(signaling.url)}`);
-    await phone.getByRole('button', { name: 'Start a cluster' }).click();
-    await expect(phone.getByText('You are the leader in term 1')).toBeInViewport();
+    await phone.goto(teacher.url());
+    await expect(phone.getByText(/You follow [ABC], the leader in term/)).toBeInViewport();
     await expect(phone.getByLabel('Command')).toBeInViewport();
     await expect(member(phone, 'leader')).toBeInViewport();
     await expect(phone.getByRole('button', { name: 'Invite' })).not.toBeInViewport();
@@ -220,37 +227,25 @@ test('on a phone, the role and command field are above the fold, and an http add
   }
 });
 
-test('the demo served by `npm start` forms a cluster without any configuration', async ({ openTab, demo }) => {
-  const ports = ['--port', '0', '--signaling-port', '0'];
-  const command = ['--import', 'tsx', 'scripts/start.ts', '--host', '127.0.0.2', ...ports];
-  const started = spawn(process.execPath, command, { cwd: at('.'), stdio: ['ignore', 'pipe', 'inherit'] });
-  try {
-    const address = await addressIn(started.stdout);
-    const first = await openTab(address);
-    await first.getByRole('button', { name: 'Start a cluster' }).click();
-    await expect(member(first, 'leader')).toHaveCount(1);
+test('under `npm start`, the landing page’s story runs over WebRTC, and tabs join the live view', async ({
+  openTab,
+  demo,
+}) => {
+  await withNpmStart(async (address) => {
+    const landing = await openTab(address);
+    await performStory(landing, 'WebRTC');
+    await landing.close();
+    const first = await openTab(`${address}live/`);
+    await expectMembers(first, 3);
+    // At another origin, the page is like another device.
     const second = await openTab(`${demo}live/${new URL(first.url()).hash}`);
-    await first.getByRole('button', { name: 'Invite' }).click();
+    await first.getByRole('button', { name: 'Invite a phone' }).click();
     const link = await first.getByLabel('Link', { exact: true }).inputValue();
-    await first.getByRole('button', { name: 'Close' }).click();
+    await first.getByRole('dialog').getByRole('button', { name: 'Close' }).click();
     expect(new URL(link).hostname).toBe('127.0.0.2');
     // `/join` is the short address for students who cannot scan the QR code.
     const third = await openTab(`${new URL(link).origin}/join`);
     await propose(third, 'set color teal');
     for (const tab of [first, second, third]) await expectState(tab, 'color', 'teal');
-  } finally {
-    started.kill();
-    await once(started, 'close');
-  }
+  });
 });
-
-/** Waits until the process prints the address of the live page, and returns it. */
-async function addressIn(output: Readable): Promise<string> {
-  let text = '';
-  for await (const chunk of output.iterator({ destroyOnReturn: false })) {
-    text += String(chunk);
-    const [, address] = /live\s+(http\S+)\n/.exec(text) ?? [];
-    if (address !== undefined) return address;
-  }
-  throw new Error(`npm start has ended with this output: ${text}`);
-}

@@ -25,10 +25,9 @@ test("the teacher's page counts the students who have solved a task, including l
   openTab,
 }) => {
   const first = await openTab();
-  await first.getByRole('button', { name: 'Start a cluster' }).click();
   await expect(first.locator('[data-role="leader"]')).toHaveCount(1);
   const second = await openTab(first.url());
-  await expect(first.locator('[data-role="follower"]')).toHaveCount(1);
+  await expect(first.locator('[data-role="follower"]')).toHaveCount(3);
 
   const count = first.getByRole('region', { name: 'Class task' }).locator('.count');
   const ownLab = (page: Page): FrameLocator => page.frameLocator('iframe[title="Two leaders"]');
@@ -53,5 +52,5 @@ test("the teacher's page counts the students who have solved a task, including l
   await first.getByRole('button', { name: 'Set a task' }).click();
   await first.getByRole('menuitem', { name: 'End the task' }).click();
   await expect(count).toHaveCount(0);
-  await expect(third.locator('[data-role]')).toHaveCount(3);
+  await expect(third.locator('[data-role]')).toHaveCount(5);
 });

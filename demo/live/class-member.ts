@@ -7,7 +7,15 @@ import type { LinkBreaker } from 'flotilla/devtools';
 import type { Cut, MemberName } from '../cluster/trace-channel.ts';
 import { TraceReporter } from '../cluster/trace-reporter.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
-import { type Classmate, crowd, type DemoGroup, mostCutsShown, sharePause, shortId, type WantedCut } from './classmates.ts';
+import {
+  type Classmate,
+  crowd,
+  type DemoGroup,
+  mostCutsShown,
+  sharePause,
+  shortId,
+  type WantedCut,
+} from './classmates.ts';
 import { type Command, printCommand } from './machine.ts';
 import { SelfPortrait } from './self-portrait.ts';
 
@@ -30,7 +38,9 @@ export class ClassMember {
     this.group = group;
     this.#name = name;
     this.#portrait = new SelfPortrait(group);
-    this.#reporter = breaker ? new TraceReporter({ group, breaker, name: () => this.#name, print: printCommand }) : null;
+    this.#reporter = breaker
+      ? new TraceReporter({ group, breaker, name: () => this.#name, print: printCommand })
+      : null;
     this.#share();
     const stop = keepDoing(() => {
       if (performance.now() - this.#sharedAt >= sharePause(group.presence.all.length)) this.#share();

@@ -1,4 +1,4 @@
-/** The teacher's menu: the invite for students, and one-off actions. */
+/** The teacher's menu: ways to add members, tasks, and one-off actions. */
 import { formatRecord } from 'flotilla/devtools';
 import { memo, type NamedExoticComponent, type ReactElement, useState } from 'react';
 import {
@@ -12,27 +12,43 @@ import {
   Modal,
   Popover,
 } from 'react-aria-components';
+import type { FrameCluster } from '../cluster/frame-cluster.ts';
 import { LinkCode, useLinkForOthers } from '../shared/link-code.tsx';
+import type { ClassMember } from './class-member.ts';
 import { TaskMenu } from './class-task.tsx';
-import { forOthers } from './classmates.ts';
+import { type DemoGroup, forOthers } from './classmates.ts';
 import type { Classroom } from './classroom.ts';
-import { type DemoGroup, demoSession } from './session.ts';
+import { demoSession } from './session.ts';
 
 interface ClassMenuProps {
-  readonly group: DemoGroup;
-  readonly classroom: Classroom;
+  readonly group: DemoGroup | null;
+  readonly classroom: Classroom | null;
+  /** The page's own cluster, if it has one. */
+  readonly cluster?: FrameCluster<ClassMember>;
+  readonly canAdd?: boolean;
 }
 
-export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function ClassMenu({ group, classroom }) {
-  const deeds: Readonly<Record<string, () => void>> = {
-    'Open another tab': () => window.open(location.href, '_blank'),
-    'Save the run': () => saveRun(classroom),
-    'Leave the class': () => void demoSession.leave(group),
+export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function ClassMenu(props) {
+  const { group, classroom, cluster, canAdd = false } = props;
+  const actions: Readonly<Record<string, () => void>> = {
+    'Save the run': () => classroom && saveRun(classroom),
+    ...(cluster ? { 'Start over': () => void cluster.startOver() } : { 'Leave the class': demoSession.leave }),
   };
   return (
     <div className="cluster-menu" role="toolbar" aria-label="Class">
+      {cluster && (
+        <Button isDisabled={!canAdd} onPress={() => cluster.add()}>
+          Add a member
+        </Button>
+      )}
+      {/* Without an opener, the tab gets no copy of this one's `sessionStorage`, and so looks for its own store. */}
+      <Button isDisabled={group === null} onPress={() => window.open(location.href, '_blank', 'noopener')}>
+        Add a tab
+      </Button>
       <DialogTrigger>
-        <Button className="primary">Invite</Button>
+        <Button className="primary" isDisabled={group === null}>
+          Invite a phone
+        </Button>
         <Modal className="modal" isDismissable>
           <Dialog className="dialog invite">
             {({ close }) => (
@@ -51,8 +67,8 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
       <MenuTrigger>
         <Button>More</Button>
         <Popover className="popover">
-          <Menu className="menu" onAction={(key) => deeds[key]?.()}>
-            {Object.keys(deeds).map((name) => (
+          <Menu className="menu" onAction={(key) => actions[key]?.()}>
+            {Object.keys(actions).map((name) => (
               <MenuItem key={name} id={name} className="menu-item">
                 {name}
               </MenuItem>
@@ -79,14 +95,13 @@ function ClassLink(): ReactElement {
   return (
     <>
       <LinkCode address={address} title="Link to this class" isClass />
-      <p>Scan the code with a phone, or open the link. All devices must be on the same network.</p>
       <Button onPress={() => void copy()}>{copied}</Button>{' '}
     </>
   );
 }
 
 /** As a file that the lab opens. */
-function saveRun({ recording }: Classroom): void {
+function saveRun({ cluster: { recording } }: Classroom): void {
   const lines = recording.records.map((record, i) => `${forOthers(formatRecord(record, i + 1))}\n`);
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob(lines, { type: 'application/jsonl' }));

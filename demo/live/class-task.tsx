@@ -2,16 +2,16 @@
  * Shows a class task. The page that set the task displays a large completion count; every other page opens the task in
  * its own lab.
  */
-import { useReplicated } from 'flotilla/react';
-import { type ReactElement, type ReactNode, useEffect, useState } from 'react';
+import { memo, type NamedExoticComponent, type ReactElement, type ReactNode, useEffect, useState } from 'react';
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
 import { tasks } from '../tasks/all.ts';
 import type { Task } from '../tasks/task.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
+import type { ClassMember } from './class-member.ts';
 import { countDone, countOf, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
-import type { Classroom } from './classroom.ts';
+import type { DemoGroup } from './classmates.ts';
 import type { Table } from './machine.ts';
-import type { DemoGroup } from './session.ts';
+import { useTable } from './use-group.ts';
 import './class-task.css';
 
 /** What this tab remembers over a reload: which tasks it has done. */
@@ -22,27 +22,27 @@ const memory = {
 };
 
 interface ClassTaskProps {
-  readonly group: DemoGroup;
-  readonly classroom: Classroom;
+  readonly member: ClassMember;
   /** The class itself. */
   readonly children: ReactNode;
 }
 
-export function ClassTask({ group, classroom, children }: ClassTaskProps): ReactElement {
-  const id = useReplicated(taskIn);
-  const isOwn = useReplicated((table: Table) => isOwnTask(table, group));
-  const task = tasks.find((one) => one.id === id);
-  if (task === undefined) return <>{children}</>;
-  if (isOwn) {
+const taskOf = (table: Table): Task | undefined => tasks.find(({ id }) => id === taskIn(table));
+
+export function ClassTask({ member, children }: ClassTaskProps): ReactElement {
+  const { group } = member;
+  const table = useTable(group);
+  const task = taskOf(table);
+  if (task === undefined || isOwnTask(table, group)) {
     return (
       <>
-        <Score task={task} group={group} />
+        <Score group={group} />
         {children}
       </>
     );
   }
   return (
-    <OwnLab key={task.id} task={task} group={group} classroom={classroom}>
+    <OwnLab key={task.id} task={task} member={member}>
       {children}
     </OwnLab>
   );
@@ -51,9 +51,10 @@ export function ClassTask({ group, classroom, children }: ClassTaskProps): React
 /** In a large class, somebody's presence changes all the time. */
 const lookEveryMs = 500;
 
-/** For the projector. */
-function Score({ task, group }: { readonly task: Task; readonly group: DemoGroup }): ReactElement {
-  const table = useReplicated((state: Table) => state);
+/** For the projector: how many have done the task, if one is set. */
+export const Score: NamedExoticComponent<{ readonly group: DemoGroup }> = memo(function Score({ group }) {
+  const table = useTable(group);
+  const task = taskOf(table);
   const [present, setPresent] = useState(group.presence.all);
   useEffect(
     () =>
@@ -62,6 +63,7 @@ function Score({ task, group }: { readonly task: Task; readonly group: DemoGroup
       }, inMs(lookEveryMs)),
     [group],
   );
+  if (task === undefined) return null;
   const { done, of, names } = progressIn(table, present, task.id);
   return (
     <section className="class-score" aria-label="Class task">
@@ -79,19 +81,20 @@ function Score({ task, group }: { readonly task: Task; readonly group: DemoGroup
       </div>
     </section>
   );
-}
+});
 
-function OwnLab({ task, group, classroom, children }: ClassTaskProps & { readonly task: Task }): ReactElement {
-  const count = useReplicated((table: Table) => countOf(table, task.id));
+function OwnLab({ task, member, children }: ClassTaskProps & { readonly task: Task }): ReactElement {
+  const { group } = member;
+  const count = countOf(useTable(group), task.id);
   const [isDone, setIsDone] = useState(() => memory.has(group, task.id));
   const [isOpen, setIsOpen] = useState(!isDone);
   const others = count - Number(isDone);
   useEffect(() => {
-    classroom.plays({ id: task.id, isDone });
+    member.plays({ id: task.id, isDone });
     return () => {
-      classroom.plays(undefined);
+      member.plays(undefined);
     };
-  }, [classroom, task, isDone]);
+  }, [member, task, isDone]);
   useEffect(() => {
     const hear = ({ origin, data }: MessageEvent<{ flotilla?: unknown; task?: unknown } | null>): void => {
       if (origin !== location.origin || data?.flotilla !== 'done' || data.task !== task.id) return;
@@ -127,16 +130,16 @@ function OwnLab({ task, group, classroom, children }: ClassTaskProps & { readonl
 }
 
 /** Sets a task for all pages of the class. */
-export function TaskMenu({ group }: { readonly group: DemoGroup }): ReactElement {
-  const id = useReplicated(taskIn);
+export function TaskMenu({ group }: { readonly group: DemoGroup | null }): ReactElement {
+  const id = taskIn(useTable(group));
   return (
     <MenuTrigger>
-      <Button>Set a task</Button>
+      <Button isDisabled={group === null}>Set a task</Button>
       <Popover className="popover">
         <Menu
           className="menu"
           onAction={(key) => {
-            void setTask(group, key === 'none' ? null : String(key));
+            if (group !== null) void setTask(group, key === 'none' ? null : String(key));
           }}
         >
           {tasks.map(({ id: each, title, aim }) => (

@@ -3,9 +3,8 @@
  * late joiners see them. The list of students who are working on it is presence, which ends with each page.
  */
 import type { Present } from 'flotilla';
-import { callThem, type Classmate, shortId } from './classmates.ts';
+import { callThem, type Classmate, type DemoGroup, shortId } from './classmates.ts';
 import type { Table } from './machine.ts';
-import type { DemoGroup } from './session.ts';
 
 const taskKey = 'task';
 const countKey = (task: string): string => `${task}: done`;

@@ -3,10 +3,12 @@ import type { NodeId } from 'flotilla';
 import type { Picture } from 'flotilla/devtools';
 import { memo, type ReactElement, type ReactNode, useCallback, useMemo, useState } from 'react';
 import { Button } from 'react-aria-components';
+import { emptyPicture } from '../cluster/cluster-recording.ts';
 import { longestTimeoutMs, tickMs } from '../cluster/timing.ts';
 import { useRedrawing } from '../cluster/use-redrawing.ts';
 import { Story } from '../lab/story.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
+import { LogLegend } from '../view/log-legend.tsx';
 import { Logs } from '../view/logs.tsx';
 import { Ring, type Selection } from '../view/ring.tsx';
 import { SpaceTime } from '../view/space-time.tsx';
@@ -34,8 +36,6 @@ interface ClassViewProps {
   readonly children: (now: { readonly picture: Picture; readonly home: ClassMember | null }) => Parts;
 }
 
-const emptyPicture: Picture = { members: new Map(), links: new Map() };
-
 export function ClassView({ classroom, home: homeOf, children }: ClassViewProps): ReactElement {
   useRedrawing(useCallback(() => classroom?.cluster.advance(), [classroom]));
   const [selection, setSelection] = useState<Selection>(null);
@@ -53,6 +53,7 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
   const cut = useCallback((one: NodeId, other: NodeId) => classroom?.cut(one, other), [classroom]);
   const { above, menu, windows, own } = children({ picture: current, home });
   const { strangers = 0 } = classroom ?? {};
+  const transports = classroom?.collector.transports ?? new Map<string, string>();
   return (
     <>
       {above}
@@ -63,10 +64,11 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
           <Ring
             {...{ picture, time, longestTimeoutMs, tickMs, selection }}
             flights={recording?.flights(time) ?? []}
-            transports={classroom?.collector.transports ?? new Map()}
+            transports={transports}
             onSelect={setSelection}
             onLink={cut}
           />
+          <p className="transports">{describeTransports(transports)}</p>
         </div>
         <div className="side">
           {own}
@@ -75,7 +77,9 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
           )}
           {member !== undefined && classroom !== null && <Classmember {...{ group, classroom, member }} />}
           <section className="log-view" aria-label="Logs of all members">
+            <h2>Logs</h2>
             <Logs picture={few} selection={selection} onSelect={setSelection} />
+            <LogLegend />
             {few !== picture && (
               <p className="quiet">
                 Showing the voters and you, out of {picture.members.size} members. Tap another member to see its log.
@@ -83,11 +87,11 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
             )}
           </section>
           <aside>
+            {timeline && <Events {...{ timeline, seen }} count={timeline.headlines.length} onSeek={setSeen} />}
             <section className="panel agreed" aria-label="State">
               <h2>Replicated state</h2>
               <State group={group} />
             </section>
-            {timeline && <Events {...{ timeline, seen }} count={timeline.headlines.length} onSeek={setSeen} />}
           </aside>
         </div>
         <section className="time-view" aria-label="Space-time diagram">
@@ -113,6 +117,13 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
       </div>
     </>
   );
+}
+
+/** Counts the links of this browser's members by transport. Among many members, the ring has no room for labels. */
+function describeTransports(transports: ReadonlyMap<string, string>): string {
+  const names = [...transports.values()];
+  const counts = [...new Set(names)].map((name) => `${names.filter((each) => each === name).length / 2} ${name}`);
+  return counts.length === 0 ? '' : `Links: ${counts.join(', ')}`;
 }
 
 /** In a crowd, keeps those whose logs say something: the voters, this page's member, and the selected one. */

@@ -1,9 +1,10 @@
 /**
- * The presence that the pages of a class share: each page summarizes its member from its own trace, and publishes that
- * summary (a portrait). Every screen can thus show all members, and no data leaves the group.
+ * The presence that the members of a class share. Each publishes a summary of itself, from which other devices draw it.
+ * No data leaves the group.
  */
 import {
   definePresence,
+  type Group,
   type MachineDefinition,
   type NodeId,
   type PresenceDefinition,
@@ -11,6 +12,7 @@ import {
 } from 'flotilla';
 import type { MemberPicture } from 'flotilla/devtools';
 import { z } from 'zod';
+import { countedTerms } from '../cluster/timing.ts';
 import { type Command, type Table, table } from './machine.ts';
 
 /** The class size from which pages publish less detail less often, so that presence does not overload them. */
@@ -113,16 +115,13 @@ const classmate: z.ZodType<Classmate, z.ZodTypeDef, unknown> = z.object({
 
 export const classmates: PresenceDefinition<Classmate> = definePresence({ schema: classmate, updatesPerSecond: 5 });
 
-/** What all members of a class have in common. Terms are counted, as in the paper; elsewhere they are drawn (I7). */
-export const ofClass: {
+export type DemoGroup = Group<Table, Command, string, Classmate>;
+
+/** What all members of a class have in common. */
+export const ofClass: typeof countedTerms & {
   readonly machine: MachineDefinition<Table, Command, string>;
   readonly presence: PresenceDefinition<Classmate>;
-  readonly settings: { readonly raft: Readonly<Record<'electionTicks' | 'heartbeatTicks' | 'termSpread', number>> };
-} = {
-  machine: table,
-  presence: classmates,
-  settings: { raft: { electionTicks: 20, heartbeatTicks: 4, termSpread: 1 } },
-};
+} = { machine: table, presence: classmates, ...countedTerms };
 
 /**
  * Each tab is a member of its own, so that the page can show what members do: usually all tabs of a browser are one.

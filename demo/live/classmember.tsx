@@ -1,28 +1,25 @@
 /** The panel of the member selected in the ring, with the available actions. */
 import type { NodeId } from 'flotilla';
-import type { MemberPicture } from 'flotilla/devtools';
+import { lastOf, type MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
 import { Button } from 'react-aria-components';
 import { letterOf, standing } from '../view/names.ts';
-import type { Classroom } from './classroom.ts';
+import type { DemoGroup } from './classmates.ts';
+import { type Classroom, cutMs } from './classroom.ts';
 import { sentenceFor } from './sentences.ts';
-import type { DemoGroup } from './session.ts';
-
-/** The duration of a cut. It is fixed, because a request to heal it could not get through. */
-export const cutMs = 10_000;
 
 interface ClassmemberProps {
-  readonly group: DemoGroup;
+  readonly group: DemoGroup | null;
   readonly classroom: Classroom;
   readonly member: MemberPicture;
 }
 
 export function Classmember({ group, classroom, member }: ClassmemberProps): ReactElement {
   const [problem, setProblem] = useState('');
-  const id = classroom.view.ids.get(member.id);
+  const id = classroom.idOf(member.id);
   const lead = (of: NodeId): void => {
     setProblem('');
-    group.members.transferLeadership(of).catch((error: unknown) => {
+    group?.members.transferLeadership(of).catch((error: unknown) => {
       setProblem(sentenceFor(error));
     });
   };
@@ -41,6 +38,10 @@ export function Classmember({ group, classroom, member }: ClassmemberProps): Rea
           <dd>{member.vote === null ? 'none' : letterOf(member.vote)}</dd>
         </div>
         <div>
+          <dt>Last index</dt>
+          <dd>{lastOf(member.log)}</dd>
+        </div>
+        <div>
           <dt>Committed</dt>
           <dd>{member.commit}</dd>
         </div>
@@ -49,10 +50,10 @@ export function Classmember({ group, classroom, member }: ClassmemberProps): Rea
         <div className="deeds">
           <Button
             onPress={() => {
-              classroom.cut(member.id, null, cutMs);
+              classroom.cut(member.id, null);
             }}
           >
-            Isolate for 10 s
+            Isolate for {cutMs / 1000} s
           </Button>
           {member.role !== 'leader' && (
             <Button

@@ -1,32 +1,35 @@
 /** The input for commands, with the outcome of the last one. */
-import { RaftError } from 'flotilla';
-import { type ReactElement, type SyntheticEvent, useRef, useState } from 'react';
+import type { RaftError } from 'flotilla';
+import { type ReactElement, type ReactNode, type SyntheticEvent, useRef, useState } from 'react';
+import type { DemoGroup } from './classmates.ts';
 import { examples, parseCommand } from './machine.ts';
 import { sentenceFor } from './sentences.ts';
-import type { DemoGroup } from './session.ts';
 
 type Outcome =
   | { readonly kind: 'pending' | 'committed'; readonly text: string }
   | { readonly kind: 'failed'; readonly text: string };
 
 function ending(error: unknown): string {
-  const isOpen = error instanceof RaftError && error.outcome === 'unknown';
+  const isOpen = (error as Partial<RaftError>).outcome === 'unknown';
   return isOpen ? 'No response yet. The command may still be committed.' : `The command failed. ${sentenceFor(error)}`;
 }
 
-export function CommandLine({
-  group,
-  isStopped,
-}: {
-  readonly group: DemoGroup;
-  readonly isStopped: boolean;
-}): ReactElement {
+interface CommandLineProps {
+  /** Null while there is no member to propose through. */
+  readonly group: DemoGroup | null;
+  /** Further controls, before the input. */
+  readonly children?: ReactNode;
+}
+
+export function CommandLine({ group, children }: CommandLineProps): ReactElement {
+  const isStopped = group === null;
   const [text, setText] = useState('');
   const [outcome, setOutcome] = useState<Outcome | null>(null);
   const newest = useRef(0);
   const input = useRef<HTMLInputElement>(null);
 
   const propose = async (line: string): Promise<void> => {
+    if (group === null) return;
     const command = parseCommand(line);
     if (command === null) {
       setOutcome({ kind: 'failed', text: `Unknown command. Try one of: ${examples.join(', ')}` });
@@ -60,6 +63,7 @@ export function CommandLine({
     <form className="command-line" onSubmit={submit}>
       <label htmlFor="command">Command</label>
       <div className="row">
+        {children}
         <input
           id="command"
           ref={input}

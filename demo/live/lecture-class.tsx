@@ -6,10 +6,9 @@ import { createGroup, type GroupId, openGroup, RaftError } from 'flotilla';
 import { createRoot } from 'react-dom/client';
 import { LinkCode } from '../shared/link-code.tsx';
 import { linkForOthers, signalingHere, signalingOf } from '../shared/signaling.ts';
+import { ClassMember } from './class-member.ts';
 import { type ClassProgress, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
-import { asMember, ofClass } from './classmates.ts';
-import { showMember } from './self-portrait.ts';
-import type { DemoGroup } from './session.ts';
+import { asMember, type DemoGroup, ofClass } from './classmates.ts';
 
 export interface LectureClass {
   /** For `openClass`, after a reload. */
@@ -49,7 +48,7 @@ async function open(id: string | undefined): Promise<DemoGroup> {
 /** @param id of a class that this tab has opened before; without it, or when it is gone, a new one begins */
 export async function openClass(id?: string): Promise<LectureClass> {
   const group = await open(id);
-  showMember(group, 'Projector');
+  new ClassMember(group, { name: 'Projector', namedAt: 0 });
   let wanted = taskIn(group.state);
   let isSetting = false;
   const isSet = (): boolean => taskIn(group.state) === wanted && (wanted === null || isOwnTask(group.state, group));

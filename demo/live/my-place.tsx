@@ -4,42 +4,24 @@ import type { MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
 import { EditableText } from '../shared/editable-text.tsx';
 import { LoadingBar } from '../shared/loading-bar.tsx';
-import { keepUserName, userName } from '../shared/user-name.ts';
+import { keepUserName } from '../shared/user-name.ts';
 import { letterOf } from '../view/names.ts';
+import type { ClassMember } from './class-member.ts';
 import { longestName, tidy } from './classmates.ts';
-import type { ClassName } from './classroom.ts';
 import { CommandLine } from './command-line.tsx';
-import { type DemoGroup, demoSession } from './session.ts';
 import { troubleOf } from './sentences.ts';
-
-const nameKey = 'flotilla-class-name';
-
-/** The name of this tab: the one that its user has chosen in any tab, or else a random one. */
-export function ownName(): ClassName {
-  const kept = sessionStorage.getItem(nameKey);
-  if (kept !== null) return JSON.parse(kept) as ClassName;
-  const name: ClassName = { name: userName(), namedAt: Date.now() };
-  keepOwnName(name);
-  return name;
-}
-
-/** For this tab alone: a number behind the name is nothing for the others. */
-export function keepOwnName(name: ClassName): void {
-  sessionStorage.setItem(nameKey, JSON.stringify(name));
-}
+import { demoSession } from './session.ts';
 
 interface MyPlaceProps {
-  readonly group: DemoGroup;
+  readonly member: ClassMember;
   readonly status: GroupStatus;
-  readonly name: string;
-  readonly rename: (name: string) => void;
   /** This page's member; undefined before it is drawn. */
   readonly me: MemberPicture | undefined;
   readonly leader: MemberPicture | null;
-  readonly strangers: number;
 }
 
-export function MyPlace({ group, status, name, rename, me, leader, strangers }: MyPlaceProps): ReactElement {
+export function MyPlace({ member, status, me, leader }: MyPlaceProps): ReactElement {
+  const { group } = member;
   const trouble = troubleOf(status);
   const [isLeaving, setIsLeaving] = useState(false);
   return (
@@ -48,13 +30,13 @@ export function MyPlace({ group, status, name, rename, me, leader, strangers }: 
         You are{' '}
         <EditableText
           label="Your name"
-          value={name}
+          value={member.name.name}
           maxLength={longestName}
           save={(text) => {
             const tidied = tidy(text);
             if (tidied === '') return;
             keepUserName(tidied);
-            rename(tidied);
+            demoSession.rename(member, { name: tidied, namedAt: Date.now() });
           }}
         />
       </p>
@@ -74,10 +56,7 @@ export function MyPlace({ group, status, name, rename, me, leader, strangers }: 
           Join again
         </button>
       )}
-      <CommandLine group={group} isStopped={status.stopped !== null} />
-      {strangers > 0 && (
-        <p className="quiet">{strangers} more are using another version of this page and need to reload it.</p>
-      )}
+      <CommandLine group={status.stopped === null ? group : null} />
     </section>
   );
 }

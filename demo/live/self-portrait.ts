@@ -1,12 +1,10 @@
-/** Summarizes this page's member from its own trace, compactly enough to broadcast a few times per second. */
+/** Summarizes a member for other devices, compactly enough to broadcast a few times per second. */
 import { eventRecord, type MessageRecord, Recording } from 'flotilla/devtools';
-import { crowd, type SentMessage, type SharedMember, sharePause, shortId } from './classmates.ts';
-import type { DemoGroup } from './session.ts';
+import { tickMs } from '../cluster/timing.ts';
+import { type DemoGroup, type SentMessage, type SharedMember, shortId } from './classmates.ts';
 
 const shownEntries = 40;
 const keptMessages = 12;
-/** The library's tick, in milliseconds. */
-const tickMs = 50;
 /** The number of records after which the recording restarts, because only the latest picture is needed. */
 const mostRecords = 5000;
 
@@ -71,22 +69,4 @@ export class SelfPortrait {
       isHidden,
     };
   }
-
-  stop(): void {
-    this.#stop();
-  }
-}
-
-/** Shows a member to its class where no page of the class does, for as long as its group is open. */
-export function showMember(group: DemoGroup, name: string, namedAt: number = Date.now()): void {
-  const portrait = new SelfPortrait(group);
-  const share = (): void => {
-    if (group.status().stopped !== null) return;
-    const here = group.presence.all.length;
-    const isHidden = 'document' in globalThis && document.hidden;
-    const member = portrait.draw({ hasTimer: here <= crowd, isHidden });
-    group.presence.set({ name, namedAt, member, sent: portrait.sent, cuts: [], isCutFrom: [] });
-    setTimeout(share, sharePause(here));
-  };
-  share();
 }

@@ -1,61 +1,71 @@
 /**
- * The page's current group: none, one that is opening, or an open one. It is kept outside React, so that it survives
- * unmounting.
+ * What the page takes part in: its own cluster of frames or, with somebody else's invite, a class in which the page
+ * itself is a member. It is kept outside React, so that it survives unmounting.
  */
-import {
-  createGroup,
-  forgetGroup,
-  type Group,
-  type GroupId,
-  hasInvite,
-  joinGroup,
-  listGroups,
-  openGroup,
-  type StoredGroup,
-} from 'flotilla';
-import { breakableLinks, type LinkBreaker } from 'flotilla/devtools';
-import { inviteAt, signalingHere } from '../shared/signaling.ts';
-import { asMember as options, type Classmate, ofClass } from './classmates.ts';
-import { type Command, type Table, table } from './machine.ts';
-import { sentenceFor } from './sentences.ts';
-
-export type DemoGroup = Group<Table, Command, string, Classmate>;
-
-/** Must be installed before the first link is created. */
-export const breaker: LinkBreaker = breakableLinks();
+import { forgetGroup, hasInvite, joinGroup } from 'flotilla';
+import { breakableLinks } from 'flotilla/devtools';
+import { FrameCluster } from '../cluster/frame-cluster.ts';
+import { claimSlot, claimSlotOf } from '../cluster/saved-cluster.ts';
+import { timing } from '../cluster/timing.ts';
+import type { MemberName } from '../cluster/trace-channel.ts';
+import { reachableSignaling } from '../shared/signaling-probe.ts';
+import { inviteAt } from '../shared/signaling.ts';
+import { userName } from '../shared/user-name.ts';
+import { ClassMember } from './class-member.ts';
+import { asMember, type DemoGroup, ofClass } from './classmates.ts';
+import { notSecure, sentenceFor } from './sentences.ts';
 
 export type Session =
-  | { readonly kind: 'none'; readonly stored: readonly StoredGroup[]; readonly error: string | null }
   | { readonly kind: 'opening' }
-  | { readonly kind: 'in'; readonly group: DemoGroup };
+  | { readonly kind: 'failed'; readonly error: string }
+  | { readonly kind: 'cluster'; readonly cluster: FrameCluster<ClassMember> }
+  | { readonly kind: 'member'; readonly member: ClassMember };
+
+/** Must be installed before the first link is created. */
+const breaker = breakableLinks();
+const nameKey = 'flotilla-class-name';
 
 let session: Session = { kind: 'opening' };
 const listeners = new Set<() => void>();
 
-function enter(next: Session): void {
+function set(next: Session): void {
   session = next;
   for (const listener of listeners) listener();
 }
 
-async function showStored(error: string | null): Promise<void> {
-  try {
-    const stored = await listGroups(options);
-    enter({ kind: 'none', stored: stored.filter(({ machine }) => machine === table.name), error });
-  } catch (cause) {
-    enter({ kind: 'none', stored: [], error: error ?? sentenceFor(cause) });
-  }
+async function enter(open: () => Promise<Session>): Promise<void> {
+  set({ kind: 'opening' });
+  set(await open().catch((error: unknown) => ({ kind: 'failed', error: sentenceFor(error) })));
 }
 
-async function go(open: () => Promise<DemoGroup>): Promise<void> {
-  enter({ kind: 'opening' });
-  try {
-    const group = await open();
-    // The address of the page is now the invite: a reload opens the group again, and others can join with it.
-    history.replaceState(null, '', group.invite);
-    enter({ kind: 'in', group });
-  } catch (error) {
-    await showStored(sentenceFor(error));
-  }
+/** The name of this tab: the one that its user has chosen in any tab, or else a random one. */
+function ownName(): MemberName {
+  const kept = sessionStorage.getItem(nameKey);
+  const name = kept === null ? { name: userName(), namedAt: Date.now() } : (JSON.parse(kept) as MemberName);
+  sessionStorage.setItem(nameKey, JSON.stringify(name));
+  return name;
+}
+
+async function join(invite: string): Promise<Session> {
+  // With `immediate`, the page shows how a newcomer waits.
+  const options = { ...ofClass, ...asMember, timing, autopilot: { minVoters: 3 }, immediate: true };
+  const group = await joinGroup({ ...options, invite });
+  history.replaceState(null, '', group.invite);
+  return { kind: 'member', member: new ClassMember(group, ownName(), breaker) };
+}
+
+async function openByAddress(): Promise<Session> {
+  if (!isSecureContext) return { kind: 'failed', error: notSecure };
+  const { hash } = location;
+  const slot = await (hasInvite(hash) ? claimSlotOf('live', hash) : claimSlot('live'));
+  if (slot === null) return join(inviteAt(hash));
+  const cluster = new FrameCluster<ClassMember>({ page: 'member.html', slot, signaling: await reachableSignaling() });
+  // The page's address is the invite, so that others can join with it.
+  cluster.subscribe(() => {
+    const invite = cluster.saved?.invite ?? location.hash;
+    if (invite !== location.hash) history.replaceState(null, '', invite);
+  });
+  return { kind: 'cluster', cluster };
 }
 
 export const demoSession = {
@@ -64,23 +74,22 @@ export const demoSession = {
     return () => listeners.delete(listener);
   },
   get: (): Session => session,
-  create: (): Promise<void> => go(() => createGroup({ ...ofClass, ...signalingHere(), ...options })),
-  reopen: (id: GroupId): Promise<void> => go(() => openGroup({ ...ofClass, id, ...options })),
+  /** Renames the page's member for this tab alone: the name may have got a number. */
+  rename(member: ClassMember, name: MemberName): void {
+    sessionStorage.setItem(nameKey, JSON.stringify(name));
+    member.rename(name);
+  },
   /** Rejoins as a new member, after the class has removed this one. */
-  async rejoin(group: DemoGroup): Promise<void> {
+  rejoin(group: DemoGroup): Promise<void> {
     const { id, invite } = group;
     group.close();
-    await go(async () => {
-      await forgetGroup(id, options);
-      return joinGroup({ ...ofClass, invite, ...options, immediate: true });
+    return enter(async () => {
+      await forgetGroup(id, asMember);
+      return join(invite);
     });
   },
-  /** Closes the group in this tab. Its member stays stored. */
-  async leave(group: DemoGroup): Promise<void> {
-    group.close();
-    history.replaceState(null, '', location.pathname + location.search);
-    await showStored(null);
-  },
+  /** Goes to this browser's own cluster. The member stays stored, and Back returns to its class. */
+  leave: (): void => location.assign(location.pathname + location.search),
 };
 
 // Opening an invite link in this tab changes only the fragment, so the page does not reload by itself.
@@ -88,7 +97,4 @@ addEventListener('hashchange', () => {
   if (hasInvite(location.hash)) location.reload();
 });
 
-// The page shows how a newcomer waits.
-if (hasInvite(location.hash))
-  void go(() => joinGroup({ ...ofClass, invite: inviteAt(location.hash), ...options, immediate: true }));
-else void showStored(null);
+void enter(openByAddress);

@@ -65,7 +65,13 @@ export class SummaryRecords {
     const entries = terms.map((of, i) => typedEntry(log, start[0] + i + 1, of));
     const after = before === null ? -1 : Math.min(before.typedUpTo, lastCommonIndex(before.summary, summary));
     if (after < start[0]) {
-      this.#cluster.add({ name: 'InitState', ...context, start: { index: start[0], term: start[1] }, entries, applied });
+      this.#cluster.add({
+        name: 'InitState',
+        ...context,
+        start: { index: start[0], term: start[1] },
+        entries,
+        applied,
+      });
     } else {
       this.#cluster.add({ name: 'TakeEntries', ...context, after, entries: entries.slice(after - start[0]) });
       this.#cluster.add({ name: 'Persisted', ...context, durable, hardState: state });
@@ -83,7 +89,11 @@ const lastIndexOf = ({ start, terms }: SharedMember): number => start[0] + terms
 function lastCommonIndex(one: SharedMember, other: SharedMember): number {
   const termAt = ({ start, terms }: SharedMember, index: number): number | undefined =>
     index === start[0] ? start[1] : terms[index - start[0] - 1];
-  for (let index = Math.min(lastIndexOf(one), lastIndexOf(other)); index >= Math.max(one.start[0], other.start[0]); index--) {
+  for (
+    let index = Math.min(lastIndexOf(one), lastIndexOf(other));
+    index >= Math.max(one.start[0], other.start[0]);
+    index--
+  ) {
     if (termAt(one, index) === termAt(other, index)) return index;
   }
   return -1;
