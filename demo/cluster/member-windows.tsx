@@ -1,5 +1,5 @@
 /** The frames of a `FrameCluster` as small windows, each with its member's role and the faults that it can suffer. */
-import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
+import type { MemberPicture, Picture } from 'flotilla/devtools';
 import { type ReactElement, useEffect } from 'react';
 import { standing } from '../view/names.ts';
 import type { Frame, FrameCluster } from './frame-cluster.ts';
@@ -14,21 +14,8 @@ interface MemberWindowsProps<Member> {
   readonly picture: Picture | null;
 }
 
-/** The longest delay of a timer, about 25 days. */
-const untilHealedMs = 2 ** 31 - 1;
 /** How long the frames may stay without any link before they stop trying WebRTC. */
 const webRtcTimeoutMs = 15_000;
-
-/** Cuts all links of a member, or heals them. */
-export function setIsolated(collector: TraceCollector, id: NodeId, isIsolated: boolean): void {
-  collector.cut({ one: id, other: null, ms: isIsolated ? untilHealedMs : 0 });
-}
-
-/** Returns whether a member's links to all other running members are cut, at its own end too. */
-export function isIsolated({ members }: TraceCollector, id: NodeId): boolean {
-  const { cutFrom = [] } = members.get(id) ?? {};
-  return cutFrom.length > 1 && [...members.keys()].every((other) => other === id || cutFrom.includes(other));
-}
 
 export function MemberWindows<Member>(props: MemberWindowsProps<Member>): ReactElement {
   const { cluster, frames, collector, picture } = props;
@@ -55,7 +42,7 @@ interface WindowProps<Member> extends Pick<MemberWindowsProps<Member>, 'cluster'
 function Window<Member>({ cluster, collector, frame, member }: WindowProps<Member>): ReactElement {
   const { name } = frame;
   const id = frame.state === 'open' ? frame.handle.id : null;
-  const isCut = id !== null && collector !== null && isIsolated(collector, id);
+  const isCut = id !== null && collector?.isIsolated(id) === true;
   const isDown = frame.state === 'closed' || frame.state === 'failed';
   const isReady = id !== null && member?.condition === 'running';
   const isLeader = isReady && member.role === 'leader';
@@ -72,7 +59,7 @@ function Window<Member>({ cluster, collector, frame, member }: WindowProps<Membe
           <button
             disabled={!isReady}
             aria-label={`${isCut ? 'Reconnect' : 'Isolate'} ${name}`}
-            onClick={() => id !== null && collector !== null && setIsolated(collector, id, !isCut)}
+            onClick={() => id !== null && collector?.setIsolated(id, !isCut)}
           >
             {isCut ? 'Reconnect' : 'Isolate'}
           </button>

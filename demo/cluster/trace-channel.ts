@@ -22,6 +22,8 @@ export interface MemberName {
 /** What a member knows beyond its trace. */
 export interface MemberFacts extends MemberName {
   readonly isHidden: boolean;
+  /** Whether all of its links were cut on request, rather than one by one. */
+  readonly isIsolated: boolean;
   readonly cutFrom: readonly NodeId[];
   /** The transport of each open link, as `LinkPath.kind`. */
   readonly links: readonly (readonly [peer: NodeId, kind: string])[];

@@ -9,6 +9,8 @@ export interface LocalMember extends MemberFacts {
   readonly isRunning: boolean;
 }
 
+/** About 25 days. */
+const longestTimerMs = 2 ** 31 - 1;
 const transportNames: Readonly<Record<string, string>> = { webrtc: 'WebRTC', 'broadcast-channel': 'BroadcastChannel' };
 
 export class TraceCollector {
@@ -52,6 +54,15 @@ export class TraceCollector {
   /** Asks the members in this browser to cut their links. */
   cut(cut: Cut): void {
     this.#channel.send({ kind: 'cut', ...cut });
+  }
+
+  /** Cuts all links of a member until further notice, or heals them. */
+  setIsolated(id: NodeId, isIsolated: boolean): void {
+    this.cut({ one: id, other: null, ms: isIsolated ? longestTimerMs : 0 });
+  }
+
+  isIsolated(id: NodeId): boolean {
+    return this.#members.get(id)?.isIsolated === true;
   }
 
   /** Resolves when `holds` is true, which is checked after each report. */

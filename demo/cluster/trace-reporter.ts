@@ -48,6 +48,10 @@ export class TraceReporter<Command> {
     return this.#init.group.status().member.members.flatMap(({ id, isSelf }) => (isSelf ? [] : id));
   }
 
+  get #isIsolated(): boolean {
+    return this.#isolatedUntil > performance.now();
+  }
+
   /** The members with which this one exchanges nothing because of its own cuts. */
   get cutFrom(): readonly NodeId[] {
     return this.#peers.filter((peer) => this.#init.breaker.isCut(peer));
@@ -56,11 +60,13 @@ export class TraceReporter<Command> {
   /** Applies the part of a cut that concerns this member. One end of a link suffices for both directions. */
   cut({ one, other, ms }: Cut): void {
     const { group, breaker } = this.#init;
-    if (one === group.memberId && other === null) {
-      this.#isolatedUntil = performance.now() + ms;
-      for (const peer of this.#peers) breaker.cut(peer, ms);
-    } else if (one === group.memberId && other !== null) breaker.cut(other, ms);
-    else if (other === group.memberId || other === null) breaker.cut(one, ms);
+    const isOwn = one === group.memberId;
+    if (isOwn && other === null) this.#isolatedUntil = performance.now() + ms;
+    // A shorter cut must not end the isolation.
+    else if (this.#isIsolated) return;
+    const ownPeers = other === null ? this.#peers : [other];
+    const peers = isOwn ? ownPeers : other === null || other === group.memberId ? [one] : [];
+    for (const peer of peers) if (ms > 0 || breaker.isCut(peer)) breaker.cut(peer, ms);
     // A cut of zero milliseconds ends on a timer.
     setTimeout(() => this.#report());
   }
@@ -105,7 +111,8 @@ export class TraceReporter<Command> {
   #report(): void {
     if (this.#stopTrace === null) return;
     const { group, name } = this.#init;
-    const facts = { ...name(), isHidden: document.hidden, cutFrom: this.cutFrom, links: this.#links };
+    const faults = { isHidden: document.hidden, isIsolated: this.#isIsolated, cutFrom: this.cutFrom };
+    const facts = { ...name(), ...faults, links: this.#links };
     const factsText = JSON.stringify(facts);
     if (this.#records.length === 0 && factsText === this.#reportedFacts) return;
     const records = this.#records.map((record) => this.#withCommands(record));

@@ -4,7 +4,7 @@ import { memo, type ReactElement, useCallback, useEffect, useState, useSyncExter
 import { createRoot } from 'react-dom/client';
 import { emptyPicture } from '../cluster/cluster-recording.ts';
 import { type Frame, FrameCluster } from '../cluster/frame-cluster.ts';
-import { isIsolated, MemberWindows, setIsolated } from '../cluster/member-windows.tsx';
+import { MemberWindows } from '../cluster/member-windows.tsx';
 import { claimSlot } from '../cluster/saved-cluster.ts';
 import { longestTimeoutMs, tickMs } from '../cluster/timing.ts';
 import { TraceCollector } from '../cluster/trace-collector.ts';
@@ -118,7 +118,7 @@ function absencesOf(frames: readonly Frame<BoatMember>[], collector: TraceCollec
   return frames.flatMap((frame): Absence[] => {
     const name = frame.name as NodeId;
     if (frame.state === 'closed' || frame.state === 'failed') return [{ name, kind: 'closed' }];
-    return isOpen(frame) && isIsolated(collector, frame.handle.id) ? [{ name, kind: 'isolated' }] : [];
+    return isOpen(frame) && collector.isIsolated(frame.handle.id) ? [{ name, kind: 'isolated' }] : [];
   });
 }
 
@@ -137,7 +137,7 @@ async function perform(step: Step, cluster: FrameCluster<BoatMember>, watch: Wat
   if (step === 'reload') location.reload();
   if (step === 'restore') {
     for (const frame of cluster.getFrames()) {
-      if (isOpen(frame)) setIsolated(collector, frame.handle.id, false);
+      if (isOpen(frame)) collector.setIsolated(frame.handle.id, false);
       else if (frame.state !== 'opening') cluster.reopen(frame.name);
     }
   }
@@ -152,8 +152,8 @@ async function perform(step: Step, cluster: FrameCluster<BoatMember>, watch: Wat
   }
   if (step === 'isolate') {
     const place = await freePlace(leader.handle);
-    setIsolated(collector, leader.handle.id, true);
-    await collector.until(() => isIsolated(collector, leader.handle.id));
+    collector.setIsolated(leader.handle.id, true);
+    await collector.until(() => collector.isIsolated(leader.handle.id));
     await leader.handle.member.click(place);
   }
 }

@@ -1,7 +1,7 @@
 /** The page of a visitor's own cluster, whose members run in its frames. Tabs and phones can join them. */
 import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
 import type { FrameCluster } from '../cluster/frame-cluster.ts';
-import { isIsolated, MemberWindows } from '../cluster/member-windows.tsx';
+import { MemberWindows } from '../cluster/member-windows.tsx';
 import type { ClassMember } from './class-member.ts';
 import { ClassMenu } from './class-menu.tsx';
 import { Score } from './class-task.tsx';
@@ -14,7 +14,7 @@ type Cluster = FrameCluster<ClassMember>;
 /** Returns the first open member that is not isolated, or else any open one. */
 function homeOf(cluster: Cluster, classroom: Classroom | null): ClassMember | null {
   const handles = cluster.getFrames().flatMap((frame) => (frame.state === 'open' ? frame.handle : []));
-  const connected = handles.find(({ id }) => classroom === null || !isIsolated(classroom.collector, id));
+  const connected = handles.find(({ id }) => classroom === null || !classroom.collector.isIsolated(id));
   return (connected ?? handles[0])?.member ?? null;
 }
 
