@@ -15,6 +15,7 @@ import {
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import type { BrowserProfile } from './browser.ts';
+import { beforeDeadline } from './deadline.ts';
 import { TabMember } from './member.ts';
 import { announceName, type PageFaults } from './pages/protocol.ts';
 import { addressOf, type ClusterOptions, type ClusterSurroundings, type JoinOptions } from './options.ts';
@@ -263,11 +264,11 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return member.view();
   }
 
-  protected override async poll(holds: () => Promise<boolean>): Promise<boolean> {
-    const end = performance.now() + this.timeoutMs;
+  protected override async poll(holds: () => Promise<boolean>, timeoutMs: number = this.timeoutMs): Promise<boolean> {
+    const end = performance.now() + timeoutMs;
     const rest = (): number => Math.max(0, end - performance.now());
     let pauseMs = pausesMs.shortest;
-    while (!(await Promise.race([holds(), sleep(rest(), false, { ref: false })]))) {
+    while (!(await beforeDeadline(holds(), rest(), () => false))) {
       if (rest() === 0) return false;
       await sleep(pauseMs);
       pauseMs = Math.min(1.5 * pauseMs, pausesMs.longest);

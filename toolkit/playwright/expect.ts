@@ -1,10 +1,10 @@
-/** Playwright matchers for clusters and histories. The cluster matchers wait up to the cluster's `timeoutMs`. */
+/** Playwright matchers for clusters and histories. */
 import { expect as base, type Expect, type MatcherReturnType } from 'playwright/test';
 import { checkPackageVersion } from '../../src/optional-package.ts';
 import { explainVerdict } from '../linearizability/explanation.ts';
 import { type KeyValueOperation, keyValueModel } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
-import type { Cluster } from '../testing/cluster.ts';
+import type { Cluster, WaitOptions } from '../testing/cluster.ts';
 
 // This is the first module of `flotilla/playwright` that calls Playwright.
 checkPackageVersion('playwright');
@@ -12,17 +12,30 @@ checkPackageVersion('playwright');
 /** The part of a `Cluster` that the matchers use. */
 type AnyCluster = Pick<Cluster<unknown, unknown, unknown>, 'untilLeader' | 'untilConverged'>;
 
+/** The options of a matcher that waits. */
+interface MatcherOptions {
+  /** The timeout in milliseconds; 0 disables it, as in Playwright's matchers. Default: the cluster's `timeoutMs`. */
+  readonly timeout?: number;
+}
+
 /**
- * Matchers for clusters, which wait up to the cluster's timeout. `toHaveOneLeader`: one member is the leader and all
+ * Matchers for clusters, which wait until they hold. `toHaveOneLeader`: one member is the leader and all
  * other open members follow it. `toAgree`: all open members have applied the same log and have the same state.
  */
-type ClusterMatchers = Record<'toHaveOneLeader' | 'toAgree', (cluster: AnyCluster) => Promise<MatcherReturnType>>;
+type ClusterMatchers = Record<
+  'toHaveOneLeader' | 'toAgree',
+  (cluster: AnyCluster, options?: MatcherOptions) => Promise<MatcherReturnType>
+>;
 
 /**
  * `toBeLinearizable` checks a history of register and list operations for linearizability. For other data types, use
  * `flotilla/linearizability`.
  */
 type HistoryMatchers = Record<'toBeLinearizable', (history: readonly KeyValueOperation[]) => MatcherReturnType>;
+
+function waitOptions({ timeout }: MatcherOptions = {}): WaitOptions {
+  return { timeoutMs: timeout === 0 ? Infinity : timeout };
+}
 
 async function within(wait: Promise<unknown>, otherwise: string): Promise<MatcherReturnType> {
   try {
@@ -35,8 +48,10 @@ async function within(wait: Promise<unknown>, otherwise: string): Promise<Matche
 
 /** Playwright's `expect`, extended with `toHaveOneLeader`, `toAgree` and `toBeLinearizable`. */
 export const expect: Expect<ClusterMatchers & HistoryMatchers> = base.extend<ClusterMatchers & HistoryMatchers>({
-  toHaveOneLeader: (cluster: AnyCluster) => within(cluster.untilLeader(), 'the members follow one leader'),
-  toAgree: (cluster: AnyCluster) => within(cluster.untilConverged(), 'the members agree'),
+  toHaveOneLeader: (cluster: AnyCluster, options?: MatcherOptions) =>
+    within(cluster.untilLeader(undefined, waitOptions(options)), 'the members follow one leader'),
+  toAgree: (cluster: AnyCluster, options?: MatcherOptions) =>
+    within(cluster.untilConverged(waitOptions(options)), 'the members agree'),
   toBeLinearizable(history: readonly KeyValueOperation[]) {
     const verdict = checkLinearizable(keyValueModel, history);
     return { pass: verdict.verdict === 'linearizable', message: () => explainVerdict(verdict) };

@@ -9,6 +9,7 @@ import {
 } from 'playwright/test';
 import type { KeyValueOutput } from '../linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../simulation/clients/register-machine.ts';
+import type { WaitOptions } from '../testing/cluster.ts';
 import { BrowserPool } from './browser.ts';
 import { TabCluster } from './cluster.ts';
 import type { TabMember } from './member.ts';
@@ -31,7 +32,7 @@ export type OpenedCluster<State, Command, Result, Count extends number> = TabClu
 /** What differs in a cluster with a server: the leader is usually that server, and not a member. */
 export interface ServerLed<Member> {
   /** Waits until the members follow one leader, and returns it. */
-  untilLeader(among?: readonly Member[]): Promise<Member | TabServer>;
+  untilLeader(among?: readonly Member[], options?: WaitOptions): Promise<Member | TabServer>;
 }
 
 /** The type of the `cluster` fixture: opens a group in real tabs. */

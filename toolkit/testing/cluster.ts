@@ -86,6 +86,12 @@ export interface ClusterServer {
   readonly name: 'server';
 }
 
+/** The options of one wait. */
+export interface WaitOptions {
+  /** The timeout in milliseconds. Default: the cluster's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** Removes a fault. */
 export type Undo = () => Promise<void> | void;
 
@@ -168,7 +174,7 @@ export abstract class Cluster<
   /** Returns a member's state and applied index. */
   protected abstract appliedStateOf(member: Member): Promise<AppliedState<State>>;
   /** Polls until `holds` returns true. Resolves with false if that does not happen within `timeoutMs`. */
-  protected abstract poll(holds: () => Promise<boolean>): Promise<boolean>;
+  protected abstract poll(holds: () => Promise<boolean>, timeoutMs?: number): Promise<boolean>;
   /** Called whenever the result of `faultsBetween` may have changed. */
   protected abstract networkChanged(): Promise<void> | void;
   /** Stops the signaling server, and returns a function that restarts it. */
@@ -345,9 +351,9 @@ export abstract class Cluster<
    * Waits until one of the given members is the leader and the others follow it, and returns the leader. By default it
    * considers all members that are open and not frozen. If they follow the group's server, the result is that server.
    */
-  async untilLeader(among: readonly Member[] = this.#awake): Promise<Member> {
+  async untilLeader(among: readonly Member[] = this.#awake, options: WaitOptions = {}): Promise<Member> {
     let leader: Member | ClusterServer | undefined;
-    await this.#wait(`${namesOf(among)} follow one leader`, among, (statuses) => {
+    const followOne = (statuses: readonly GroupStatus[]): boolean => {
       const place = statuses.findIndex(({ member }) => member.role === 'leader');
       const found = statuses[place]?.member;
       leader = among[place];
@@ -359,7 +365,8 @@ export abstract class Cluster<
       return statuses.every(
         ({ phase, member }) => phase === 'running' && member.leader === found?.id && member.term === found.term,
       );
-    });
+    };
+    await this.#wait(`${namesOf(among)} follow one leader`, among, followOne, options);
     if (leader === undefined) throw new Error('untilLeader needs at least one member');
     return leader as Member;
   }
@@ -370,13 +377,14 @@ export abstract class Cluster<
   }
 
   /** Waits until all open, unfrozen members have applied their whole log and have the same index and state. */
-  untilConverged(): Promise<void> {
+  untilConverged(options: WaitOptions = {}): Promise<void> {
     const among = this.#awake;
-    return this.#wait(`${namesOf(among)} agree`, among, async (statuses) => {
+    const agree = async (statuses: readonly GroupStatus[]): Promise<boolean> => {
       if (statuses.some(({ member }) => member.applied !== member.lastIndex)) return false;
       const states = await answers(among, (member) => this.appliedStateOf(member));
       return states?.every((state) => isDeepStrictEqual(state, states[0])) === true;
-    });
+    };
+    return this.#wait(`${namesOf(among)} agree`, among, agree, options);
   }
 
   /**
@@ -396,12 +404,12 @@ export abstract class Cluster<
     what: string,
     among: readonly Member[],
     holds: (statuses: readonly GroupStatus[]) => Promise<boolean> | boolean,
+    { timeoutMs = this.timeoutMs }: WaitOptions = {},
   ): Promise<void> {
-    const { timeoutMs } = this;
     const isMet = await this.poll(async () => {
       const statuses = await answers(among, (member) => this.statusOf(member));
       return statuses !== null && holds(statuses);
-    });
+    }, timeoutMs);
     if (!isMet) throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}\n\n${await this.describe()}`);
   }
 

@@ -391,8 +391,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return Promise.resolve({ applied: group.status().member.applied, state: group.state });
   }
 
-  protected override poll(holds: () => Promise<boolean>): Promise<boolean> {
-    return this.#time.until(holds, this.timeoutMs);
+  protected override poll(holds: () => Promise<boolean>, timeoutMs: number = this.timeoutMs): Promise<boolean> {
+    return this.#time.until(holds, timeoutMs);
   }
 
   /** Closes all members and the server. This is optional, because nothing runs unless a call is waiting. */
