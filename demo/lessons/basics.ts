@@ -46,7 +46,7 @@ export const basics: Lesson = {
         answers: ['Read, but not write', 'Write, but not read', 'Only wait'],
         right: 2,
         because:
-          'No server is left to respond. If the disk is broken too, the data is lost for good. That is why one ' +
+          'No server is left to respond. If the disk is broken too, the data is lost permanently. That is why one ' +
           'server is not enough (§2).',
       },
       deeds: [{ kind: 'crash', member: 'S1' }],
