@@ -1,8 +1,8 @@
 /** Tests the three demo applications (board, booking, chat) with several users, and with several tabs of one user. */
-import { AxeBuilder } from '@axe-core/playwright';
 import type { Locator, Page } from 'playwright';
 import type { PageAddress, TabMember } from '../toolkit/playwright/index.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
+import { axeViolations } from './axe.ts';
 import { expect, test } from './fixtures.ts';
 
 type Person = Pick<TabMember<never, never, never>, 'page' | 'crash' | 'reload' | 'reopen'>;
@@ -54,6 +54,23 @@ async function changeOffline(
   }
   await expect(connection).not.toContainText('to be sent');
 }
+
+test('the Examples page leads to each application, which marks Examples in the top bar @long', async ({
+  openTab,
+  demo,
+}) => {
+  const page = await openTab(`${demo}examples/`);
+  const bar = page.getByRole('navigation', { name: 'Flotilla' });
+  await expect(bar.getByRole('link')).toHaveText(['Flotilla', 'Docs', 'Visualizer', 'Live', 'Examples']);
+  expect(await axeViolations(page)).toEqual([]);
+  for (const name of ['Board', 'Booking', 'Chat']) {
+    await page.getByRole('link', { name, exact: true }).click();
+    await expect(page.getByRole('button', { name: 'Share' })).toBeVisible();
+    await expect(bar.locator('[aria-current]')).toHaveText('Examples');
+    expect(await axeViolations(page), name).toEqual([]);
+    await bar.getByRole('link', { name: 'Examples' }).click();
+  }
+});
 
 test('two tabs of one user share a board, and a card added offline is sent after both tabs have closed @long', async ({
   cluster,
@@ -114,8 +131,7 @@ test('a user can create, name, share and edit a board, and find it in the board 
   const address = `${demo}board/?signaling=${encodeURIComponent(signaling.url)}`;
   const page = await openTab(address);
   const check = async (): Promise<void> => {
-    const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
-    expect(violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])).toEqual([]);
+    expect(await axeViolations(page)).toEqual([]);
   };
   await expect(page.getByText('Type the first card')).toBeVisible();
   await addCard(page, 'Buy paint');
@@ -233,6 +249,7 @@ test("a booking can be cancelled from the user's second device or by an owner, b
   // Ben uses the same display name as Ann, but is a different user.
   await expect(ben.getByText('Seat B3: Ann')).toBeVisible();
   await expect(giveBack(ben)).toBeHidden();
+  for (const page of [owner.page, ann, ben]) expect(await axeViolations(page)).toEqual([]);
 
   await ann.getByRole('button', { name: 'On my phone' }).click();
   const link = await ann.getByRole('dialog').getByLabel('Link', { exact: true }).inputValue();
@@ -266,11 +283,7 @@ test('the chat shows left-to-right and right-to-left text, and turns an https UR
   }
   await expect(messages.getByRole('link')).toHaveCount(1);
   await expect(messages.getByRole('link')).toHaveAttribute('href', 'https://example.org/a_(b)');
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
-    expect(violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])).toEqual([]);
-  }
+  expect(await axeViolations(page)).toEqual([]);
   await page.getByRole('link', { name: 'All chats' }).click();
   await expect(page.getByRole('link', { name: 'See https://example.org' })).toBeVisible();
 });
