@@ -64,11 +64,12 @@ function hasArgument(input: unknown): boolean {
 /** Formats a value. A `NamedInput` is printed as `operation value` instead of as JSON. */
 function shown(value: unknown): string {
   const { operation, value: argument } = Object(value) as { readonly operation?: unknown; readonly value?: unknown };
-  if (typeof operation !== 'string') return short(value);
-  return argument === null ? operation : `${operation} ${short(argument)}`;
+  if (typeof operation !== 'string') return shortText(value);
+  return argument === null ? operation : `${operation} ${shortText(argument)}`;
 }
 
-function short(value: unknown): string {
+/** Formats a value as JSON, and elides the middle of a long one. */
+export function shortText(value: unknown): string {
   const json = value === undefined ? 'nothing' : canonicalText(value);
   return json.length <= longestValue ? json : `${json.slice(0, longestValue / 2)} … ${json.slice(-longestValue / 2)}`;
 }
