@@ -192,6 +192,11 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     return callGroup(this, 'metrics');
   }
 
+  /** For `runChaos`. @internal */
+  logExcerpt(from: number | null): Promise<unknown> {
+    return callGroup(this, 'logExcerpt', from);
+  }
+
   /**
    * Runs a function in the page, passing it the page's `Group`. As with Playwright's `page.evaluate`, the function
    * cannot access the test's variables, and both `given` and the result are serialized.

@@ -9,6 +9,7 @@ import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { FaultyLink, type LinkFaults, noFaults } from '../../testing/faulty-link.ts';
+import { logExcerptOf } from '../../testing/machine-chaos/log-excerpt.ts';
 import { eventRecord, formatRecord } from '../../trace/records.ts';
 import {
   type Answer,
@@ -63,6 +64,7 @@ const calls: {
   view: (of) => ({ applied: of.status().member.applied, state: of.state }),
   status: (of) => plain(of.status()),
   metrics: (of) => of.metrics(),
+  logExcerpt: logExcerptOf,
   change: (of, name, id, options) => of.members[name](id, options),
   run: (of, act, given) => act(of, given),
 };

@@ -35,6 +35,7 @@ export interface GroupCalls {
   view(): AppliedState<unknown>;
   status(): GroupStatus;
   metrics(): GroupMetrics;
+  logExcerpt(from: number | null): unknown;
   change(call: MembersCall, id: NodeId, options: { readonly timeoutMs: number }): void;
   /** Runs a function supplied by the test, passing it the group and `given`. */
   run(act: (group: Group<unknown, unknown, unknown>, given: unknown) => unknown, given: unknown): unknown;

@@ -1,6 +1,7 @@
 /** One member of a virtual cluster: a real `Host` that can be opened, frozen, crashed and reopened. */
 import { object, text, type Validator } from '../../../src/arguments.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
+import type { Index } from '../../../src/core/types.ts';
 import { errorFactoryFor, RaftError } from '../../../src/errors.ts';
 import type { GroupMetrics } from '../../../src/group/metrics.ts';
 import type { CommandOptions } from '../../../src/group/proposing.ts';
@@ -12,6 +13,7 @@ import { type MachineDefinition, validateMachine } from '../../../src/machine/ma
 import { features } from '../../../src/features/index.ts';
 import type { Connector, ConnectorFactory } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
+import { type LogExcerpt, logExcerptOf } from '../machine-chaos/log-excerpt.ts';
 import type { PassingTime } from './passing-time.ts';
 import { ProcessClock } from '../../world/process-clock.ts';
 import type { VirtualClock } from '../../world/virtual-clock.ts';
@@ -161,6 +163,11 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
 
   metrics(): Promise<GroupMetrics> {
     return this.#call((group) => group.metrics());
+  }
+
+  /** For `runChaos`. @internal */
+  logExcerpt(from: Index | null): Promise<LogExcerpt<State, Command, Result>> {
+    return this.#call((group) => logExcerptOf(group, from));
   }
 
   promote(member: VirtualMember<State, Command, Result>): Promise<void> {
