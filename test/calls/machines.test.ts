@@ -84,6 +84,7 @@ const random = { below: () => 0 };
 const faults = { seed: 1, durationMs: 5, faults: ['signaling gone'], pace: new NoTime(), print: () => undefined };
 const ofTesting: typeof ofMachines = {
   channelHarness: { right: [() => undefined] },
+  checkMachineHistory: { right: [{ machine: counter(), seed: 1, start: { index: 1, state: 0 }, log: [], calls: [] }] },
   keyValueHarness: { right: [createMemoryStore()], isAsync: true },
   linkAcceptance: { right: [harness] },
   openCluster: { right: [{ machine: counter(), members: 1, seed: 1 }], isAsync: true },

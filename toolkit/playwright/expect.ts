@@ -5,6 +5,8 @@ import { explainVerdict } from '../linearizability/explanation.ts';
 import { type KeyValueOperation, keyValueModel } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
 import type { Cluster, WaitOptions } from '../testing/cluster.ts';
+import { checkMachineHistory, type MachineVerdict } from '../testing/machine-chaos/check-history.ts';
+import type { MachineHistory } from '../testing/machine-chaos/machine-history.ts';
 
 // This is the first module of `flotilla/playwright` that calls Playwright.
 checkPackageVersion('playwright');
@@ -27,11 +29,20 @@ type ClusterMatchers = Record<
   (cluster: AnyCluster, options?: MatcherOptions) => Promise<MatcherReturnType>
 >;
 
+/** A history of register and list operations, or the `MachineHistory` of any machine. */
+type AnyHistory = readonly KeyValueOperation[] | Pick<MachineHistory<unknown, unknown, unknown>, 'seed' | 'start'>;
+
 /**
- * `toBeLinearizable` checks a history of register and list operations for linearizability. For other data types, use
- * `flotilla/linearizability`.
+ * `toBeLinearizable` checks the history from `runChaos`, or any history of register and list operations. Without a
+ * verdict it fails, also after `not`.
  */
-type HistoryMatchers = Record<'toBeLinearizable', (history: readonly KeyValueOperation[]) => MatcherReturnType>;
+type HistoryMatchers = Record<'toBeLinearizable', (history: AnyHistory) => MatcherReturnType>;
+
+function checkHistory(history: AnyHistory): Pick<MachineVerdict, 'verdict' | 'explanation'> {
+  if ('machine' in Object(history)) return checkMachineHistory(history as MachineHistory<unknown, unknown, unknown>);
+  const found = checkLinearizable(keyValueModel, history as readonly KeyValueOperation[]);
+  return { verdict: found.verdict === 'gave-up' ? 'inconclusive' : found.verdict, explanation: explainVerdict(found) };
+}
 
 function waitOptions({ timeout }: MatcherOptions = {}): WaitOptions {
   return { timeoutMs: timeout === 0 ? Infinity : timeout };
@@ -52,8 +63,8 @@ export const expect: Expect<ClusterMatchers & HistoryMatchers> = base.extend<Clu
     within(cluster.untilLeader(undefined, waitOptions(options)), 'the members follow one leader'),
   toAgree: (cluster: AnyCluster, options?: MatcherOptions) =>
     within(cluster.untilConverged(waitOptions(options)), 'the members agree'),
-  toBeLinearizable(history: readonly KeyValueOperation[]) {
-    const verdict = checkLinearizable(keyValueModel, history);
-    return { pass: verdict.verdict === 'linearizable', message: () => explainVerdict(verdict) };
+  toBeLinearizable(this: { readonly isNot: boolean }, history: AnyHistory) {
+    const { verdict, explanation } = checkHistory(history);
+    return { pass: verdict === 'inconclusive' ? this.isNot : verdict === 'linearizable', message: () => explanation };
   },
 });

@@ -1,9 +1,13 @@
 /** Chaos testing: injects random faults while clients read and write, and returns the clients' history for checking. */
+import { anything, object } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { KeyValueOperation } from '../linearizability/key-value-model.ts';
+import { registers } from '../simulation/clients/register-machine.ts';
+import type { Cluster } from './cluster.ts';
 import { startClients } from './cluster-clients.ts';
 import type { RegisterCluster } from './cluster-clients.ts';
 import type { ClusterFault } from './faults.ts';
+import { type MachineChaosOptions, type MachineChaosReport, runMachineChaos } from './machine-chaos/machine-chaos.ts';
 import { type NemesisOptions, playNemesis, readNemesisOptions } from './nemesis.ts';
 
 /** The result of `runChaos`. */
@@ -19,11 +23,43 @@ export interface ChaosReport {
 }
 
 /**
- * Runs a chaos test: injects random faults while clients read and write, and returns the clients' history.
+ * Runs a chaos test with your machine: injects random faults while clients read and propose the commands that `command`
+ * makes, and returns their history.
+ * @throws RaftError INVALID_ARGUMENT if `machine` is not a reducer, or the group or a member runs another version
+ * @throws Error with the seed, if the members do not converge, or if no fault was injected or no command was applied
+ */
+export function runChaos<State, Command, Result>(
+  cluster: Cluster<State, Command, Result>,
+  options: MachineChaosOptions<State, Command, Result>,
+): Promise<MachineChaosReport<State, Command, Result>>;
+/**
+ * Runs a chaos test with the `registers` machine: injects random faults while clients read and write, and returns the
+ * clients' history.
  * @throws Error if the members do not converge afterwards, or if no fault was injected or no operation completed, since
  *   such a run proves nothing
  */
-export async function runChaos(cluster: RegisterCluster, given: NemesisOptions): Promise<ChaosReport> {
+export function runChaos(cluster: RegisterCluster, given: NemesisOptions): Promise<ChaosReport>;
+export async function runChaos(
+  cluster: Cluster<unknown, unknown, unknown>,
+  given: NemesisOptions | MachineChaosOptions<unknown, unknown, unknown>,
+): Promise<ChaosReport | MachineChaosReport<unknown, unknown, unknown>> {
+  const { machine, command } = readWorkload(given) as Workload;
+  // A released test may pass the options of its cluster here too, with `machine: registers`.
+  const isBuiltIn = command === undefined && (machine === undefined || machine?.name === registers.name);
+  return isBuiltIn
+    ? runRegisterChaos(cluster as RegisterCluster, given as NemesisOptions)
+    : runMachineChaos(cluster, given as MachineChaosOptions<unknown, unknown, unknown>);
+}
+
+/** The options that tell the two forms of `runChaos` apart. */
+interface Workload {
+  readonly machine?: { readonly name?: unknown } | null;
+  readonly command?: unknown;
+}
+
+const readWorkload = object<Workload>({ machine: anything, command: anything });
+
+async function runRegisterChaos(cluster: RegisterCluster, given: NemesisOptions): Promise<ChaosReport> {
   const { seed = Date.now() % 1_000_000, ...options } = readNemesisOptions(given);
   const clients = startClients(cluster, {
     random: seededRandom(seed, 1, 0),

@@ -8,6 +8,10 @@ export { type Pace, realTime, type RegisterCluster, startClients } from './clust
 export { registers } from '../simulation/clients/register-machine.ts';
 export { type ClusterFault, clusterFaults, restore } from './faults.ts';
 export { type ChaosReport, runChaos } from './chaos.ts';
+export { checkMachineHistory, type MachineVerdict } from './machine-chaos/check-history.ts';
+export type { MachineChaosOptions, MachineChaosReport } from './machine-chaos/machine-chaos.ts';
+export type { CommandSource } from './machine-chaos/machine-clients.ts';
+export type { MachineCall, MachineHistory } from './machine-chaos/machine-history.ts';
 export { type NemesisOptions, playNemesis } from './nemesis.ts';
 export { runScenario, type Scenario, type ScenarioOptions, type ScenarioReport, scenarios } from './scenarios.ts';
 export type { VirtualMember, VirtualMemberOptions } from './virtual/virtual-member.ts';

@@ -8,6 +8,7 @@ import {
   object,
   validator,
   type Validator,
+  type Validators,
   integerInRange,
 } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -30,19 +31,17 @@ export interface NemesisOptions {
   readonly print: (line: string) => void;
 }
 
-export const readNemesisOptions: Validator = object<NemesisOptions>(
-  {
-    seed: integerInRange(0),
-    durationMs: milliseconds,
-    faults: validator('an array of names from clusterFaults', (given) =>
-      (given as readonly string[]).every((one) => one in clusterFaults),
-    ),
-    pace: aPace,
-    print: validateFunction,
-  },
-  'durationMs',
-  'print',
-);
+export const nemesisValidators: Validators<NemesisOptions> = {
+  seed: integerInRange(0),
+  durationMs: milliseconds,
+  faults: validator('an array of names from clusterFaults', (given) =>
+    (given as readonly string[]).every((one) => one in clusterFaults),
+  ),
+  pace: aPace,
+  print: validateFunction,
+};
+
+export const readNemesisOptions: Validator = object<NemesisOptions>(nemesisValidators, 'durationMs', 'print');
 
 /** The range of the random part of a fault's duration, in milliseconds. Each fault lasts 500 ms plus that part. */
 const longestPauseMs = 5_000;

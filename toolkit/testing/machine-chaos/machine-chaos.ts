@@ -1,0 +1,94 @@
+/** `runChaos` with an application's machine: runs its commands under random faults, and records the history. */
+import { callOptions, validateFunction } from '../../../src/arguments.ts';
+import { type MachineDefinition, validateMachine } from '../../../src/machine/machine.ts';
+import type { Cluster } from '../cluster.ts';
+import { aCluster } from '../cluster-arguments.ts';
+import { type Pace, realTime, type RegisterCluster } from '../cluster-clients.ts';
+import type { ClusterFault } from '../faults.ts';
+import { type NemesisOptions, nemesisValidators, playNemesis } from '../nemesis.ts';
+import { LogRecorder } from './log-recorder.ts';
+import { type CommandSource, MachineClients } from './machine-clients.ts';
+import type { MachineHistory } from './machine-history.ts';
+import { type AnyCall, hasAnswer } from './placement.ts';
+import { asReducer } from './replay.ts';
+
+/** Options of `runChaos` for an application's machine. */
+export interface MachineChaosOptions<State, Command, Result> extends Omit<NemesisOptions, 'pace' | 'print'> {
+  /** The machine that the members run, from `defineMachine`. Its reducer is the model. */
+  readonly machine: MachineDefinition<State, Command, Result>;
+  /** Returns the next command that a client proposes. The reducer may reject it. */
+  readonly command: (source: CommandSource<State>) => NoInfer<Command>;
+  /** The time source. Default: virtual time in memory, and otherwise `realTime`. */
+  readonly pace?: Pace;
+  /** Receives a line with the seed before the first fault. Default: `console.log`. */
+  readonly print?: (line: string) => void;
+}
+
+/** The result of `runChaos` for an application's machine. */
+export interface MachineChaosReport<State, Command, Result> {
+  /** The faults that were injected, in order. */
+  readonly faults: readonly ClusterFault[];
+  /** The number of calls that ended with a result, a rejection or a state. */
+  readonly operations: number;
+  /** Check it with `expect(history).toBeLinearizable()` or `checkMachineHistory`. */
+  readonly history: MachineHistory<State, Command, Result>;
+}
+
+const readOptions = callOptions<MachineChaosOptions<unknown, unknown, unknown>>(
+  { ...nemesisValidators, machine: validateMachine, command: validateFunction },
+  'machine',
+  'command',
+  'durationMs',
+);
+
+export async function runMachineChaos<State, Command, Result>(
+  cluster: Cluster<State, Command, Result>,
+  given: MachineChaosOptions<State, Command, Result>,
+): Promise<MachineChaosReport<State, Command, Result>> {
+  aCluster(cluster, 'cluster');
+  const {
+    machine,
+    command,
+    seed = Date.now() % 1_000_000,
+    pace = paceOf(cluster),
+    // oxlint-disable-next-line no-console -- a test that times out reports nothing else
+    print = console.log,
+    ...options
+  } = readOptions(given);
+  asReducer(machine);
+  const recorder = await LogRecorder.open(cluster, machine);
+  const clients = new MachineClients({ cluster, machine, command, recorder, seed, pace });
+  try {
+    // The nemesis proposes no commands, so the type of the machine does not matter to it.
+    const faults = await playNemesis(cluster as unknown as RegisterCluster, { ...options, seed, pace, print });
+    await clients.stop();
+    await cluster.untilConverged();
+    await clients.readEverywhere();
+    const { calls } = clients;
+    checkProvesSomething(faults, calls);
+    const history = { machine, seed, start: recorder.start, log: recorder.log, calls };
+    return { faults, operations: calls.filter(hasAnswer).length, history };
+  } catch (cause) {
+    // Do not await the clients: a fault that is still active may block their last calls.
+    clients.stop().catch(() => undefined);
+    throw new Error(`runChaos failed (seed ${seed}): ${cause instanceof Error ? cause.message : String(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/** Returns the virtual time of an in-memory cluster, or else real time. */
+function paceOf(cluster: object): Pace {
+  if (!('advance' in cluster)) return realTime;
+  const virtual = cluster as { now(): number; advance(milliseconds: number): Promise<void> };
+  return { now: () => virtual.now(), pause: (milliseconds) => virtual.advance(milliseconds) };
+}
+
+function checkProvesSomething(faults: readonly ClusterFault[], calls: readonly AnyCall[]): void {
+  if (faults.length === 0) throw new Error('the run proves nothing, because no fault was injected');
+  const outcomes = calls.filter(({ kind }) => kind === 'propose').map(({ outcome }) => outcome);
+  const failures = outcomes.filter((outcome) => outcome.kind !== 'done');
+  if (failures.length < outcomes.length) return;
+  const examples = [...new Set(failures.map(({ message }) => `\n  ${message}`))].slice(0, 5).join('');
+  throw new Error(`the run proves nothing, because none of ${outcomes.length} commands was applied${examples}`);
+}
