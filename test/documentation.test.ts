@@ -89,6 +89,7 @@ const files = {
   'context.d.ts': context,
   // One recipe imports Immer, which is not a dependency.
   'immer.d.ts': "declare module 'immer' { export function produce<T>(base: T, recipe: (draft: T) => void): T; }",
+  'poker.ts': "export * from '../../examples/planning-poker/poker.ts';",
   'shopping-list.ts': "export { list as shoppingList } from '../../examples/shopping-list/list.ts';",
   'tsconfig.json': JSON.stringify({ extends: '../../tsconfig.json', compilerOptions, include: ['.'], exclude: [] }),
 };

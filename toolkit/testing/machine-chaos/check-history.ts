@@ -90,7 +90,8 @@ function wrongEntry(steps: readonly Step[]): string | undefined {
     if (isExpected(outcome, expected)) continue;
     return (
       `for ${describeCommand(logged)} a member computed ${describeOutcome(outcome)}, but the reducer gives ` +
-      `${describeOutcome(expected)}. A command was applied twice or skipped, or the member runs another reducer`
+      `${describeOutcome(expected)}. A command was applied twice or skipped, or the member's reducer behaves ` +
+      'differently: it is other code, or depends on the locale or the time zone'
     );
   }
   return undefined;
