@@ -46,7 +46,9 @@ export function versionProblem(name: OptionalPeer): string | null {
   const [release = '0.0.0'] = /^\d+\.\d+\.\d+/.exec(version ?? '') ?? [];
   const oldest = oldestVersions[name];
   if (release === '0.0.0' || release.localeCompare(oldest, 'en', { numeric: true }) >= 0) return null;
-  return `${name} ${oldest} or newer is required, but ${version} is installed: npm install ${name}@latest`;
+  // Most projects get `playwright` through `@playwright/test`, and a second copy would break all their tests.
+  const update = name === 'playwright' ? '-D @playwright/test' : name;
+  return `${name} ${oldest} or newer is required, but ${version} is installed: npm install ${update}@latest`;
 }
 
 /** @throws Error if the installed version of the package is too old */
