@@ -1,10 +1,15 @@
 /** Functions that call the test hook (`pages/hook.ts`) injected into each page. */
-import type { Page } from 'playwright';
+import type { Frame } from 'playwright';
 import { RaftError } from '../../src/errors.ts';
-import type { Answer, GroupCalls, OpenedGroup, PageAgent, PageFaults } from './pages/protocol.ts';
+import type { PageGroup } from './page-groups.ts';
+import type { Answer, GroupCalls, PageAgent, PageFaults } from './pages/protocol.ts';
+import { reportedAs } from './reporting.ts';
 
 /** The page's `globalThis`, which holds the hook under a symbol. The hook is undefined until the page has loaded. */
 type Agents = Record<symbol, PageAgent | undefined>;
+
+/** The calls that waits poll. They are omitted from the report, where they would bury the test's own steps. */
+const polledCalls: ReadonlySet<keyof GroupCalls> = new Set(['status', 'view']);
 
 /**
  * Calls a method of the group in a member's page.
@@ -12,17 +17,21 @@ type Agents = Record<symbol, PageAgent | undefined>;
  * @throws RaftError as the method does; CLOSED with outcome `unknown` if the page closes before it responds
  */
 export async function callGroup<Name extends keyof GroupCalls>(
-  { name, page }: { readonly name: string; readonly page: Page },
+  name: string,
+  { frame, id }: PageGroup,
   call: Name,
   ...given: Parameters<GroupCalls[Name]>
 ): Promise<ReturnType<GroupCalls[Name]>> {
   type Value = ReturnType<GroupCalls[Name]>;
   let answer: Answer<Value>;
   try {
-    answer = (await page.evaluate(
-      ([method, rest]) =>
-        (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.call(method, ...(rest as never)),
-      [call, given] as const,
+    const title = polledCalls.has(call) ? null : `${name}.${call === 'run' ? 'evaluate' : call}`;
+    answer = (await reportedAs(frame.page(), title, () =>
+      frame.evaluate(
+        ([group, method, rest]) =>
+          (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.call(group, method, ...(rest as never)),
+        [id, call, given] as const,
+      ),
     )) as Answer<Value>;
   } catch (cause) {
     unlessGone(cause);
@@ -36,32 +45,31 @@ export async function callGroup<Name extends keyof GroupCalls>(
   throw new RaftError(code, message, { outcome });
 }
 
-/** Resolves when the page has opened a group. */
-export async function untilOpened(page: Page): Promise<OpenedGroup> {
-  const opened = await page.evaluate(() => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.opened());
-  if (opened === undefined) throw new Error('the page has no test hook: open it through the `cluster` fixture');
-  return opened;
-}
-
-/** Sends the active faults to a page. Does nothing if the page has closed or crashed. */
-export async function setPageFaults(page: Page, faults: PageFaults): Promise<void> {
-  await page
-    .evaluate((given) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.setFaults(given), faults)
-    .catch(unlessGone);
+/** Sends the active faults to a frame. Does nothing if the page has closed or crashed. */
+export async function setPageFaults(frame: Frame, faults: PageFaults): Promise<void> {
+  await reportedAs(frame.page(), null, () =>
+    frame.evaluate(
+      (given) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.setFaults(given),
+      faults,
+    ),
+  ).catch(unlessGone);
 }
 
 /**
- * Reads the page's trace events so far as JSON lines. If the page closes midway, returns the lines already read. The
+ * Reads a frame's trace events so far as JSON lines. If the page closes midway, returns the lines already read. The
  * trace is read in chunks, because blocking a leader's page would stall the whole group.
  */
-export async function readTrace(page: Page): Promise<readonly string[]> {
+export async function readTrace(frame: Frame): Promise<readonly string[]> {
   const lines: string[] = [];
   let next = 0;
   let end = Number.POSITIVE_INFINITY;
   while (next < end) {
-    const part = await page
-      .evaluate((from) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.traceFrom(from), next)
-      .catch(unlessGone);
+    const part = await reportedAs(frame.page(), null, () =>
+      frame.evaluate(
+        (from) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.traceFrom(from),
+        next,
+      ),
+    ).catch(unlessGone);
     if (part === undefined) break;
     lines.push(...part.lines);
     ({ next } = part);
@@ -72,7 +80,11 @@ export async function readTrace(page: Page): Promise<readonly string[]> {
 
 /** Rethrows a Playwright error, unless it means that the page has closed, crashed or navigated. */
 function unlessGone(error: unknown): void {
-  if (!/has been closed|Target (closed|crashed)|Page crashed|context was destroyed|navigation/i.test(String(error))) {
+  if (
+    !/has been closed|Target (closed|crashed)|Page crashed|context was destroyed|navigation|detached/i.test(
+      String(error),
+    )
+  ) {
     throw error;
   }
 }

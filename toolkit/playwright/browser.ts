@@ -9,8 +9,8 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type Browser, type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
+import { type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
+import { beforeDeadline } from './deadline.ts';
 import { type ExecutableOptions, findExecutable } from './executable.ts';
 
 export interface BrowserOptions extends ExecutableOptions {
@@ -43,14 +43,11 @@ const baseArguments = [
 /** A running Chromium. */
 interface Chromium {
   readonly process: ChildProcess;
-  /** The WebSocket URL of the browser's DevTools endpoint. */
-  readonly address: string;
+  /** Resolves with the WebSocket URL of the DevTools endpoint, or rejects with the output of a failed start. */
+  readonly address: Promise<string>;
 }
 
-/**
- * Launches Chromium with the profile directory `profile`.
- * @throws Error with Chromium's stderr output if it does not start
- */
+/** Launches Chromium with the profile directory `profile`. */
 async function startChromium(profile: string, options: BrowserOptions): Promise<Chromium> {
   const { headless = true, chromiumSandbox = false, args = [], env } = options;
   const started = spawn(
@@ -69,7 +66,7 @@ async function startChromium(profile: string, options: BrowserOptions): Promise<
   const kill = (): boolean => started.kill('SIGKILL');
   process.once('exit', kill);
   started.once('exit', () => process.off('exit', kill));
-  return { process: started, address: await addressOf(started) };
+  return { process: started, address: addressOf(started) };
 }
 
 /** Resolves with the DevTools URL, which Chromium writes to stderr when it is ready. */
@@ -93,15 +90,13 @@ export class TestBrowser {
   readonly context: BrowserContext;
   /** A DevTools session for managing the storage of any origin. It stays open, because quota overrides end with it. */
   readonly storage: CDPSession;
-  readonly #browser: Browser;
   readonly #session: CDPSession;
   readonly #firstPage: Page;
   #opening: Promise<unknown> = Promise.resolve();
 
-  private constructor(browser: Browser, firstPage: Page, session: CDPSession, storage: CDPSession) {
+  private constructor(firstPage: Page, session: CDPSession, storage: CDPSession) {
     this.context = firstPage.context();
     this.storage = storage;
-    this.#browser = browser;
     this.#session = session;
     this.#firstPage = firstPage;
   }
@@ -115,7 +110,7 @@ export class TestBrowser {
     const [page] = browser.contexts()[0]?.pages() ?? [];
     if (page === undefined) throw new Error('the browser has no open page');
     const storage = await page.context().newCDPSession(page);
-    return new TestBrowser(browser, page, await browser.newBrowserCDPSession(), storage);
+    return new TestBrowser(page, await browser.newBrowserCDPSession(), storage);
   }
 
   /** Opens an empty page in a new window. */
@@ -133,17 +128,20 @@ export class TestBrowser {
     return opened;
   }
 
-  /** Closes all test pages and deletes the stored data of the given origins. */
+  /** Closes all test pages and deletes all cookies and permissions, and the stored data of the given origins. */
   async clear(origins: readonly string[]): Promise<void> {
     const opened = this.context.pages().filter((page) => page !== this.#firstPage);
     await Promise.all(opened.map((page) => page.close()));
     const clearing = origins.map((origin) => clearStorage(this, origin));
-    await Promise.all(clearing);
+    await Promise.all([...clearing, this.context.clearCookies(), this.context.clearPermissions()]);
   }
 
-  /** Closes the connection and leaves the browser running. */
+  /**
+   * Closes the connection and leaves the browser running. Unlike `browser.close()`, closing the default context makes
+   * Playwright save its part of the test's trace first.
+   */
   disconnect(): Promise<void> {
-    return this.#browser.close();
+    return this.context.close();
   }
 }
 
@@ -207,7 +205,7 @@ export class BrowserProfile {
   async #connect(): Promise<TestBrowser> {
     this.#folder ??= await mkdtemp(join(tmpdir(), 'flotilla-profile-'));
     this.#chromium ??= await startChromium(this.#folder, this.#options);
-    const browser = await TestBrowser.connect(this.#chromium.address);
+    const browser = await TestBrowser.connect(await this.#chromium.address);
     await this.#prepare(browser);
     return browser;
   }
@@ -215,7 +213,9 @@ export class BrowserProfile {
   /** Kills the browser process with SIGKILL, and resolves once it has exited. */
   async kill(): Promise<void> {
     this.#wasKilled = true;
-    const connection = await this.#connection?.catch(() => null);
+    // Disconnects first, because the trace is lost with the connection.
+    const disconnected = this.#connection?.then((browser) => browser.disconnect()).catch(() => undefined);
+    if (disconnected !== undefined) await beforeDeadline(disconnected, resetTimeoutMs, () => undefined);
     if (this.#chromium !== null && isRunning(this.#chromium)) {
       const { process: running } = this.#chromium;
       const exited = once(running, 'exit');
@@ -223,7 +223,6 @@ export class BrowserProfile {
       await exited;
     }
     this.#forget();
-    await connection?.disconnect().catch(() => undefined);
   }
 
   /**
@@ -234,12 +233,16 @@ export class BrowserProfile {
     if (this.#wasKilled || this.#chromium === null || !isRunning(this.#chromium)) return false;
     const cleared = this.#connection?.then(async (browser) => {
       await browser.clear(origins);
-      await browser.disconnect();
-      return true;
+      return browser;
     });
+    if (cleared === undefined) return true;
+    const browser = await beforeDeadline(cleared, resetTimeoutMs, () => null).catch(() => null);
+    if (browser === null) return false;
     this.#connection = null;
-    const tooLate = sleep(resetTimeoutMs, false, { ref: false });
-    return Promise.race([cleared ?? true, tooLate]).catch(() => false);
+    return browser.disconnect().then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Kills the browser and deletes the profile directory. */

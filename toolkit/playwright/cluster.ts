@@ -1,6 +1,6 @@
 /** A test cluster in real tabs: the members' pages, and the servers and browsers that they need. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Page } from 'playwright';
+import type { BrowserContext, CDPSession, Frame, Page } from 'playwright';
 import { invalid } from '../../src/arguments.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { HostId } from '../../src/ids.ts';
@@ -15,21 +15,31 @@ import {
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import type { BrowserProfile } from './browser.ts';
-import { beforeDeadline } from './deadline.ts';
+import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
 import { TabMember } from './member.ts';
-import { announceName, type PageFaults } from './pages/protocol.ts';
-import { addressOf, type ClusterOptions, type ClusterSurroundings, type JoinOptions } from './options.ts';
+import { PageGroups, validateSelector } from './page-groups.ts';
+import { announceName, type PageFaults, type ReportedGroup, reportName } from './pages/protocol.ts';
+import {
+  applicationUrl,
+  type ClusterOptions,
+  type ClusterSurroundings,
+  isLocalhost,
+  type JoinOptions,
+  onSubdomain,
+  type PageAddress,
+} from './options.ts';
+import { configureContext, configurePage, resolveUrlsAgainst } from './project-options.ts';
+import { reportedAs } from './reporting.ts';
 import { readServerOption } from './server-options.ts';
 import { ServerProcess } from './server-process.ts';
 import { type PageServer, readScript, servePage, SignalingUnderTest } from './servers.ts';
+import { applyStorageState, omittedParts, readStorageState } from './storage-state.ts';
 import { checkServerOf, TabServer } from './tab-server.ts';
 
 /**
  * The range of the polling interval, in milliseconds. The interval backs off, because each poll uses CPU in the pages.
  */
 const pausesMs = { shortest: 25, longest: 250 };
-/** The timeout for reading a page's status or trace, in milliseconds, so that a hung page cannot block a report. */
-const pageTimeoutMs = 5000;
 
 /** A member of a `TabCluster`. */
 type Member<State, Command, Result> = TabMember<State, Command, Result>;
@@ -89,6 +99,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     options: ClusterOptions<State, Command, Result>,
     surroundings: ClusterSurroundings,
   ): Promise<TabCluster<State, Command, Result>> {
+    if (options.group !== undefined) validateSelector(options.group, 'group');
     const server = readServerOption(options.server);
     const servesPage = server !== null && ('command' in server || server.files !== undefined);
     if (options.server === 'external' && options.url === undefined) {
@@ -132,7 +143,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
-    const { isolation, enter = () => Promise.resolve() } = this.#options;
+    const { enter = () => Promise.resolve(), group: selector = {}, machine } = this.#options;
     const member: Member<State, Command, Result> = new TabMember({
       name,
       browser: () => this.#profileOf(member).open(),
@@ -141,12 +152,16 @@ export class TabCluster<State, Command, Result> extends Cluster<
         invite: this.#invite,
         ...(this.server.address && { server: this.server.address }),
       }),
-      address: (to) => {
-        const site = `${isolation === 'none' ? 'all' : name}-${this.#profileOf(member).uses}`;
-        const served = this.#pages === null && { url: `http://localhost:${this.#process?.port}/` };
-        const options = { ...this.#options, ...(this.#options.url === undefined && served) };
-        return addressOf(options as ClusterOptions<never, never, never>, site, this.#pages?.url ?? '', to);
-      },
+      address: (to) => this.#urlOf(member, this.#applicationUrl(to)).href,
+      groups: new PageGroups({
+        selector,
+        preferredMachine: machine?.name,
+        isShared: (id) => this.members.some((other) => other !== member && other.groups.hasOpened(id)),
+      }),
+      preferredMachine: selector.machine === undefined ? machine?.name : undefined,
+      configure: (page, session) => this.#configure(member, page, session),
+      signIn: (page, to) => this.#signIn(member, page, to),
+      warn: (message) => this.#surroundings.warn?.(message),
       timeoutMs: () => this.timeoutMs,
       enter,
       strike: (what, act) => this.step(what, act),
@@ -154,6 +169,41 @@ export class TabCluster<State, Command, Result> extends Cluster<
       disconnect: () => this.disconnect(member),
     });
     return member;
+  }
+
+  #applicationUrl(to: PageAddress): URL {
+    const served = this.#pages === null && { url: `http://localhost:${this.#process?.port}/` };
+    const options = { ...this.#options, ...(this.#options.url === undefined && served) };
+    const baseUrl = this.#surroundings.contextOptions?.baseURL;
+    return applicationUrl(options as ClusterOptions<never, never, never>, this.#pages?.url ?? '', baseUrl, to);
+  }
+
+  /** Moves a URL of the application to the origin of a member. */
+  #urlOf(member: Member<State, Command, Result>, url: URL): URL {
+    const { isolation } = this.#options;
+    if (isolation === 'browser') return url;
+    return onSubdomain(url, `${isolation === 'none' ? 'all' : member.name}-${this.#profileOf(member).uses}`);
+  }
+
+  /** Applies the project's options to a member's new page. */
+  async #configure(member: Member<State, Command, Result>, page: Page, session: CDPSession): Promise<void> {
+    const { contextOptions, pageOpened } = this.#surroundings;
+    pageOpened?.(page);
+    if (contextOptions === undefined) return;
+    await reportedAs(page, null, () => configurePage(page, session, contextOptions));
+    if (contextOptions.baseURL === undefined) return;
+    const base = new URL(contextOptions.baseURL);
+    resolveUrlsAgainst(page, (isLocalhost(base) ? this.#urlOf(member, base) : base).href);
+  }
+
+  /** Applies the project's `storageState` to a member's blank page, if the test has asked for that. */
+  async #signIn(member: Member<State, Command, Result>, page: Page, to: PageAddress): Promise<void> {
+    if (this.#options.storageState !== true) return;
+    const { contextOptions, warn } = this.#surroundings;
+    const state = await readStorageState(contextOptions?.storageState);
+    for (const part of omittedParts(state)) warn?.(`the \`${part}\` of \`storageState\` does not apply to members`);
+    const url = this.#applicationUrl(to);
+    await reportedAs(page, null, () => applyStorageState(page, state, url, this.#urlOf(member, url)));
   }
 
   /** The recent output of the server; undefined if the cluster has not started one. @internal */
@@ -168,7 +218,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
 
   /** The group's invite; null until the first member has opened the group. */
   get #invite(): string | null {
-    return this.members.find(({ group }) => group !== null)?.group?.invite ?? null;
+    return this.members.find(({ group }) => group !== null)?.invite ?? null;
   }
 
   protected override step(name: string, act: () => Promise<void>): Promise<void> {
@@ -179,11 +229,22 @@ export class TabCluster<State, Command, Result> extends Cluster<
   #profileOf(member: Member<State, Command, Result>): BrowserProfile {
     const place = this.#isReusing ? 0 : this.members.indexOf(member);
     const { browsers } = this.#surroundings;
-    this.#profiles[place] ??= (this.#isReusing ? browsers.take() : browsers.create()).assign(async ({ context }) => {
-      await context.exposeBinding(announceName, ({ page }, host: HostId) => this.#announced(page, host));
-      await context.addInitScript({ content: this.#hook });
-    });
+    this.#profiles[place] ??= (this.#isReusing ? browsers.take() : browsers.create()).assign(({ context }) =>
+      this.#prepare(context),
+    );
     return this.#profiles[place];
+  }
+
+  /** Sets up a new connection to a browser: injects the test hook, and applies the project's options. */
+  async #prepare(context: BrowserContext): Promise<void> {
+    const { contextOptions = {}, pageOpened } = this.#surroundings;
+    for (const blank of context.pages()) pageOpened?.(blank);
+    await context.exposeBinding(announceName, ({ frame }, host: HostId) => this.#announced(frame, host));
+    await context.exposeBinding(reportName, ({ page, frame }, groups: readonly ReportedGroup[]) => {
+      this.members.find((member) => member.isPage(page))?.reported(frame, groups);
+    });
+    await context.addInitScript({ content: this.#hook });
+    await configureContext(context, contextOptions);
   }
 
   /** Whether the cluster uses a pooled browser. Reuse is safe because each cluster gets its own origins. */
@@ -195,10 +256,10 @@ export class TabCluster<State, Command, Result> extends Cluster<
    * Records the host id of a page that is about to open links, updates the faults of all other pages first, and returns
    * this page's faults.
    */
-  async #announced(page: Page, host: HostId): Promise<PageFaults> {
-    const member = this.members.find((one) => one.isPage(page));
+  async #announced(frame: Frame, host: HostId): Promise<PageFaults> {
+    const member = this.members.find((one) => one.isPage(frame.page()));
     if (member === undefined) return { links: {}, clockMs: 0, seed: 0 };
-    member.host = host;
+    member.hostOpened(frame, host);
     await this.networkChanged(member);
     return member.announced(() => this.#faultsOf(member));
   }
@@ -208,8 +269,9 @@ export class TabCluster<State, Command, Result> extends Cluster<
     const { seed = 1 } = this.#options;
     const links: Record<HostId, LinkFaults> = {};
     for (const other of this.members) {
-      if (other === member || other.host === null) continue;
-      links[other.host] = linkFaults(this.faultsBetween(member, other), this.faultsBetween(other, member));
+      if (other === member) continue;
+      const faults = linkFaults(this.faultsBetween(member, other), this.faultsBetween(other, member));
+      for (const host of other.hosts) links[host] = faults;
     }
     const isIsolated = this.#isolated.includes(member);
     const server = linkFaults(this.faultsBetween(member, this.server), this.faultsBetween(this.server, member));
@@ -293,7 +355,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
   /** Closes all pages and stops the servers. */
   async end(): Promise<void> {
     const { browsers } = this.#surroundings;
-    const origins = [...new Set(this.members.map(({ origin }) => origin))];
+    const origins = [...new Set(this.members.flatMap(({ usedOrigins }) => [...usedOrigins]))];
+    for (const member of this.members) member.end();
     await Promise.all(
       this.#profiles.map((profile) => (this.#isReusing ? browsers.giveBack(profile, origins) : profile.remove())),
     );

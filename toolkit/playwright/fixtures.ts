@@ -1,4 +1,5 @@
 /** The `cluster` fixture, which opens groups for a test and closes them afterwards. */
+import type { BrowserContextOptions } from 'playwright';
 import {
   type PlaywrightTestArgs,
   type PlaywrightTestOptions,
@@ -10,12 +11,17 @@ import {
 import type { KeyValueOutput } from '../linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../simulation/clients/register-machine.ts';
 import type { WaitOptions } from '../testing/cluster.ts';
+import { attachDiagnostics, attachScreenshots, snapshotPages } from './attachments.ts';
 import { BrowserPool } from './browser.ts';
 import { TabCluster } from './cluster.ts';
 import type { TabMember } from './member.ts';
 import type { ClusterOptions } from './options.ts';
+import { ignoredOptions } from './project-options.ts';
+import { skipDefaultScreenshot } from './reporting.ts';
 import type { ServerOption } from './server-options.ts';
+import { isEmptyState } from './storage-state.ts';
 import type { TabServer } from './tab-server.ts';
+import { warn } from './warnings.ts';
 
 /** A tuple of at least `Count` members, so that a test can destructure them: `const [a, b, c] = group.members`. */
 type AtLeast<Count extends number, Member, Found extends readonly Member[] = readonly []> = number extends Count
@@ -57,11 +63,24 @@ export interface ClusterWorkerFixtures {
   readonly clusterBrowsers: BrowserPool;
 }
 
+/**
+ * Playwright's `test` with the internal fixture that merges all context options. The public fixtures for single options
+ * differ between releases, and would miss those of a later one.
+ */
+type BaseTest = TestType<
+  PlaywrightTestArgs & PlaywrightTestOptions & { readonly _combinedContextOptions: BrowserContextOptions },
+  PlaywrightWorkerArgs & PlaywrightWorkerOptions
+>;
+
+const storageStateWarning =
+  'the option `storageState` does not apply to the members of a cluster, because it would sign them all in as one ' +
+  'user. Pass `storageState: true` to `cluster` to apply it, or `false` to hide this warning';
+
 /** Playwright's `test`, extended with the `cluster` fixture. */
 export const test: TestType<
   PlaywrightTestArgs & PlaywrightTestOptions & ClusterFixtures,
   PlaywrightWorkerArgs & PlaywrightWorkerOptions & ClusterWorkerFixtures
-> = base.extend<ClusterFixtures, ClusterWorkerFixtures>({
+> = (base as BaseTest).extend<ClusterFixtures, ClusterWorkerFixtures>({
   clusterBrowsers: [
     async ({ launchOptions: { executablePath, args, chromiumSandbox, env }, headless, channel }, use) => {
       const browsers = new BrowserPool({ executablePath, args, chromiumSandbox, env, headless, channel });
@@ -70,29 +89,59 @@ export const test: TestType<
     },
     { scope: 'worker' },
   ],
-  cluster: async ({ clusterBrowsers: browsers }, use, testInfo) => {
+  cluster: async (
+    {
+      clusterBrowsers: browsers,
+      browserName,
+      launchOptions,
+      connectOptions,
+      video,
+      screenshot,
+      _combinedContextOptions: contextOptions,
+    },
+    use,
+    testInfo,
+  ) => {
+    testInfo.skip(
+      browserName !== 'chromium',
+      `the \`cluster\` fixture needs Chromium, but this project uses ${browserName}`,
+    );
     const opened: TabCluster<never, never, never>[] = [];
     const open = async (
       options: ClusterOptions<never, never, never> = {},
     ): Promise<TabCluster<never, never, never>> => {
+      for (const name of ignoredOptions(
+        contextOptions,
+        { launchOptions, connectOptions, video },
+        testInfo.project.use,
+      )) {
+        warn(testInfo, `the option \`${name}\` does not apply to the members of a cluster`);
+      }
+      if (options.storageState === undefined && !isEmptyState(contextOptions.storageState)) {
+        warn(testInfo, storageStateWarning);
+      }
       const cluster = await TabCluster.prepare(options, {
         browsers,
-        timeoutMs: testInfo.timeout / 2,
+        // Playwright's 0 means no timeout, as with `--debug`.
+        timeoutMs: testInfo.timeout === 0 ? Infinity : testInfo.timeout / 2,
         step: (name, act) => base.step(name, act),
+        contextOptions,
+        warn: (message) => warn(testInfo, message),
+        pageOpened: (page) => skipDefaultScreenshot(page, testInfo),
       });
       opened.push(cluster);
       await cluster.begin();
       return cluster;
     };
     await use(open as unknown as OpenCluster);
-    for (const cluster of opened) {
-      if (testInfo.status !== testInfo.expectedStatus) {
-        await testInfo.attach('members.txt', { body: await cluster.describe(), contentType: 'text/plain' });
-        await testInfo.attach('trace.jsonl', { body: await cluster.trace(), contentType: 'application/jsonl' });
-        const log = cluster.serverLog;
-        if (log !== undefined) await testInfo.attach('server.log', { body: log, contentType: 'text/plain' });
+    for (const [i, cluster] of opened.entries()) {
+      try {
+        await attachScreenshots(cluster, testInfo, screenshot, i === 0 ? '' : `cluster-${i + 1}-`);
+        if (testInfo.status === testInfo.expectedStatus) continue;
+        await Promise.all([snapshotPages(cluster), attachDiagnostics(cluster, testInfo)]);
+      } finally {
+        await cluster.end();
       }
-      await cluster.end();
     }
   },
 });

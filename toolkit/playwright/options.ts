@@ -1,7 +1,9 @@
 /** The options of the `cluster` fixture, and the page URLs derived from them. */
-import type { Page } from 'playwright';
+import type { BrowserContextOptions, Page } from 'playwright';
+import { invalid } from '../../src/arguments.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { BrowserPool } from './browser.ts';
+import type { GroupSelector } from './page-groups.ts';
 import type { ServerOption } from './server-options.ts';
 
 /** Options of the `cluster` fixture. */
@@ -21,6 +23,7 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
    * The URL of your application. With a string, every member after the first gets the invite as the URL fragment. A
    * function receives the invite and the addresses of the test's servers, and returns the page URL. Unless
    * `isolation` is `browser`, the host must be a localhost address, and is replaced with a subdomain of `localhost`.
+   * A relative URL is resolved against the project's `baseURL`.
    * Default: a built-in page with a machine of registers and lists.
    */
   readonly url?: string | ((to: PageAddress) => string);
@@ -32,7 +35,14 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly server?: ServerOption;
   /** Performs the steps that a user must take before your application opens its group, such as signing in. */
   readonly enter?: Enter;
-  /** Your application's machine. Used only for type inference. */
+  /** Selects the group under test in a page that opens several. */
+  readonly group?: GroupSelector;
+  /**
+   * Whether every member starts with the cookies and `localStorage` of the project's `storageState`, and is therefore
+   * signed in as the same user. Default: false, with a warning if the project has one.
+   */
+  readonly storageState?: boolean;
+  /** Your application's machine. It provides the types, and tells the groups of a page apart. */
   readonly machine?: MachineDefinition<State, Command, Result>;
   /** Whether the built-in page uses an outbox, so that pending commands survive a reload. Default: false. */
   readonly outbox?: boolean;
@@ -73,20 +83,28 @@ export interface ClusterSurroundings {
   readonly timeoutMs: number;
   /** Runs an action as a named step of the test report. */
   readonly step: (name: string, act: () => Promise<void>) => Promise<void>;
+  /** The project's `use` options for browser contexts. */
+  readonly contextOptions?: BrowserContextOptions;
+  /** Reports a problem that does not fail the test. */
+  readonly warn?: (message: string) => void;
+  /** Called with each page that the cluster opens for itself or for a member. */
+  readonly pageOpened?: (page: Page) => void;
 }
 
 /**
- * Returns the URL of a member's page.
- * @param name the member's subdomain of `localhost`, which no earlier cluster in this browser has used
+ * Returns the URL of the application, before it is moved to a member's origin.
  * @param builtIn the URL of the built-in page, used if the test sets no `url`
+ * @throws RaftError INVALID_ARGUMENT if the URL is relative and there is no `baseUrl`
  */
-export function addressOf(
-  { url, isolation = 'tab', outbox = false, snapshotEntries }: ClusterOptions<never, never, never>,
-  name: string,
+export function applicationUrl(
+  { url, outbox = false, snapshotEntries }: ClusterOptions<never, never, never>,
   builtIn: string,
+  baseUrl: string | undefined,
   to: PageAddress,
-): string {
-  const address = new URL(typeof url === 'function' ? url(to) : (url ?? builtIn));
+): URL {
+  const given = typeof url === 'function' ? url(to) : (url ?? builtIn);
+  if (!URL.canParse(given, baseUrl)) throw invalid(`the url "${given}" must be absolute, or relative to a \`baseURL\``);
+  const address = new URL(given, baseUrl);
   if (typeof url !== 'function' && to.invite !== null) address.hash = to.invite;
   if (url === undefined) {
     address.searchParams.set('signaling', to.signaling);
@@ -94,11 +112,23 @@ export function addressOf(
     if (outbox) address.searchParams.set('outbox', '');
     if (snapshotEntries !== undefined) address.searchParams.set('snapshotEntries', String(snapshotEntries));
   }
-  if (isolation === 'browser') return address.href;
-  if (!/^(localhost|127\.0\.0\.1|\[::1\])$|\.localhost$/.test(address.hostname)) {
+  return address;
+}
+
+export function isLocalhost({ hostname }: URL): boolean {
+  return /^(localhost|127\.0\.0\.1|\[::1\])$|\.localhost$/.test(hostname);
+}
+
+/**
+ * Returns a URL of the application on a member's origin.
+ * @param name the member's subdomain of `localhost`, which no earlier cluster in this browser has used
+ */
+export function onSubdomain(url: URL, name: string): URL {
+  const address = new URL(url);
+  if (!isLocalhost(address)) {
     throw new Error(`${address.host} is not a localhost address: test it with { isolation: 'browser' }`);
   }
   // Browsers resolve `*.localhost` to loopback, and give each origin separate storage.
   address.hostname = `${name}.localhost`;
-  return address.href;
+  return address;
 }

@@ -15,9 +15,10 @@ import {
   type Answer,
   announceName,
   type GroupCalls,
-  type OpenedGroup,
   type PageAgent,
   type PageFaults,
+  type ReportedGroup,
+  reportName,
 } from './protocol.ts';
 
 type AnyGroup = Group<unknown, unknown, unknown>;
@@ -30,9 +31,8 @@ const eventsAtOnce = 500;
 const RealDate = Date;
 let faults: PageFaults = { links: {}, clockMs: 0, seed: 0 };
 let random: Random = seededRandom(0);
-let group: AnyGroup | null = null;
-let groupFound: (opened: OpenedGroup) => void;
-const opened = new Promise<OpenedGroup>((resolve) => (groupFound = resolve));
+/** The groups that this document has opened, oldest first. A group that was reopened is listed again. */
+const opened: { readonly group: AnyGroup; report: ReportedGroup }[] = [];
 const layers: { readonly peer: HostId; readonly isServer: boolean; readonly layer: FaultyLink }[] = [];
 const trace: { readonly at: number; readonly event: TraceEvent }[] = [];
 /** The number of oldest events that have been evicted from `trace`. */
@@ -54,6 +54,12 @@ function faultsTo(peer: HostId, isServer: boolean): LinkFaults {
 
 function now(): number {
   return RealDate.now() + faults.clockMs;
+}
+
+function reportGroups(): void {
+  const report = (globalThis as unknown as Record<string, (groups: ReportedGroup[]) => Promise<void>>)[reportName];
+  // The fixture may have disconnected.
+  report?.(opened.map((entry) => entry.report)).catch(() => undefined);
 }
 
 const calls: {
@@ -99,8 +105,16 @@ const agent: PageAgent & TestingHook = {
     return layer;
   },
   groupOpened(found) {
-    group = found as unknown as AnyGroup;
-    groupFound({ invite: found.invite, memberId: found.memberId });
+    const group = found as unknown as AnyGroup;
+    const { id, invite, memberId } = group;
+    const machine = (group as { readonly control?: Partial<AnyGroup['control']> }).control?.machine?.name;
+    const entry = { group, report: { id, invite, memberId, machine, openedAt: RealDate.now(), isClosed: false } };
+    opened.push(entry);
+    group.on('stopped', ({ code }) => {
+      entry.report = { ...entry.report, isClosed: code === 'CLOSED' || code === 'RECOVERED' };
+      reportGroups();
+    });
+    reportGroups();
   },
   trace(event) {
     trace.push({ at: RealDate.now(), event });
@@ -119,11 +133,11 @@ const agent: PageAgent & TestingHook = {
     faults = given;
     for (const { peer, isServer, layer } of layers) layer.setFaults(faultsTo(peer, isServer));
   },
-  opened: () => opened,
-  async call(name, ...given) {
+  async call(id, name, ...given) {
     type Value = ReturnType<GroupCalls[typeof name]>;
-    await opened;
-    if (group === null) throw new Error('the page has not opened a group');
+    const group = opened.findLast(({ report }) => report.id === id)?.group;
+    if (group === undefined)
+      return { error: { code: 'CLOSED', message: 'the page has reloaded', outcome: 'not-done' } };
     try {
       const call = calls[name] as (of: AnyGroup, ...rest: readonly unknown[]) => unknown;
       return { value: await call(group, ...given) } as Answer<Value>;
@@ -135,3 +149,9 @@ const agent: PageAgent & TestingHook = {
 };
 
 Object.defineProperty(globalThis, Symbol.for('flotilla.testing'), { value: agent });
+
+// Tells the fixture that the groups of the previous document are gone, or that those of a cached one are back.
+reportGroups();
+addEventListener('pageshow', ({ persisted }) => {
+  if (persisted) reportGroups();
+});

@@ -5,12 +5,15 @@ import type { Group } from '../../../src/group/group.ts';
 import type { GroupMetrics } from '../../../src/group/metrics.ts';
 import type { CommandOptions } from '../../../src/group/proposing.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
-import type { HostId } from '../../../src/ids.ts';
+import type { GroupId, HostId } from '../../../src/ids.ts';
 import type { AppliedState } from '../../testing/cluster.ts';
 import type { LinkFaults } from '../../testing/faulty-link.ts';
 
 /** The name of the binding that a page calls when its host opens. The fixture responds with the active faults. */
 export const announceName = 'flotillaTestingAnnounce';
+
+/** The name of the binding through which each document reports its groups, whenever they change. */
+export const reportName = 'flotillaTestingReport';
 
 /** The faults that apply to one page. */
 export interface PageFaults {
@@ -28,7 +31,7 @@ export interface PageFaults {
 
 export type MembersCall = 'promote' | 'demote' | 'remove' | 'transferLeadership';
 
-/** The calls that the fixture can make on the group that a page opened most recently. */
+/** The calls that the fixture can make on a group of a page. */
 export interface GroupCalls {
   propose(command: unknown, options: Omit<CommandOptions, 'signal'>): unknown;
   read(options: { readonly timeoutMs?: number }): unknown;
@@ -56,12 +59,21 @@ export interface OpenedGroup {
   readonly memberId: NodeId;
 }
 
+/** What a document reports about each group that it has opened. */
+export interface ReportedGroup extends OpenedGroup {
+  readonly id: GroupId;
+  /** The name of its machine; undefined if the page's release of Flotilla does not reveal it. */
+  readonly machine: string | undefined;
+  /** In milliseconds since the Unix epoch. */
+  readonly openedAt: number;
+  readonly isClosed: boolean;
+}
+
 /** The interface that the test hook in a page exposes to the fixture. */
 export interface PageAgent {
   setFaults(faults: PageFaults): void;
-  /** Resolves when the page has opened a group. */
-  opened(): Promise<OpenedGroup>;
   call<Name extends keyof GroupCalls>(
+    group: GroupId,
     name: Name,
     ...given: Parameters<GroupCalls[Name]>
   ): Promise<Answer<ReturnType<GroupCalls[Name]>>>;
