@@ -1,5 +1,6 @@
-/** The values of `RaftError.code`, which identifies the kind of error. */
+import { recognizeAcrossCopies } from './copies.ts';
 
+/** The values of `RaftError.code`, which identifies the kind of error. */
 export type RaftErrorCode =
   /** The call was aborted through its `AbortSignal`. */
   | 'ABORTED'
@@ -288,6 +289,14 @@ export class RaftError extends Error {
    * for all other errors.
    */
   readonly rerun?: readonly string[];
+
+  static {
+    recognizeAcrossCopies(
+      this,
+      'RaftError',
+      (value) => value instanceof Error && value.name === 'RaftError' && 'userMessage' in value,
+    );
+  }
 
   constructor(
     code: RaftErrorCode,

@@ -8,6 +8,7 @@
 
 // Lets the compiler find the module that is augmented below. The published declarations do not need Vue.
 import type {} from 'vue';
+import { recognizeAcrossCopies } from '../copies.ts';
 
 declare module '@vue/reactivity' {
   /** The types that `ref`, `reactive` and Pinia leave as they are. */
@@ -27,8 +28,6 @@ type Pages<Key, Value> = readonly TablePage<Key, Value>[];
 /** The average number of keys per page. */
 const averageKeysPerPage = 64;
 
-const tableBrand = Symbol.for('flotilla.Table');
-
 /**
  * An immutable sorted map for large machine states. `set` and `delete` return a new table that shares most of its
  * memory with the old one: they copy only the list of pages and the affected page, which holds about 64 entries. Keys
@@ -43,7 +42,11 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
   static {
     // `__v_skip` keeps Vue from wrapping a table in a proxy. A `Symbol.toStringTag` would too, but would change what
     // `String` and cloning libraries return in existing reducers.
-    Object.defineProperties(this.prototype, { __v_skip: { value: true }, [tableBrand]: { value: true } });
+    Object.defineProperties(this.prototype, {
+      __v_skip: { value: true },
+      [Symbol.for('nodejs.util.inspect.custom')]: { value: inspectTable },
+    });
+    recognizeAcrossCopies(this, 'Table');
   }
 
   /**
@@ -61,7 +64,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
 
   /** Returns the table's internal pages, for serializers. `ofPages` is the inverse. */
   static pagesOf<Key, Value>(table: Table<Key, Value>): Pages<Key, Value> {
-    return table.#pages;
+    return (isOwnTable(table) ? table : new Table(table)).#pages;
   }
 
   /**
@@ -180,13 +183,24 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
   }
 }
 
+/** Returns whether `value` is a table of any copy of Flotilla. */
 export function isTable(value: unknown): value is Table<unknown, unknown> {
   return value instanceof Table;
 }
 
-/** Also recognizes the tables of another copy of this module. A Next.js server has one in each bundle. */
-export function isAnyTable(value: object): value is Iterable<readonly [unknown, unknown]> {
-  return tableBrand in value;
+/** Returns whether `table` belongs to this copy of Flotilla. */
+export function isOwnTable(table: object): boolean {
+  return Object.prototype.isPrototypeOf.call(Table.prototype, table);
+}
+
+/** Formats a table like a `Map`, for Node's `console.log` and `util.inspect`. */
+function inspectTable(
+  this: Table<unknown, unknown>,
+  depth: number | null,
+  options: object,
+  inspect: (value: unknown, options: object) => string,
+): string {
+  return inspect(new Map(this), { ...options, depth }).replace('Map', 'Table');
 }
 
 /** Builds the pages of a table from entries that are added in ascending key order. */

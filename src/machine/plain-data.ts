@@ -6,8 +6,9 @@
  * snapshot would restore, including the order of keys, so a member that computed a value agrees with a member that
  * restored it. Every member rejects values that cannot be restored exactly.
  */
+import { recognizeAcrossCopies } from '../copies.ts';
 import { checkShape, decode, encode } from '../encoding/msgpack.ts';
-import { isAnyTable, isTable, Table } from '../encoding/immutable-sorted-map.ts';
+import { isOwnTable, isTable, Table } from '../encoding/immutable-sorted-map.ts';
 
 /** The maximum nesting depth of states and results. */
 const maxDepth = 128;
@@ -30,6 +31,10 @@ const sizeOfValue = 8;
 /** Thrown for a value that is not plain data, and so could not be restored exactly from a snapshot. */
 export class NotPlain extends TypeError {
   override readonly name = 'NotPlain';
+
+  static {
+    recognizeAcrossCopies(this, 'NotPlain');
+  }
 }
 
 /** Objects with more fields than this are marked as canonical in a `WeakMap` instead of with private fields. */
@@ -52,9 +57,9 @@ class IdentityBase {
 interface CanonicalPass {
   /**
    * A `decoded` value is known to be plain data, and may be modified in place. The rules for a `computed` one decide
-   * what a logged command does, and must never change. For `input`, see `canonicalInput`.
+   * what a logged command does, and must never change. For the others, see `canonicalMixed` and `canonicalInput`.
    */
-  readonly origin: 'decoded' | 'computed' | 'input';
+  readonly origin: 'decoded' | 'computed' | 'mixed' | 'input';
   /** The ancestors of the value being visited, for detecting cycles and excessive depth. */
   readonly path: object[];
   size: number;
@@ -145,7 +150,6 @@ class CanonicalValue extends IdentityBase {
       return Object.freeze(copy);
     }
     if (isTable(value)) return CanonicalValue.#visitTable(value, pass);
-    if (pass.origin === 'input' && isAnyTable(value)) return CanonicalValue.#visitTable(new Table(value), pass);
     if (path.includes(value)) throw new NotPlain('a circular reference is not plain data');
     if (path.length > maxDepth) throw new NotPlain(tooDeep);
     path.push(value);
@@ -203,6 +207,9 @@ class CanonicalValue extends IdentityBase {
    * skipped.
    */
   static #visitTable(table: Table<unknown, unknown>, pass: CanonicalPass): object {
+    if (pass.origin === 'computed' && !isOwnTable(table)) {
+      throw new NotPlain('this Table is from another copy of Flotilla: import it from the same one as defineMachine');
+    }
     const { size } = pass;
     const pages = Table.pagesOf(table);
     const passed = CanonicalValue.visit(pages, pass) as typeof pages;
@@ -249,6 +256,11 @@ function grow(pass: CanonicalPass, size: number): void {
  */
 export function canonical<Value>(value: Value): Value {
   return CanonicalValue.visit(value, { origin: 'computed', path: [], size: 0 }) as Value;
+}
+
+/** Like `canonical`, but also accepts the tables of other copies of Flotilla, and converts them. */
+export function canonicalMixed<Value>(value: Value): Value {
+  return CanonicalValue.visit(value, { origin: 'mixed', path: [], size: 0 }) as Value;
 }
 
 /**

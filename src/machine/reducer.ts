@@ -6,6 +6,7 @@
  * every member writes the same snapshot. The state is migrated when an upgrade entry is applied.
  */
 import { validateFunction, anything, callOptions, invalid, orInvalid, validator } from '../arguments.ts';
+import { recognizeAcrossCopies } from '../copies.ts';
 import { encode } from '../encoding/msgpack.ts';
 import type { RaftError } from '../errors.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
@@ -25,7 +26,7 @@ import {
   type Restorer,
 } from './machine.ts';
 import { MissingVersion } from './missing-version.ts';
-import { canonical, decodeBounded, decodePlain, encodeBounded } from './plain-data.ts';
+import { canonical, canonicalMixed, decodeBounded, decodePlain, encodeBounded } from './plain-data.ts';
 import { encodeDue } from './schedule.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateHasher } from './state-digest.ts';
@@ -208,8 +209,19 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   readonly hasDue: MachineDefinition<State, Command, Result>['hasDue'];
   readonly #options: AnyOptions<State, Command, Result>;
   readonly #previous: Reducer<unknown, unknown, unknown> | null;
+  /**
+   * Makes the output of this version's code canonical. It accepts the tables of another copy of Flotilla only if the
+   * definition itself mixes copies. Released code refuses such a definition, and in any other machine rejects a command
+   * that creates such a table, so accepting that command would make old and new tabs diverge.
+   */
+  readonly canonical: typeof canonical;
 
-  constructor(options: AnyOptions<State, Command, Result>) {
+  static {
+    recognizeAcrossCopies(this, 'Reducer');
+  }
+
+  /** @param isAdopted whether another copy of Flotilla has defined the machine */
+  constructor(options: AnyOptions<State, Command, Result>, isAdopted = false) {
     const { name, version = 1, initial, previous, may } = validateOptions(options);
     if (previous !== undefined && (previous.name !== name || previous.version >= version)) {
       const was = `${previous.name}, version ${previous.version}`;
@@ -233,9 +245,19 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     }
     this.name = name;
     this.version = version;
-    this.initial = orInvalid(() => canonical(initial), `invalid initial state of the machine ${name}: `);
     this.#options = options;
-    this.#previous = (previous as Reducer<unknown, unknown, unknown> | undefined) ?? null;
+    this.#previous = previous === undefined ? null : Reducer.#adopt(previous);
+    const mixesCopies = isAdopted || this.#previous?.canonical === canonicalMixed;
+    const accepted = mixesCopies ? null : tryCanonical(initial);
+    this.canonical = accepted === null ? canonicalMixed : canonical;
+    const problem = `invalid initial state of the machine ${name}: `;
+    this.initial = accepted === null ? orInvalid(() => canonicalMixed(initial), problem) : accepted.state;
+  }
+
+  /** Returns `machine`, defined again if it belongs to another copy of Flotilla, whose private fields are unreadable. */
+  static #adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
+    if (#options in machine) return machine;
+    return new Reducer(machine.definedBy as AnyOptions<unknown, unknown, unknown>, true);
   }
 
   get definedBy(): object {
@@ -356,7 +378,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     const previous = this.#previous;
     if (previous !== null && previous.version > from)
       return this.migrate(previous.migrate(state, from), previous.version);
-    return this.#options.migrate === undefined ? (state as State) : canonical(this.#options.migrate(state, from));
+    return this.#options.migrate === undefined ? (state as State) : this.canonical(this.#options.migrate(state, from));
   }
 
   create(version: number): ReducerInstance<State, Command, Result> {
@@ -378,6 +400,15 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
         }
       },
     };
+  }
+}
+
+/** Returns the canonical form of a state, or null if `canonical` refuses it. */
+function tryCanonical<State>(state: State): { readonly state: State } | null {
+  try {
+    return { state: canonical(state) };
+  } catch {
+    return null;
   }
 }
 
@@ -451,8 +482,8 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     checkPermission(running.may, this.#state, command, context);
     const applied = running.apply(this.#state, command, context);
     if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
-    const state = canonical(applied.state);
-    const result = canonical(applied.result);
+    const state = running.canonical(applied.state);
+    const result = running.canonical(applied.result);
     const value = result === undefined ? noData : encode(result);
     this.#state = state;
     return { result: result as Result, value };

@@ -5,11 +5,16 @@
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { validator, type Validator } from '../arguments.ts';
+import { recognizeAcrossCopies } from '../copies.ts';
 import { differenceOf } from './plain-difference.ts';
 
 /** Thrown when a value fails schema validation, or when the schema is asynchronous or changes its own output. */
 export class CommandRefused extends Error {
   override readonly name = 'CommandRefused';
+
+  static {
+    recognizeAcrossCopies(this, 'CommandRefused');
+  }
 }
 
 /** A Standard Schema whose output type is the machine's command type. */

@@ -106,6 +106,6 @@ test('`serializeState` accepts the table of another bundle', async () => {
   vi.resetModules();
   const other = await import('../../src/encoding/immutable-sorted-map.ts');
   const table = new other.Table([[1, 'one']]);
-  expect(table).not.toBeInstanceOf(Table);
+  expect(other.Table).not.toBe(Table);
   expect(deserializeState(serializeState({ table })).table.get(1)).toBe('one');
 });
