@@ -292,7 +292,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|server-simulation/|world/(globals|instant-crypto|instant-gzip|web-socket)|playwright/[^/]+$|testing/(virtual/|(cluster|difference|disagreement|table-equality)\\.ts)))',
+          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|server-simulation/|world/(globals|instant-crypto|instant-gzip|web-socket)|playwright/[^/]+$|testing/(virtual/|(difference|disagreement|table-equality)\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },

@@ -4,7 +4,6 @@
  *
  * A lasting fault returns a `Fault` that can be undone. Every wait has a timeout, whose error describes all members.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { integerInRange } from '../../src/arguments.ts';
 import type { Index } from '../../src/core/types.ts';
 import type { GroupMetrics } from '../../src/group/metrics.ts';
@@ -12,6 +11,18 @@ import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import { isLogOnly } from '../../src/machine/log-command.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../../src/member/member-options.ts';
+import { haveSameContent } from './difference.ts';
+import {
+  describePhase,
+  explainDisagreement,
+  type Halt,
+  lastingHalts,
+  type MemberReport,
+  reloadGraceMs,
+} from './disagreement.ts';
+
+/** How long a failed wait collects the members' states, in milliseconds. */
+const reportTimeoutMs = 5000;
 
 /** An injected fault. It stays active until it is undone. */
 export interface Fault {
@@ -183,6 +194,19 @@ export abstract class Cluster<
   /** Returns the server that may lead the group; null if there can be none, or it is stopped or frozen. @internal */
   protected awakeServer(): ClusterServer | null {
     return null;
+  }
+
+  /** Returns the time by which `poll` measures its timeout, in milliseconds. @internal */
+  protected monotonicMs(): number {
+    return performance.now();
+  }
+
+  /**
+   * Returns whether a member with this halt may still be reloaded during a wait. An outdated page may load the new
+   * version by itself at any time. @internal
+   */
+  protected mayBeReloaded({ code }: Halt): boolean {
+    return code === 'UPGRADE_REQUIRED';
   }
 
   /** Runs an action as a named step of the test report, if the runner has one. */
@@ -376,15 +400,41 @@ export abstract class Cluster<
     return this.until(`${namesOf(among)} have committed ${index}`, ({ member }) => member.commit >= index, among);
   }
 
-  /** Waits until all open, unfrozen members have applied their whole log and have the same index and state. */
-  untilConverged(options: WaitOptions = {}): Promise<void> {
+  /**
+   * Waits until all open, unfrozen members have applied their whole log and have the same index and state.
+   * @throws Error on timeout, or once a member has halted for good. It names the first difference between the states.
+   */
+  async untilConverged({ timeoutMs = this.timeoutMs }: WaitOptions = {}): Promise<void> {
     const among = this.#awake;
-    const agree = async (statuses: readonly GroupStatus[]): Promise<boolean> => {
-      if (statuses.some(({ member }) => member.applied !== member.lastIndex)) return false;
-      const states = await answers(among, (member) => this.appliedStateOf(member));
-      return states?.every((state) => isDeepStrictEqual(state, states[0])) === true;
+    const wait = { isHopeless: false, hopefulAt: this.monotonicMs() };
+    const hasEnded = await this.poll(async () => {
+      const statuses = await answers(among, (member) => this.statusOf(member));
+      if (statuses !== null && (await this.#agree(among, statuses))) return true;
+      if (lastingHalts(statuses ?? []).every((halt) => this.mayBeReloaded(halt))) wait.hopefulAt = this.monotonicMs();
+      wait.isHopeless = this.monotonicMs() - wait.hopefulAt > reloadGraceMs;
+      return wait.isHopeless;
+    }, timeoutMs);
+    if (hasEnded && !wait.isHopeless) return;
+    const names = namesOf(among);
+    const title = hasEnded ? `${names} cannot agree` : `timed out after ${timeoutMs} ms waiting until ${names} agree`;
+    throw new Error([title, ...explainDisagreement(await this.#reports(among)), await this.describe()].join('\n\n'));
+  }
+
+  async #agree(among: readonly Member[], statuses: readonly GroupStatus[]): Promise<boolean> {
+    if (statuses.some(({ member }) => member.applied !== member.lastIndex)) return false;
+    const states = await answers(among, (member) => this.appliedStateOf(member));
+    return states?.every((state) => haveSameContent(state, states[0])) === true;
+  }
+
+  /** Returns the status and state of each member that responds in time. */
+  async #reports(among: readonly Member[]): Promise<readonly MemberReport[]> {
+    const reports: (MemberReport | null)[] = among.map(() => null);
+    const ask = async (member: Member, place: number): Promise<void> => {
+      const { state } = await this.appliedStateOf(member);
+      reports[place] = { name: member.name, state, status: await this.statusOf(member) };
     };
-    return this.#wait(`${namesOf(among)} agree`, among, agree, options);
+    await this.poll(() => Promise.allSettled(among.map(ask)).then(() => true), reportTimeoutMs);
+    return reports.filter((report) => report !== null);
   }
 
   /**
@@ -423,7 +473,8 @@ export abstract class Cluster<
     if (!one.isAwake) return `${one.name}  ${one.isOpen ? 'frozen' : 'closed'}`;
     const answer = await this.statusOf(one).catch(String);
     if (typeof answer === 'string') return `${one.name}  ${answer}`;
-    const { phase, member, noLeader, server } = answer;
+    const { member, noLeader, server } = answer;
+    const phase = describePhase(answer);
     const place = `${member.role} of term ${member.term}, log ${member.lastIndex}, applied ${member.applied}`;
     return `${one.name}  ${[phase, place, noLeader, server?.problem ?? null].filter((part) => part !== null).join('; ')}`;
   }

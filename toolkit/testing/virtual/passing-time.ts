@@ -22,6 +22,11 @@ export class PassingTime {
     orderCrypto();
   }
 
+  /** The number of calls that are waiting for virtual time. */
+  get waits(): number {
+    return this.#waits;
+  }
+
   /** Advances virtual time until `promise` settles. */
   async during<Value>(promise: Promise<Value>): Promise<Value> {
     this.#waits++;

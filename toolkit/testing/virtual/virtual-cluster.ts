@@ -391,6 +391,16 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return Promise.resolve({ applied: group.status().member.applied, state: group.state });
   }
 
+  /** @internal */
+  protected override monotonicMs(): number {
+    return this.now();
+  }
+
+  /** Only the test reloads a member, and it may do so after any other call that it still awaits. @internal */
+  protected override mayBeReloaded(): boolean {
+    return this.#time.waits > 1;
+  }
+
   protected override poll(holds: () => Promise<boolean>, timeoutMs: number = this.timeoutMs): Promise<boolean> {
     return this.#time.until(holds, timeoutMs);
   }
