@@ -3,6 +3,7 @@ import type { Frame } from 'playwright';
 import { RaftError } from '../../src/errors.ts';
 import type { PageGroup } from './page-groups.ts';
 import type { Answer, GroupCalls, PageAgent, PageFaults } from './pages/protocol.ts';
+import { packTables, unpackTables } from './pages/table-transfer.ts';
 import { reportedAs } from './reporting.ts';
 
 /** The page's `globalThis`, which holds the hook under a symbol. The hook is undefined until the page has loaded. */
@@ -30,7 +31,7 @@ export async function callGroup<Name extends keyof GroupCalls>(
       frame.evaluate(
         ([group, method, rest]) =>
           (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.call(group, method, ...(rest as never)),
-        [id, call, given] as const,
+        [id, call, packTables(given)] as const,
       ),
     )) as Answer<Value>;
   } catch (cause) {
@@ -40,7 +41,7 @@ export async function callGroup<Name extends keyof GroupCalls>(
       cause,
     });
   }
-  if ('value' in answer) return answer.value;
+  if ('value' in answer) return unpackTables(answer.value);
   const { code, message, outcome } = answer.error;
   throw new RaftError(code, message, { outcome });
 }

@@ -2,6 +2,8 @@
  * `flotilla/testing`: in-memory clusters with virtual time and fault injection for unit tests, and acceptance suites
  * for custom storage and link implementations.
  */
+import { compareTablesByRows } from './table-equality.ts';
+
 export type { Cluster, ClusterMember, Fault } from './cluster.ts';
 export { openCluster, type VirtualCluster, type VirtualClusterOptions } from './virtual/virtual-cluster.ts';
 export { type Pace, realTime, type RegisterCluster, startClients } from './cluster-clients.ts';
@@ -38,3 +40,5 @@ export type {
   LinkProgress,
   LinkStatistics,
 } from '../../src/transport/link.ts';
+
+compareTablesByRows();

@@ -20,6 +20,7 @@ import {
   type ReportedGroup,
   reportName,
 } from './protocol.ts';
+import { packTables, unpackTables } from './table-transfer.ts';
 
 type AnyGroup = Group<unknown, unknown, unknown>;
 
@@ -140,7 +141,7 @@ const agent: PageAgent & TestingHook = {
       return { error: { code: 'CLOSED', message: 'the page has reloaded', outcome: 'not-done' } };
     try {
       const call = calls[name] as (of: AnyGroup, ...rest: readonly unknown[]) => unknown;
-      return { value: await call(group, ...given) } as Answer<Value>;
+      return { value: packTables(await call(group, ...unpackTables(given))) } as Answer<Value>;
     } catch (error) {
       if (!isRaftError(error)) throw error;
       return { error: { code: error.code, message: error.message, outcome: error.outcome } };

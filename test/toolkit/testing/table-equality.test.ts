@@ -1,0 +1,69 @@
+/** Tests that assertions and logs see the rows of a `Table`, and that reducers see nothing new. */
+import assert from 'node:assert';
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { expect, test } from 'vitest';
+import { defineMachine, Table } from '../../../src/index.ts';
+import { openCluster } from '../../../toolkit/testing/index.ts';
+import { threeOf } from './members.ts';
+
+const seats = (owner: unknown) => new Table([['A1', new Table([[1, { owner }]])]]);
+
+test('a table prints its rows', () => {
+  expect(inspect(new Table([['A1', 'taken']]))).toBe("Table(1) { 'A1' => 'taken' }");
+  expect(inspect({ seats: seats('ann') }, { depth: 1 })).toBe("{ seats: Table(1) { 'A1' => [Table] } }");
+});
+
+test.each([
+  ['ann', 'bob'],
+  [0, -0],
+  [1, '1'],
+  [new Date(1), new Date(2)],
+  [new Uint8Array(200), new Uint8Array(200).fill(1, 199)],
+])('Node and Vitest tell tables with other rows apart (%#)', (one, other) => {
+  expect(isDeepStrictEqual(seats(one), seats(other))).toBe(false);
+  expect(isDeepStrictEqual(seats(one), seats(structuredClone(one)))).toBe(true);
+  expect(seats(one)).not.toEqual(seats(other));
+  expect({ seats: new Table([[1, one]]) }).not.toMatchObject({ seats: new Table([[1, other]]) });
+});
+
+test('a failed assertion shows the rows', () => {
+  expect(() => assert.deepStrictEqual({ seats: seats('ann') }, { seats: seats('bob') })).toThrow(/'ann'[^]*'bob'/);
+});
+
+test("a member's table equals one that was built in another order", async () => {
+  const machine = defineMachine({
+    name: 'rows',
+    initial: new Table<number, object>(),
+    apply: (rows, key: number) => ({ state: rows.set(key, { key, at: new Date(0) }), result: null }),
+  });
+  const [a] = threeOf(await openCluster({ machine }));
+  await a.propose(2);
+  await a.propose(1);
+  assert.deepStrictEqual(await a.state(), new Table([1, 2].map((key) => [key, { at: new Date(0), key }])));
+});
+
+test('a reducer sees a table as released code does', async () => {
+  const machine = defineMachine({
+    name: 'observer',
+    initial: seats('ann'),
+    apply: (table, _: null) => ({
+      state: table,
+      result: {
+        keys: Reflect.ownKeys(table).length,
+        // oxlint-disable-next-line typescript/no-misused-spread -- the mistake under test
+        spread: { ...table },
+        clone: structuredClone(table),
+        tag: Object.prototype.toString.call(table),
+        isEqual: isDeepStrictEqual(table, new Table()),
+      },
+    }),
+  });
+  const [a] = threeOf(await openCluster({ machine }));
+  expect(await a.propose(null)).toStrictEqual({
+    keys: 0,
+    spread: {},
+    clone: {},
+    tag: '[object Object]',
+    isEqual: true,
+  });
+});

@@ -1,0 +1,58 @@
+/**
+ * Lets `node:assert` and `util.isDeepStrictEqual` compare the rows of tables, in a process that imports a test kit.
+ * Vitest, Jest and Playwright need no help, because they iterate over a table.
+ *
+ * Node compares only an object's prototype, its enumerable properties and its `Symbol.toStringTag`. A reducer can
+ * observe each of them: through a spread, `String` or lodash, for example. The tag is therefore a getter that returns
+ * the rows only when Node's comparison calls it outside a reducer, and otherwise undefined, as in production.
+ */
+import { inspect, type InspectOptions } from 'node:util';
+import { isTable, Table } from '../../src/encoding/immutable-sorted-map.ts';
+
+const comparisons = 'node:internal/util/comparisons';
+const assertionMessages = 'node:internal/assert/assertion_error';
+
+/** Prints a value completely, and regardless of the order of its keys. */
+const complete: InspectOptions = {
+  depth: Infinity,
+  maxArrayLength: Infinity,
+  maxStringLength: Infinity,
+  breakLength: Infinity,
+  compact: true,
+  sorted: true,
+  colors: false,
+  showHidden: false,
+  customInspect: true,
+};
+
+/** Installs the getter, except in a page that runs the acceptance suites. Calling it again has no effect. */
+export function compareTablesByRows(): void {
+  if (typeof process === 'undefined' || !('captureStackTrace' in Error)) return;
+  Object.defineProperty(Table.prototype, Symbol.toStringTag, { get: rowsForNode, configurable: true });
+}
+
+function rowsForNode(this: unknown): string | undefined {
+  if (!isTable(this)) return undefined;
+  const callers = callersOfGetter();
+  if (callers.some((caller) => caller.getTypeName() === 'Reducer' || caller.getTypeName() === 'ReducerInstance')) {
+    return undefined;
+  }
+  // Built-in functions, such as `Object.prototype.toString`, have no file.
+  const files = callers.flatMap((caller) => caller.getFileName() ?? []);
+  const caller = files.find((file) => file !== 'node:internal/util/inspect');
+  return caller === comparisons || caller === assertionMessages ? inspect(new Map(this), complete).slice(3) : undefined;
+}
+
+function callersOfGetter(): readonly NodeJS.CallSite[] {
+  // oxlint-disable-next-line typescript/unbound-method -- only saved and restored
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  const holder: { stack?: readonly NodeJS.CallSite[] | string } = {};
+  try {
+    Error.stackTraceLimit = Infinity;
+    Error.prepareStackTrace = (_, callers) => callers;
+    Error.captureStackTrace(holder, rowsForNode);
+    return typeof holder.stack === 'object' ? holder.stack : [];
+  } finally {
+    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  }
+}
