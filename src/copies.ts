@@ -1,5 +1,5 @@
 /**
- * Makes `instanceof` work across copies of Flotilla in one process. Bundlers create such copies: Next.js has one in each
+ * Makes `instanceof` work across copies of Flotilla in one process. Bundlers create them: Next.js has one in each
  * server bundle, and Svelte's Vite plugin compiles one for the routes.
  */
 

@@ -254,7 +254,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     this.initial = accepted === null ? orInvalid(() => canonicalMixed(initial), problem) : accepted.state;
   }
 
-  /** Returns `machine`, defined again if it belongs to another copy of Flotilla, whose private fields are unreadable. */
+  /** Returns `machine`, defined again if it belongs to another copy, whose private fields are unreadable. */
   static #adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
     if (#options in machine) return machine;
     return new Reducer(machine.definedBy as AnyOptions<unknown, unknown, unknown>, true);

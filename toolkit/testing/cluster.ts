@@ -402,7 +402,7 @@ export abstract class Cluster<
 
   /**
    * Waits until all open, unfrozen members have applied their whole log and have the same index and state.
-   * @throws Error on timeout, or once a member has halted for good. It names the first difference between the states.
+   * @throws Error on timeout, or once a member has halted permanently. It names the first difference in the states.
    */
   async untilConverged({ timeoutMs = this.timeoutMs }: WaitOptions = {}): Promise<void> {
     const among = this.#awake;

@@ -1,4 +1,4 @@
-/** Decides when members that do not agree never will, and explains why they differ. `Cluster.untilConverged` uses it. */
+/** For `Cluster.untilConverged`: decides when members will never agree, and explains why they differ. */
 import { inspect } from 'node:util';
 import type { RaftError } from '../../src/errors.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
