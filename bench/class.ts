@@ -117,7 +117,9 @@ const countShown = (page: Page): Promise<number> =>
   page.locator('[data-role="leader"], [data-role="follower"]').count();
 
 async function untilShown(page: Page, count: number): Promise<void> {
-  for (const end = performance.now() + patienceMs; (await countShown(page)) !== count; await pause(500)) {
+  const end = performance.now() + patienceMs;
+  while ((await countShown(page)) !== count) {
+    await pause(500);
     if (performance.now() > end) throw new Error(`the page shows ${await countShown(page)} of ${count} members`);
   }
 }

@@ -43,7 +43,7 @@ export class ClusterRecording {
   #sorted = { of: emptyPicture, picture: emptyPicture };
   /** The peers that each member has cut off. */
   readonly #cuts = new Map<NodeId, readonly NodeId[]>();
-  /** How often a full recording was discarded. Each member must then be recorded anew. */
+  /** How often a full recording was discarded. Each member must then be recorded again. */
   discards = 0;
   recording: Recording = new Recording();
   timeline: Timeline = new Timeline(this.recording);

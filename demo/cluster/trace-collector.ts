@@ -1,5 +1,5 @@
 /** Collects the traces of a group's members in this browser, whether they run in frames or in tabs. */
-import { type NodeId, pathOf } from 'flotilla/devtools';
+import { type EntryRecord, type NodeId, pathOf } from 'flotilla/devtools';
 import { ClusterRecording } from './cluster-recording.ts';
 import { type Cut, type MemberFacts, TraceChannel, type TraceReport } from './trace-channel.ts';
 
@@ -11,6 +11,7 @@ export interface LocalMember extends MemberFacts {
 
 /** About 25 days. */
 const longestTimerMs = 2 ** 31 - 1;
+const keptEntries = 200;
 const transportNames: Readonly<Record<string, string>> = { webrtc: 'WebRTC', 'broadcast-channel': 'BroadcastChannel' };
 
 export class TraceCollector {
@@ -18,6 +19,8 @@ export class TraceCollector {
   readonly #stopping = new AbortController();
   readonly #members = new Map<NodeId, LocalMember>();
   readonly #membersChanged: () => void;
+  /** The latest entries of all these members, by index and term. */
+  readonly #entries = new Map<string, EntryRecord>();
   readonly #waiting: (() => void)[] = [];
   /** Whether any member has had a link so far. */
   hasLinked = false;
@@ -49,6 +52,19 @@ export class TraceCollector {
       }
     }
     return names;
+  }
+
+  /** Returns an entry as a member in this browser has reported it. */
+  entryAt(index: number, term: number): EntryRecord | undefined {
+    return this.#entries.get(`${index} ${term}`);
+  }
+
+  #keep(entries: readonly EntryRecord[]): void {
+    for (const entry of entries.slice(-keptEntries)) this.#entries.set(`${entry.index} ${entry.term}`, entry);
+    for (const key of this.#entries.keys()) {
+      if (this.#entries.size <= keptEntries) return;
+      this.#entries.delete(key);
+    }
   }
 
   /** Asks the members in this browser to cut their links. */
@@ -84,6 +100,7 @@ export class TraceCollector {
     cluster.setCuts(member, facts.cutFrom);
     for (const record of records) {
       cluster.add(record);
+      if ('entry' in record || 'entries' in record) this.#keep('entry' in record ? [record.entry] : record.entries);
       if ('msg' in record && record.name.startsWith('Send') && record.msg.to !== member) cluster.addMessage(record.msg);
     }
     if (isNewRun || before.isHidden !== facts.isHidden) {

@@ -139,7 +139,8 @@ export function TaskMenu({ group }: { readonly group: DemoGroup | null }): React
         <Menu
           className="menu"
           onAction={(key) => {
-            if (group !== null) void setTask(group, key === 'none' ? null : String(key));
+            // After a timeout, the command is still retried. The page shows the task once it is committed.
+            if (group !== null) setTask(group, key === 'none' ? null : String(key)).catch(() => undefined);
           }}
         >
           {tasks.map(({ id: each, title, aim }) => (

@@ -3,7 +3,7 @@
  * devices, merged into one recording under the members' names.
  */
 import type { NodeId, Present } from 'flotilla';
-import type { MemberPicture, Picture } from 'flotilla/devtools';
+import { lastOf, type MemberPicture, type Picture } from 'flotilla/devtools';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { TraceCollector } from '../cluster/trace-collector.ts';
 import { bestInformed } from '../view/geometry.ts';
@@ -118,7 +118,8 @@ export class Classroom {
     const local = {
       voters: members.flatMap(({ id, kind }) => (kind === 'voter' ? id : [])),
       learners: members.flatMap(({ id, kind }) => (kind === 'voter' ? [] : id)),
-      log: home.log,
+      entryAt: (index: number, term: number) => this.collector.entryAt(index, term),
+      lastIndex: lastOf(home.log),
       idOf: (short: string) => ids.get(short) ?? (short.slice(0, 4) as NodeId),
     };
     this.strangers = invalid.length;

@@ -14,7 +14,7 @@ type Cluster = FrameCluster<ClassMember>;
 /** Returns the first open member that is not isolated, or else any open one. */
 function homeOf(cluster: Cluster, classroom: Classroom | null): ClassMember | null {
   const handles = cluster.getFrames().flatMap((frame) => (frame.state === 'open' ? frame.handle : []));
-  const connected = handles.find(({ id }) => classroom === null || !classroom.collector.isIsolated(id));
+  const connected = handles.find(({ id }) => classroom?.collector.isIsolated(id) !== true);
   return (connected ?? handles[0])?.member ?? null;
 }
 

@@ -1,6 +1,6 @@
 /** Turns the summaries of a member on another device into trace records, so that it is drawn like a local member. */
 import type { NodeId } from 'flotilla';
-import { type EntryRecord, lastOf, type LogPicture } from 'flotilla/devtools';
+import type { EntryRecord } from 'flotilla/devtools';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { tickMs } from '../cluster/timing.ts';
 import { unreachable } from '../view/names.ts';
@@ -10,8 +10,9 @@ import type { Classmate, SharedMember } from './classmates.ts';
 export interface LocalKnowledge {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** Supplies the kinds and texts of the entries. */
-  readonly log: LogPicture;
+  /** Supplies the kinds and texts of the entries, up to `lastIndex`. */
+  readonly entryAt: (index: number, term: number) => EntryRecord | undefined;
+  readonly lastIndex: number;
   /** Expands a short id. */
   readonly idOf: (short: string) => NodeId;
 }
@@ -46,11 +47,11 @@ export class SummaryRecords {
     this.#cluster.add({ name: 'Condition', node: this.#node, condition: 'gone', troubles: [unreachable] });
   }
 
-  #addState(summary: SharedMember, { voters, learners, log, idOf }: LocalKnowledge): void {
+  #addState(summary: SharedMember, { voters, learners, entryAt, lastIndex, idOf }: LocalKnowledge): void {
     const { role, term, commit, applied, durable, vote, leader, start, terms, timer, isHidden } = summary;
     const before = this.#last;
     const last = start[0] + terms.length;
-    const typedUpTo = Math.min(last, lastOf(log));
+    const typedUpTo = Math.min(last, lastIndex);
     // A summary stays the same object until the member publishes another.
     if (before?.summary === summary && before.voters === voters.join() && before.typedUpTo === typedUpTo) return;
     this.#last = { summary, voters: voters.join(), typedUpTo };
@@ -62,7 +63,10 @@ export class SummaryRecords {
       leader: leader === null ? null : idOf(leader),
       timer: timer && timer / tickMs,
     };
-    const entries = terms.map((of, i) => typedEntry(log, start[0] + i + 1, of));
+    const entries = terms.map((of, i): EntryRecord => {
+      const index = start[0] + i + 1;
+      return entryAt(index, of) ?? { index, term: of, kind: 'command', text: '?' };
+    });
     const after = before === null ? -1 : Math.min(before.typedUpTo, lastCommonIndex(before.summary, summary));
     if (after < start[0]) {
       this.#cluster.add({
@@ -97,9 +101,4 @@ function lastCommonIndex(one: SharedMember, other: SharedMember): number {
     if (termAt(one, index) === termAt(other, index)) return index;
   }
   return -1;
-}
-
-function typedEntry(log: LogPicture, index: number, term: number): EntryRecord {
-  const known = log.entries[index - log.start.index - 1];
-  return known?.term === term ? known : { index, term, kind: 'command', text: '?' };
 }
