@@ -404,7 +404,8 @@ export abstract class Cluster<
    * Waits until all open, unfrozen members have applied their whole log and have the same index and state.
    * @throws Error on timeout, or once a member has halted permanently. It names the first difference in the states.
    */
-  async untilConverged({ timeoutMs = this.timeoutMs }: WaitOptions = {}): Promise<void> {
+  async untilConverged(options: WaitOptions = {}): Promise<void> {
+    const { timeoutMs = this.timeoutMs } = options;
     const among = this.#awake;
     const wait = { isHopeless: false, hopefulAt: this.monotonicMs() };
     const hasEnded = await this.poll(async () => {
