@@ -2,7 +2,7 @@
 import type { Locator, Page } from 'playwright';
 import type { PageAddress, TabMember } from '../toolkit/playwright/index.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
-import { axeViolations } from './axe.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
 
 type Person = Pick<TabMember<never, never, never>, 'page' | 'crash' | 'reload' | 'reopen'>;
@@ -62,12 +62,12 @@ test('the Examples page leads to each application, which marks Examples in the t
   const page = await openTab(`${demo}examples/`);
   const bar = page.getByRole('navigation', { name: 'Flotilla' });
   await expect(bar.getByRole('link')).toHaveText(['Flotilla', 'Docs', 'Visualizer', 'Live', 'Examples']);
-  expect(await axeViolations(page)).toEqual([]);
+  expect(await accessibilityViolations(page)).toEqual([]);
   for (const name of ['Board', 'Booking', 'Chat']) {
     await page.getByRole('link', { name, exact: true }).click();
     await expect(page.getByRole('button', { name: 'Share' })).toBeVisible();
     await expect(bar.locator('[aria-current]')).toHaveText('Examples');
-    expect(await axeViolations(page), name).toEqual([]);
+    expect(await accessibilityViolations(page), name).toEqual([]);
     await bar.getByRole('link', { name: 'Examples' }).click();
   }
 });
@@ -131,7 +131,7 @@ test('a user can create, name, share and edit a board, and find it in the board 
   const address = `${demo}board/?signaling=${encodeURIComponent(signaling.url)}`;
   const page = await openTab(address);
   const check = async (): Promise<void> => {
-    expect(await axeViolations(page)).toEqual([]);
+    expect(await accessibilityViolations(page)).toEqual([]);
   };
   await expect(page.getByText('Type the first card')).toBeVisible();
   await addCard(page, 'Buy paint');
@@ -249,7 +249,7 @@ test("a booking can be cancelled from the user's second device or by an owner, b
   // Ben uses the same display name as Ann, but is a different user.
   await expect(ben.getByText('Seat B3: Ann')).toBeVisible();
   await expect(giveBack(ben)).toBeHidden();
-  for (const page of [owner.page, ann, ben]) expect(await axeViolations(page)).toEqual([]);
+  for (const page of [owner.page, ann, ben]) expect(await accessibilityViolations(page)).toEqual([]);
 
   await ann.getByRole('button', { name: 'On my phone' }).click();
   const link = await ann.getByRole('dialog').getByLabel('Link', { exact: true }).inputValue();
@@ -283,7 +283,7 @@ test('the chat shows left-to-right and right-to-left text, and turns an https UR
   }
   await expect(messages.getByRole('link')).toHaveCount(1);
   await expect(messages.getByRole('link')).toHaveAttribute('href', 'https://example.org/a_(b)');
-  expect(await axeViolations(page)).toEqual([]);
+  expect(await accessibilityViolations(page)).toEqual([]);
   await page.getByRole('link', { name: 'All chats' }).click();
   await expect(page.getByRole('link', { name: 'See https://example.org' })).toBeVisible();
 });

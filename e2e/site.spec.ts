@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { at } from '../scripts/shared/pages.ts';
 import { serveFile } from '../src/server/node/static/application-files.ts';
-import { axeViolations } from './axe.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
 import { searchTerms } from './search-terms.ts';
 
@@ -121,20 +121,20 @@ test('the documentation has no accessibility violations in light or dark mode @l
     await page.goto(`${site}docs/${name}.html`);
     // The switch gets its name when the page has been hydrated.
     await expect(page.getByRole('switch', { name: 'Switch to' })).toBeVisible();
-    expect.soft(await axeViolations(page), name).toEqual([]);
+    expect.soft(await accessibilityViolations(page), name).toEqual([]);
   }
 
   await page.goto(`${site}docs/concepts.html`);
   await page.getByRole('button', { name: 'Search' }).click();
   await page.getByRole('searchbox').fill('snapshot');
   await expect(page.getByRole('option').first()).toBeVisible();
-  expect.soft(await axeViolations(page), 'search').toEqual([]);
+  expect.soft(await accessibilityViolations(page), 'search').toEqual([]);
   await page.keyboard.press('Escape');
 
   await page.setViewportSize({ width: 390, height: 844 });
-  expect.soft(await axeViolations(page), 'phone').toEqual([]);
+  expect.soft(await accessibilityViolations(page), 'phone').toEqual([]);
   await page.getByRole('button', { name: 'Menu', exact: true }).click();
   await page.getByRole('button', { name: 'Internals', expanded: false }).press('Enter');
   await expect(page.getByRole('button', { name: 'Internals', expanded: true })).toBeVisible();
-  expect.soft(await axeViolations(page), 'menu').toEqual([]);
+  expect.soft(await accessibilityViolations(page), 'menu').toEqual([]);
 });

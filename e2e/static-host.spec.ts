@@ -1,6 +1,6 @@
 /** Tests the demo on a host that only serves files, such as GitHub Pages: invites, and lessons in sandboxed frames. */
 import type { Browser, FrameLocator, Locator, Page } from 'playwright/test';
-import { axeViolations } from './axe.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
 
 const site = 'https://pages.example/flotilla/';
@@ -63,10 +63,24 @@ test('without signaling a shared board has no QR code, and its link tells anothe
   await laptop.goto(`${site}board/`);
   await laptop.getByRole('button', { name: 'Share' }).click();
   await expectNoCode(laptop, 'this site has none');
-  expect(await axeViolations(laptop)).toEqual([]);
+  expect(await accessibilityViolations(laptop)).toEqual([]);
   const phone = await openDevice(browser);
   await phone.goto(await linkOn(laptop));
   await expect(phone.getByRole('alert')).toContainText('the site has no signaling server');
+});
+
+test('the live view has no QR code on an https host, nor on an http host without signaling @long', async ({
+  browser,
+  demo,
+}) => {
+  for (const host of [site, demo]) {
+    const laptop = await openDevice(browser);
+    // Makes the probe fail, even if `npm start` has the usual signaling port of this computer.
+    await laptop.addInitScript(() => Reflect.deleteProperty(globalThis, 'WebSocket'));
+    await laptop.goto(`${host}live/`);
+    await laptop.getByRole('button', { name: 'Invite a phone' }).click();
+    await expectNoCode(laptop, 'this site has none');
+  }
 });
 
 test('a link has no QR code if its signaling server does not answer @long', async ({ openTab, demo, signaling }) => {
@@ -78,7 +92,7 @@ test('a link has no QR code if its signaling server does not answer @long', asyn
   await expectNoCode(page, `none answers at ${new URL(url).host}`);
   const remote = await openTab(await linkOn(page));
   await expect(remote.getByRole('button', { name: 'Next' })).toBeVisible();
-  expect(await axeViolations(remote)).toEqual([]);
+  expect(await accessibilityViolations(remote)).toEqual([]);
 });
 
 async function embedLesson(page: Page, demo: string): Promise<FrameLocator> {
