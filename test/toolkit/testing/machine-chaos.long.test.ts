@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { poker, cards, type Command as PokerCommand } from '../../../examples/planning-poker/poker.ts';
-import { defineByteMachine, defineMachine, Table } from '../../../src/index.ts';
+import { defineByteMachine, defineMachine, developmentMode, Table } from '../../../src/index.ts';
 import { Sessions } from '../../../src/machine/sessions.ts';
 import { CommandHistory } from '../../../src/member/commands/command-history.ts';
 import { Reads } from '../../../src/member/reads.ts';
@@ -115,6 +115,15 @@ describe('a correct group', () => {
     const { verdict, explanation, leftOut } = checkMachineHistory(history);
     expect(verdict, explanation).toBe('linearizable');
     expect(leftOut.join()).toContain('compacted too early');
+  });
+
+  test('is linearizable if its members run the machine in development mode', async () => {
+    vi.stubEnv('NODE_ENV', 'development');
+    const machine = developmentMode(bank);
+    vi.unstubAllEnvs();
+    expect(machine.name).not.toBe(bank.name);
+    const { history } = await runChaos(await openCluster({ machine }), chaos);
+    expect(checkMachineHistory(history).verdict).toBe('linearizable');
   });
 
   test('repeats its run for the same seed', async () => {

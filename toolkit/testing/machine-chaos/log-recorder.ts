@@ -99,7 +99,9 @@ function checkMachineOf(
   { name, version }: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>,
 ): void {
   const given = `\`machine\` is version ${version} of "${name}"`;
-  if (own.name !== name || own.version !== version) {
+  // A page from a development server may wrap the same machine in `developmentMode`.
+  const isSameName = own.name === name || own.name.replace(/( with access control)? \(development\)$/, '') === name;
+  if (!isSameName || own.version !== version) {
     throw invalid(`${given}, but member ${member} has version ${own.version} of "${own.name}": pass the same machine`);
   }
   if (groupVersion !== null && groupVersion !== version) {
