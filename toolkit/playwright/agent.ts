@@ -10,7 +10,7 @@ import { reportedAs } from './reporting.ts';
 type Agents = Record<symbol, PageAgent | undefined>;
 
 /** The calls that waits poll. They are omitted from the report, where they would bury the test's own steps. */
-const polledCalls: ReadonlySet<keyof GroupCalls> = new Set(['status', 'view']);
+const polledCalls: ReadonlySet<keyof GroupCalls> = new Set(['status', 'view', 'logExcerpt']);
 
 /**
  * Calls a method of the group in a member's page.

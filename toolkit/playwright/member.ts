@@ -353,7 +353,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
 
   /** For `runChaos`. @internal */
   logExcerpt(from: number | null): Promise<unknown> {
-    return callGroup(this, 'logExcerpt', from);
+    return this.#call(0, 'logExcerpt', from);
   }
 
   /**
