@@ -1,6 +1,7 @@
 /** The machine that `developmentMode` returns. It delegates to the code that was defined last under its name. */
 import { decodeBounded } from '../../machine/plain-data.ts';
-import { type ApplyContext, maxMachineNameLength, type Restorer } from '../../machine/machine.ts';
+import { developmentName } from '../../machine/development-name.ts';
+import type { ApplyContext, Restorer } from '../../machine/machine.ts';
 import type { Applied, ReducerMachine } from '../../machine/reducer.ts';
 import { type AnyDefinition, type AnyInstance, Edition } from './edition.ts';
 import { FirstOutcomes } from './first-outcomes.ts';
@@ -12,10 +13,7 @@ import { ReplayingInstance } from './replaying-instance.ts';
  * and other groups never share a member, even with released code or a server. An edit that adds or removes `may`
  * changes the name too, because members would then ignore the group's earlier entries.
  */
-function nameOf({ name, hasPeople }: AnyDefinition): string {
-  const suffix = `${hasPeople?.(1) === true ? ' with access control' : ''} (development)`;
-  return name.slice(0, maxMachineNameLength - suffix.length) + suffix;
-}
+const nameOf = ({ name, hasPeople }: AnyDefinition): string => developmentName(name, hasPeople?.(1) === true);
 
 /** Describes what cannot change in an open group: the version, and which versions have access control. */
 const fixedPartOf = ({ version, hasPeople }: AnyDefinition): string =>
