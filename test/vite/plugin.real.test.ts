@@ -1,9 +1,11 @@
 /** `flotilla/vite` in the real dev and preview servers. */
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { join } from 'node:path';
 import { createServer as createVite, type InlineConfig, type Plugin, preview, resolveConfig } from 'vite';
 import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
 import { freePort } from '../../scripts/shared/free-port.ts';
 import { createServer, getServer } from '../../src/server/index.ts';
 import { flotilla } from '../../src/vite/index.ts';
@@ -85,6 +87,21 @@ test("serves no file of the store, and keeps Vite's own exclusions", async () =>
   expect(await statusOf(`/@fs${store.directory}/a.log`)).toBe(403);
   const { server } = await resolveConfig({ root, configFile: false }, 'serve');
   expect(vite.config.server.fs.deny).toEqual(expect.arrayContaining(server.fs.deny));
+});
+
+test.each([
+  { url: '/', base: '/' },
+  { url: 'wss://board.example', base: '/' },
+  { url: '/app', base: '/app/' },
+])('leaves the WebSockets of Vite alone with the url $url', async ({ url, base }) => {
+  const { config, store, port } = await project();
+  await develop({ ...config, base, plugins: [flotilla({ store, url })] });
+  const address = `ws://localhost:${port}${base}`;
+  const client = new WebSocket(address, 'vite-hmr');
+  onTestFinished(() => client.terminate());
+  expect(String(await once(client, 'message'))).toContain('"connected"');
+  expect(await once(new WebSocket(address, 'vite-ping'), 'close')).toContain(1000);
+  if (url.startsWith('/')) expect(await (await createInPage(getServer().address())).propose('one')).toBe(1);
 });
 
 test('`getServer` does not choose among several servers', async () => {
