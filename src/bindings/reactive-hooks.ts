@@ -25,7 +25,7 @@ export interface Reactivity {
   signal(): { readonly track: () => unknown; readonly trigger: () => void };
   /** Returns a getter whose readers are invalidated only if the result of `get` changes. */
   memo<Value>(get: () => Value): () => Value;
-  /** Calls `changed`, untracked, after the mount and whenever the result of `get` changes. Never runs on a server. */
+  /** Calls `changed`, untracked, after the mount and whenever the result of `get` changes. Skipped on a server. */
   watch<Value>(get: () => Value, changed: (value: Value) => void): void;
   onDispose(dispose: () => void): void;
 }
@@ -108,13 +108,15 @@ export class ReactiveHooks {
     this.#reactivity = reactivity;
   }
 
-  open(open: Opener, givenOptions: unknown, givenKey: unknown): () => AnyOpenGroup {
+  /** @param isOnServer recognizes the server rendering in which the framework does run `watch` */
+  open(open: Opener, givenOptions: unknown, givenKey: unknown, isOnServer?: () => boolean): () => AnyOpenGroup {
     const reactivity = this.#reactivity;
     const { track, trigger } = reactivity.signal();
     let current: { readonly key: unknown; readonly attempt: OpenAttempt } | null = null;
     let keySource = givenKey;
     const readKey = (): unknown => validateKey(reactivity.unwrap(keySource), 'key');
-    const read = (): OpenArguments => {
+    const read = (): OpenArguments | null => {
+      if (isOnServer?.() === true) return null;
       try {
         const options = reactivity.unwrap(givenOptions) ?? {};
         // An `open` function that supplies its own options is followed directly by the key.
@@ -136,6 +138,7 @@ export class ReactiveHooks {
       }
     };
     reactivity.watch(read, (given) => {
+      if (given === null) return;
       const { key, options } = given;
       if (current !== null && Object.is(current.key, key)) {
         current.attempt.update({ open: given.open, options, edition: this });

@@ -9,6 +9,7 @@ import type { PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
 import { reactivity } from './reactivity.ts';
+import { serverRenderingCheck } from './server-rendering.ts';
 
 export type { MaybeGroup, OpenGroup, OpenGroupResult, OpeningProgress, UsersView, PresenceActions, StateOptions };
 
@@ -54,7 +55,7 @@ export function useOpenGroup(
   options?: unknown,
   key?: unknown,
 ): ComputedRef<unknown> {
-  return computed(hooks.open(open, options, key));
+  return computed(hooks.open(open, options, key, serverRenderingCheck()));
 }
 
 /** Provides a group to `useGroup` in descendant components. */
