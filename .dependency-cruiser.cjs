@@ -29,10 +29,10 @@ const product = {
   vite: ['server'],
   cli: [...belowFeatures, 'features', 'node', 'server'],
   // Of `browser` only the types of its options.
-  bindings: ['browser', 'group'],
-  react: ['bindings', 'group'],
-  svelte: ['bindings', 'group'],
-  vue: ['bindings', 'group'],
+  bindings: ['browser', 'group', 'machine'],
+  react: ['bindings', 'group', 'machine'],
+  svelte: ['bindings', 'group', 'machine'],
+  vue: ['bindings', 'group', 'machine'],
 };
 
 /** The tools, in `toolkit`: the layers of the product and the other tools that each may import. */

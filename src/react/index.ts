@@ -27,6 +27,7 @@ import {
   type Store,
   validateGroup,
 } from '../bindings/group-stores.ts';
+import { machineCheck } from '../bindings/machine-check.ts';
 import {
   type AnyOpenGroup,
   OpenAttempt,
@@ -41,6 +42,7 @@ import type { Group } from '../group/group.ts';
 import type { Presence, PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
+import type { MachineDefinition } from '../machine/machine.ts';
 import { useSyncExternalStore } from './external-store.ts';
 
 export type { OpenGroup, OpenGroupResult, OpeningProgress, UsersView };
@@ -179,6 +181,10 @@ export function usePresence(): PresenceView<unknown>;
  */
 export function usePresence<Value>(definition: PresenceDefinition<Value>): PresenceView<Value>;
 export function usePresence(definition?: PresenceDefinition<unknown>): PresenceView<unknown> {
+  return usePresenceView(definition);
+}
+
+function usePresenceView(definition: PresenceDefinition<unknown> | undefined): PresenceView<unknown> {
   const { presence } = useGroup();
   if (definition !== undefined && definition.schema !== presence.definition.schema) {
     throw new Error(
@@ -198,6 +204,56 @@ export function usePresence(definition?: PresenceDefinition<unknown>): PresenceV
   );
   const snapshot = useStore(presenceStore);
   return useMemo(() => ({ ...snapshot, ...actions }), [snapshot, actions]);
+}
+
+/** The result of `hooksFor`. Each hook throws WRONG_MACHINE if the provided group runs another machine. */
+export interface MachineHooks<State, Command, Result, Value = unknown> {
+  readonly GroupProvider: (props: GroupProviderProps<State, Command, Result, Value>) => ReactElement;
+  readonly useGroup: () => Group<State, Command, Result, Value>;
+  readonly useReplicated: {
+    (selector?: undefined, options?: ReplicatedOptions<State>): State;
+    <Part>(selector: (state: State) => Part, options?: ReplicatedOptions<Part>): Part;
+  };
+  readonly usePending: () => readonly PendingCommand<Command, Result>[];
+  readonly usePresence: () => PresenceView<Value>;
+}
+
+/**
+ * Returns the provider and the hooks with the types of a machine. Call it outside of components.
+ *
+ * ```ts
+ * const { GroupProvider, useGroup, useReplicated } = hooksFor(machine);
+ * ```
+ *
+ * @param presence the definition that the group is opened with; it types the values, which are otherwise `unknown`
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function hooksFor<State, Command, Result, Value = unknown>(
+  machine: MachineDefinition<State, Command, Result>,
+  presence?: PresenceDefinition<Value>,
+): MachineHooks<State, Command, Result, Value> {
+  const check = machineCheck(machine, presence);
+  function useMachineGroup(): Group<State, Command, Result, Value> {
+    const group = useGroup<State, Command, Result, Value>();
+    check(group);
+    return group;
+  }
+  return {
+    GroupProvider,
+    useGroup: useMachineGroup,
+    useReplicated<Part>(selector?: (state: State) => Part, options?: ReplicatedOptions<Part>): Part {
+      useMachineGroup();
+      return useReplicated(selector, options);
+    },
+    usePending() {
+      useMachineGroup();
+      return usePending<Command, Result>();
+    },
+    usePresence() {
+      useMachineGroup();
+      return usePresenceView(presence) as PresenceView<Value>;
+    },
+  };
 }
 
 /**

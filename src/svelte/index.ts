@@ -2,12 +2,14 @@
 import { getContext, setContext } from 'svelte';
 import { invalid } from '../arguments.ts';
 import { noUsers, pendingStore, usersStore, type UsersView, statusStore } from '../bindings/group-stores.ts';
+import { machineCheck } from '../bindings/machine-check.ts';
 import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
 import { type MaybeGroup, type PresenceActions, ReactiveHooks, type StateOptions } from '../bindings/reactive-hooks.ts';
 import type { Group } from '../group/group.ts';
-import type { PresenceSnapshot } from '../group/presence.ts';
+import type { PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
+import type { MachineDefinition } from '../machine/machine.ts';
 import { ReactiveValue, reactivity } from './reactivity.ts';
 
 export type { MaybeGroup, OpenGroup, OpenGroupResult, OpeningProgress, UsersView, PresenceActions, StateOptions };
@@ -76,6 +78,36 @@ export function useGroup<State = unknown, Command = unknown, Result = unknown, V
   const get = getContext<(() => Group<State, Command, Result, Value> | undefined) | undefined>(contextKey);
   if (get === undefined) throw invalid('no group is provided: call `provideGroup` in a parent component');
   return new ReactiveValue(get);
+}
+
+/** The result of `hooksFor`. */
+export interface MachineHooks<State, Command, Result, Value = unknown> {
+  readonly provideGroup: (source: GroupSource<State, Command, Result, Value>) => void;
+  /** Reading the result throws WRONG_MACHINE if the provided group runs another machine. */
+  readonly useGroup: () => Current<Group<State, Command, Result, Value> | undefined>;
+}
+
+/**
+ * Returns `provideGroup` and `useGroup` with the types of a machine. The other functions infer theirs from the group.
+ * @param presence the definition that the group is opened with; it types the values, which are otherwise `unknown`
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function hooksFor<State, Command, Result, Value = unknown>(
+  machine: MachineDefinition<State, Command, Result>,
+  presence?: PresenceDefinition<Value>,
+): MachineHooks<State, Command, Result, Value> {
+  const check = machineCheck(machine, presence);
+  return {
+    provideGroup,
+    useGroup() {
+      const provided = useGroup<State, Command, Result, Value>();
+      return new ReactiveValue(() => {
+        const group = provided.current;
+        check(group);
+        return group;
+      });
+    },
+  };
 }
 
 /**

@@ -2,12 +2,14 @@
 import { computed, type ComputedRef, inject, type MaybeRefOrGetter, provide, type Ref } from 'vue';
 import { invalid } from '../arguments.ts';
 import { noUsers, pendingStore, usersStore, type UsersView, statusStore } from '../bindings/group-stores.ts';
+import { machineCheck } from '../bindings/machine-check.ts';
 import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
 import { type MaybeGroup, type PresenceActions, ReactiveHooks, type StateOptions } from '../bindings/reactive-hooks.ts';
 import type { Group } from '../group/group.ts';
-import type { PresenceSnapshot } from '../group/presence.ts';
+import type { PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
+import type { MachineDefinition } from '../machine/machine.ts';
 import { reactivity } from './reactivity.ts';
 import { serverRenderingCheck } from './server-rendering.ts';
 
@@ -73,6 +75,36 @@ export function useGroup<State = unknown, Command = unknown, Result = unknown, V
   const get = inject<(() => Group<State, Command, Result, Value> | undefined) | undefined>(contextKey, undefined);
   if (get === undefined) throw invalid('no group is provided: call `provideGroup` in a parent component');
   return computed(get);
+}
+
+/** The result of `hooksFor`. */
+export interface MachineHooks<State, Command, Result, Value = unknown> {
+  readonly provideGroup: (source: GroupSource<State, Command, Result, Value>) => void;
+  /** Reading the result throws WRONG_MACHINE if the provided group runs another machine. */
+  readonly useGroup: () => ComputedRef<Group<State, Command, Result, Value> | undefined>;
+}
+
+/**
+ * Returns `provideGroup` and `useGroup` with the types of a machine. The other functions infer theirs from the group.
+ * @param presence the definition that the group is opened with; it types the values, which are otherwise `unknown`
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function hooksFor<State, Command, Result, Value = unknown>(
+  machine: MachineDefinition<State, Command, Result>,
+  presence?: PresenceDefinition<Value>,
+): MachineHooks<State, Command, Result, Value> {
+  const check = machineCheck(machine, presence);
+  return {
+    provideGroup,
+    useGroup() {
+      const provided = useGroup<State, Command, Result, Value>();
+      return computed(() => {
+        const group = provided.value;
+        check(group);
+        return group;
+      });
+    },
+  };
 }
 
 /**

@@ -3,16 +3,18 @@ import { render } from 'svelte/server';
 import { describe, expect, test } from 'vitest';
 import { createSSRApp, effectScope, isRef } from 'vue';
 import { renderToString } from 'vue/server-renderer';
+import { definePresence } from '../../src/index.ts';
 import { getServer } from '../../src/server/node/open-servers.ts';
 import * as svelte from '../../src/svelte/index.ts';
 import * as vue from '../../src/vue/index.ts';
-import { Tabs } from '../host/tabs.ts';
+import { list, Tabs } from '../host/tabs.ts';
 import { type Call, callsOf, judgeCall } from './hostile.ts';
 
 const [group = expect.unreachable()] = (await new Tabs().gather(1)).groups;
 const open = () => new Promise<never>(() => undefined);
 
 const calls: Readonly<Record<string, Call>> = {
+  hooksFor: { right: [list, definePresence({})] },
   provideGroup: { right: [group] },
   useConnection: { right: [group] },
   useGroup: { right: [] },

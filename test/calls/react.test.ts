@@ -2,8 +2,9 @@
 import { createElement, type ReactNode } from 'react';
 import { renderToStaticMarkup } from 'react-dom/server';
 import { expect, test } from 'vitest';
+import { definePresence } from '../../src/index.ts';
 import * as hooks from '../../src/react/index.ts';
-import { Tabs } from '../host/tabs.ts';
+import { list, Tabs } from '../host/tabs.ts';
 import { type Call, callsOf, judgeCall } from './hostile.ts';
 
 const { groups } = await new Tabs().gather(1);
@@ -11,6 +12,7 @@ const [group] = groups;
 if (group === undefined) throw new Error('no group');
 
 const ofHooks: Readonly<Record<string, Call>> = {
+  hooksFor: { right: [list, definePresence({})] },
   useConnection: { right: [] },
   useGroup: { right: [] },
   useOpenGroup: { right: [() => Promise.resolve(group), 'key'] },
