@@ -1,8 +1,10 @@
 import { openFromUrl, type RaftError } from 'flotilla';
-import { GroupProvider, useGroup, useOpenGroup, useReplicated } from 'flotilla/react';
+import { hooksFor, useOpenGroup } from 'flotilla/react';
 import { type SubmitEvent, useState } from 'react';
 import { createRoot } from 'react-dom/client';
-import { films, type Votes } from './films.ts';
+import { films } from './films.ts';
+
+const { GroupProvider, useGroup, useReplicated } = hooksFor(films);
 
 function App() {
   const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
@@ -22,8 +24,8 @@ function App() {
 }
 
 function Films() {
-  const group = useGroup<Votes, string, null>();
-  const votes = useReplicated((state: Votes) => state, { optimistic: true });
+  const group = useGroup();
+  const votes = useReplicated((state) => state, { optimistic: true });
   const [film, setFilm] = useState('');
   const suggest = (event: SubmitEvent<HTMLFormElement>) => {
     event.preventDefault();

@@ -1,11 +1,11 @@
 <script>
   import { openFromUrl } from 'flotilla';
-  import { provideGroup, useOpenGroup } from 'flotilla/svelte';
+  import { hooksFor, useOpenGroup } from 'flotilla/svelte';
   import Films from './Films.svelte';
   import { films } from './films.ts';
 
   const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
-  provideGroup(opened);
+  hooksFor(films).provideGroup(opened);
 </script>
 
 {#if opened.current.stopped}

@@ -1,7 +1,8 @@
 <script>
-  import { useGroup, useReplicated } from 'flotilla/svelte';
+  import { hooksFor, useReplicated } from 'flotilla/svelte';
+  import { films } from './films.ts';
 
-  const group = useGroup();
+  const group = hooksFor(films).useGroup();
   const votes = useReplicated(group);
   let film = $state('');
 

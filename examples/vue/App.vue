@@ -1,11 +1,11 @@
 <script setup>
 import { openFromUrl } from 'flotilla';
-import { provideGroup, useOpenGroup } from 'flotilla/vue';
+import { hooksFor, useOpenGroup } from 'flotilla/vue';
 import Films from './Films.vue';
 import { films } from './films.ts';
 
 const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
-provideGroup(opened);
+hooksFor(films).provideGroup(opened);
 </script>
 
 <template>

@@ -1,8 +1,9 @@
 <script setup>
-import { useGroup, useReplicated } from 'flotilla/vue';
+import { hooksFor, useReplicated } from 'flotilla/vue';
 import { ref } from 'vue';
+import { films } from './films.ts';
 
-const group = useGroup();
+const group = hooksFor(films).useGroup();
 const votes = useReplicated(group);
 const film = ref('');
 

@@ -1,10 +1,12 @@
 'use client';
 
 import { openRoom, RaftError } from 'flotilla';
-import { GroupProvider, useConnection, useGroup, useOpenGroup, useUsers, useReplicated } from 'flotilla/react';
+import { hooksFor, useConnection, useOpenGroup, useUsers } from 'flotilla/react';
 import { useEffect, useState } from 'react';
-import { type Command, poker, type Round } from '@/lib/poker';
+import { type Command, poker } from '@/lib/poker';
 import { Table, type TableView } from './table';
+
+const { GroupProvider, useGroup, useReplicated } = hooksFor(poker);
 
 const sentenceOf = (error: unknown): string => (error instanceof RaftError ? error.userMessage : String(error));
 
@@ -30,8 +32,8 @@ export function LiveBoard({ server, rendered }: { server: string; rendered: Tabl
 }
 
 function LiveTable({ rendered }: { rendered: TableView }) {
-  const group = useGroup<Round, Command>();
-  const round = useReplicated<Round>();
+  const group = useGroup();
+  const round = useReplicated();
   const { me, users } = useUsers();
   const { noLeader } = useConnection();
   const [problem, setProblem] = useState('');
