@@ -1,20 +1,23 @@
 /**
- * `npm run check:size`: measures what a browser downloads, and fails if a figure is more than 10% above the recorded
- * one. This is an alarm, not a budget. If a feature needs the bytes, update the figures here, in README.md and in
- * docs/performance.md.
+ * `npm run check:size`: measures what a browser downloads, and fails if a figure differs from the documented one by
+ * more than 10%. This is an alarm, not a budget. If a feature needs the bytes, update shared/download/documented.ts,
+ * README.md and docs/performance.md.
  */
-import { measureDownloads, type PageDownload, type PageName } from './shared/download/measure.ts';
+import { readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { documentedPages, documentedSingleFileKb } from './shared/download/documented.ts';
+import { measureDownloads } from './shared/download/measure.ts';
+import { at } from './shared/pages.ts';
 
 const figures = ['requests', 'kB', 'rounds'] as const;
-type Figures = Pick<PageDownload, (typeof figures)[number]>;
 
-const recorded: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 199, rounds: 2 },
-  accounts: { requests: 9, kB: 249, rounds: 2 },
-};
-
-/** Adds 10%, rounded up, so that a count may grow by one. */
-const limitOf = (figure: number): number => Math.ceil((figure * 11) / 10);
+function compare(name: string, measured: number, documented: number): void {
+  // Rounded up, so that a count may change by one.
+  const tolerance = Math.ceil(documented / 10);
+  if (Math.abs(measured - documented) <= tolerance) return;
+  console.error(`${name}: measured ${measured}, but documented ${documented} ± ${tolerance}. See scripts/size.ts.`);
+  process.exitCode = 1;
+}
 
 for (const measured of await measureDownloads()) {
   const { page, files, requests, kB, rounds } = measured;
@@ -22,10 +25,11 @@ for (const measured of await measureDownloads()) {
   for (const { round, bytes, file } of files) {
     console.log(`  round ${round} ${(bytes / 1000).toFixed(1).padStart(6)} kB  ${file}`);
   }
-  for (const figure of figures) {
-    const limit = limitOf(recorded[page][figure]);
-    if (measured[figure] <= limit) continue;
-    console.error(`${page}: ${measured[figure]} ${figure} exceed the limit of ${limit}. See scripts/size.ts.`);
-    process.exitCode = 1;
-  }
+  for (const figure of figures) compare(`${page}, ${figure}`, measured[figure], documentedPages[page][figure]);
 }
+
+// `measureDownloads` has packed the package, which builds this file.
+const singleFile = readFileSync(at('dist/flotilla.js'));
+const singleFileKb = gzipSync(singleFile, { level: 9 }).length / 1000;
+console.log(`single file: ${singleFileKb.toFixed(1)} kB`);
+compare('single file, kB', singleFileKb, documentedSingleFileKb);

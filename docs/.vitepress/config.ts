@@ -28,8 +28,7 @@ const inFolder = (folder: string): string[] =>
 const guides = (...names: string[]): string[] => names.map((name) => `guides/${name}`);
 
 const sidebar = [
-  chapter('Get started', ['index', 'getting-started', 'tutorial', 'full-stack', 'concepts', 'comparison']),
-  chapter('Add a backend', guides('backend', 'vite', 'accounts', 'change-feed')),
+  chapter('Get started', ['index', 'getting-started', 'tutorial', 'concepts', 'comparison']),
   chapter(
     'Build an application',
     guides(
@@ -49,11 +48,16 @@ const sidebar = [
     ),
   ),
   chapter('Test and debug', [...guides('development', 'testing', 'observability'), 'troubleshooting']),
-  chapter('Deploy', ['self-hosting', ...guides('postgresql', 'edge', 'migrations'), 'upgrading', 'security']),
-  chapter('Check the limits', ['guarantees', 'performance', 'browser-support']),
-  chapter('Reference', ['api', 'errors', 'signaling', 'glossary', 'changelog']),
-  chapter('Raft controls', guides('tuning', 'persistent-machines', 'custom-storage', 'custom-transport')),
   chapter('Teaching', ['teaching', 'guides/linearizability']),
+  chapter('Deploy', ['signaling', 'guides/migrations', 'upgrading', 'security']),
+  chapter('Check the limits', ['guarantees', 'performance', 'browser-support']),
+  chapter('Add a server', [
+    'self-hosting',
+    'full-stack',
+    ...guides('backend', 'vite', 'accounts', 'change-feed', 'postgresql', 'edge'),
+  ]),
+  chapter('Reference', ['api', 'errors', 'glossary', 'changelog']),
+  chapter('Raft controls', guides('tuning', 'persistent-machines', 'custom-storage', 'custom-transport')),
   { ...chapter('Examples', ['examples', ...inFolder('examples')]), collapsed: true },
   { ...chapter('Types and commands', inFolder('reference')), collapsed: true },
   {

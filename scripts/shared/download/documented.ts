@@ -1,0 +1,15 @@
+/**
+ * The download sizes that README.md and docs/performance.md state. `npm run check:size` compares them with the build,
+ * and test/scripts/documented-sizes.test.ts with those pages.
+ */
+import type { PageDownload, PageName } from './measure.ts';
+
+type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
+
+export const documentedPages: Readonly<Record<PageName, Figures>> = {
+  'peer-to-peer': { requests: 4, kB: 202, rounds: 2 },
+  accounts: { requests: 8, kB: 252, rounds: 2 },
+};
+
+/** `dist/flotilla.js`, after gzip. */
+export const documentedSingleFileKb = 286;

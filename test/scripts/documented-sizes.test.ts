@@ -1,0 +1,26 @@
+/** The manual states the download sizes that `npm run check:size` compares with the build. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { documentedPages, documentedSingleFileKb } from '../../scripts/shared/download/documented.ts';
+
+const pages = [documentedPages['peer-to-peer'], documentedPages.accounts];
+
+/** Returns the numbers in each match of `row` in a file. */
+function numbersIn(file: string, row: RegExp): number[][] {
+  const matches = readFileSync(file, 'utf8').matchAll(row);
+  return [...matches].map(([text]) => (text.match(/\d+/g) ?? []).map(Number));
+}
+
+test('the README states the checked download sizes', () => {
+  expect(numbersIn('README.md', /^\| Download.*/gm)).toEqual([
+    ...pages.map(({ kB, requests, rounds }) => [kB, requests, rounds]),
+    [documentedSingleFileKb],
+  ]);
+});
+
+test('docs/performance.md states the checked download sizes', () => {
+  expect(numbersIn('docs/performance.md', /\| \d+ +\| \d+ kB +\| \d+ +\|$/gm)).toEqual([
+    ...pages.map(({ requests, kB, rounds }) => [requests, kB, rounds]),
+    [1, documentedSingleFileKb, 1],
+  ]);
+});
