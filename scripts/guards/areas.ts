@@ -29,13 +29,13 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   feeds: {
     sources: within(
-      'src/server/hosting/feeds',
-      'feed-log.ts',
-      'feed-position.ts',
-      'feed-reads.ts',
-      'feed-retention.ts',
+      'src/server/hosting',
+      'groups/feed-log.ts',
+      'catalog/feed-position.ts',
+      'feeds/feed-reads.ts',
+      'groups/feed-retention.ts',
     ),
-    tests: within('test/server', 'hosting/feeds/', 'backend/feed/change-feed.test'),
+    tests: within('test/server', 'hosting/feeds/', 'hosting/groups/feed-', 'backend/feed/change-feed.test'),
   },
   hibernation: {
     sources: [
@@ -51,9 +51,12 @@ export const areas: Readonly<Record<string, Area>> = {
   checkpoints: {
     sources: [
       ...within('src/features/persistent-machine', 'checkpoint-format.ts', 'checkpointed-store.ts', 'resume-point.ts'),
-      'src/server/hosting/backup/checkpoint.ts',
+      'src/server/hosting/catalog/checkpoint.ts',
     ],
-    tests: ['test/features/persistent-machine/', ...within('test/server/hosting/backup', 'checkpoint', 'backups.test')],
+    tests: [
+      'test/features/persistent-machine/',
+      ...within('test/server/hosting', 'catalog/checkpoint', 'backup/backups.test'),
+    ],
   },
   'wake-times': {
     sources: [

@@ -20,7 +20,7 @@ import {
   shouldLead,
   votersOf,
   withoutHistory,
-} from '../server/hosting/leadership.ts';
+} from '../server/hosting/groups/leadership.ts';
 
 /** An event of an always-on member, to be logged. */
 export type AlwaysOnEvent =

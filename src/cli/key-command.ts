@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { finish } from './command-line.ts';
 import { addKeyToFile } from './key-file.ts';
-import { generateKey, keyVariable } from '../server/hosting/key-secret.ts';
+import { generateKey, keyVariable } from '../server/hosting/catalog/key-secret.ts';
 
 async function addTo(file: string): Promise<void> {
   const outcome = await addKeyToFile(file, await generateKey());

@@ -6,7 +6,7 @@ import { access, appendFile, chmod, chown, constants, realpath, rename, rm, stat
 import { encodingOf } from '../../signaling-server/operations/text-encoding.ts';
 import { readTextFile, type TextFile } from '../../signaling-server/operations/text-file.ts';
 import { RaftError } from '../errors.ts';
-import { keyVariable, parseKey } from '../server/hosting/key-secret.ts';
+import { keyVariable, parseKey } from '../server/hosting/catalog/key-secret.ts';
 
 /** A `problem` says why a Worker may not get a key from the file. It never quotes the file. */
 export type KeyOutcome = { readonly type: 'added' } | { readonly type: 'kept'; readonly problem: string | null };

@@ -12,7 +12,7 @@ import { requirePackages } from '../optional-package.ts';
 import { parsePort, finish, type Log, loggerTo, logLevels, logTo, openDatabase, serveMetrics } from './command-line.ts';
 import { endSignal } from './end-signal.ts';
 import { openSite } from '../server/node/static/application-files.ts';
-import type { ServerSettings } from '../server/hosting/server-settings.ts';
+import type { ServerSettings } from '../server/hosting/catalog/server-settings.ts';
 import { addTimingFlags, timingIn } from './timing-flags.ts';
 import { DirectoryStore } from '../server/stores/directory-store.ts';
 import { validateMountPath } from '../server/names/http-options.ts';

@@ -3,9 +3,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { chooseUpgrades, isWebSocket } from '../../signaling-server/http-hooks.ts';
 import { completeOptions, type SignalingServerOptions } from '../../signaling-server/options.ts';
 import { listen, SignalingServerError } from '../../signaling-server/server.ts';
-import type { LogOnlyGroup } from '../server/hosting/leadership.ts';
+import type { LogOnlyGroup } from '../server/hosting/groups/leadership.ts';
 import { serveFile, type Site } from '../server/node/static/application-files.ts';
-import type { ServerSettings } from '../server/hosting/server-settings.ts';
+import type { ServerSettings } from '../server/hosting/catalog/server-settings.ts';
 import type { NameStore } from '../server/names/name-store.ts';
 import { NodeServer, pathOf } from '../server/node/node-server.ts';
 import type { Logger } from '../host/logger.ts';

@@ -1,7 +1,7 @@
 /** The options of `flotilla serve` that select PostgreSQL. No error repeats a URL, which may contain a password. */
 import { Option } from 'commander';
 import { invalid } from '../arguments.ts';
-import type { SuggestCommand } from '../server/hosting/server-settings.ts';
+import type { SuggestCommand } from '../server/hosting/catalog/server-settings.ts';
 import { optionalPackage } from '../optional-package.ts';
 import { defaultSchema, postgres, type PostgresOption } from '../server/stores/postgres/postgres-option.ts';
 

@@ -4,7 +4,7 @@ import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Group } from '../group/group.ts';
 import type { BackendOpenOptions } from './backend/open-options.ts';
-import type { RestoreResult } from './hosting/backup/restore.ts';
+import type { RestoreResult } from './hosting/procedures/restore.ts';
 import type { DisconnectOptions } from './names/account.ts';
 import type { DeleteResult } from './names/delete-call.ts';
 import type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './names/operations.ts';

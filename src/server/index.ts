@@ -1,7 +1,7 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
 import type { FeedChange } from './backend/feed/feed-options.ts';
 import type { ServerGroupInfo, ServerRecoverOptions } from './names/operations.ts';
-import { messageOf, type SuggestCommand } from './hosting/server-settings.ts';
+import { messageOf, type SuggestCommand } from './hosting/catalog/server-settings.ts';
 import { requirePackages, rethrow } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import { canListenForAdmin, listenForAdmin } from './node/admin-socket.ts';
@@ -21,7 +21,7 @@ export { getServer } from './node/open-servers.ts';
 export { notNow } from './names/not-now.ts';
 export type { PostgresOption, PostgresOptions, PostgresPool } from './stores/postgres/postgres-option.ts';
 export type { FlotillaServer };
-export type { RestoreResult } from './hosting/backup/restore.ts';
+export type { RestoreResult } from './hosting/procedures/restore.ts';
 export type { DeleteResult } from './names/delete-call.ts';
 export type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './names/operations.ts';
 export type { FeedChange, ChangesOptions, CursorStep, FeedOptions, Resync } from './backend/feed/feed-options.ts';

@@ -16,7 +16,7 @@ import {
 } from '../arguments.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
 import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
-import type { ServerSettings } from './hosting/server-settings.ts';
+import type { ServerSettings } from './hosting/catalog/server-settings.ts';
 import { type PostgresOption, postgres } from './stores/postgres/postgres-option.ts';
 import { validateHibernateAfter } from './names/hibernation/hibernation.ts';
 import type { ServerLog } from './names/problem-log.ts';

@@ -6,8 +6,8 @@ import { describe, expect, test, vi } from 'vitest';
 import { addKey } from '../../src/cli/key-command.ts';
 import { watchedServers } from '../../src/cli/member-command.ts';
 import { makeServerKey } from '../../src/features/server-client/server-public-key.ts';
-import { generateKey } from '../../src/server/hosting/key-secret.ts';
-import { backedUpServerKey } from '../../src/server/hosting/server-keys.ts';
+import { generateKey } from '../../src/server/hosting/catalog/key-secret.ts';
+import { backedUpServerKey } from '../../src/server/hosting/catalog/server-keys.ts';
 import { diskFiles } from '../../src/server/node/disk-files.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 

@@ -6,7 +6,7 @@ import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { ServerDeps } from '../../src/server/hosting/server-deps.ts';
+import type { ServerDeps } from '../../src/server/hosting/groups/server-deps.ts';
 import { Browser } from '../../toolkit/server-simulation/browser.ts';
 import { dayMs, noSizeLimit, type ServerPlan } from '../../toolkit/server-simulation/plan.ts';
 import { Report } from '../../toolkit/server-simulation/report.ts';

@@ -2,7 +2,7 @@
 import type { ServerMutant } from './server-mutant.ts';
 
 const accounts = 'src/features/access-control/account-operations.ts';
-const links = 'src/server/hosting/account-links.ts';
+const links = 'src/server/hosting/connections/account-links.ts';
 
 export const accountMutants: readonly ServerMutant[] = [
   {
@@ -59,6 +59,6 @@ export const accountMutants: readonly ServerMutant[] = [
     bug: 'a restored group is not recovered while users try to sign in',
     breaks: ['liveness'],
     focus: 'restored accounts',
-    edits: [{ file: 'src/server/hosting/group-upkeep.ts', right: "pin === 'request'", wrong: 'false' }],
+    edits: [{ file: 'src/server/hosting/groups/group-upkeep.ts', right: "pin === 'request'", wrong: 'false' }],
   },
 ];

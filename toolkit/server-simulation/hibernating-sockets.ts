@@ -1,6 +1,6 @@
 /** The signaling sockets of one name on a simulated server that hibernates, as a Durable Object keeps them. */
 import { EventEmitter } from 'node:events';
-import type { PageAuthorization } from '../../src/server/hosting/page-connections.ts';
+import type { PageAuthorization } from '../../src/server/hosting/connections/page-connections.ts';
 import { Hibernation, type PageSockets } from '../../src/server/names/hibernation/hibernation.ts';
 import type { NameRegistry } from '../../src/server/names/name-registry.ts';
 import type { NamedServer } from '../../src/server/names/named-server.ts';

@@ -39,6 +39,6 @@ export const lossMutants: readonly ServerMutant[] = [
     bug: "the server's log does not name the lost commands",
     breaks: ['durability'],
     focus: 'rollback',
-    edits: [{ file: 'src/server/hosting/backup/lost-commands.ts', right: 'ids.length > 0', wrong: 'false' }],
+    edits: [{ file: 'src/server/hosting/recovery/lost-commands.ts', right: 'ids.length > 0', wrong: 'false' }],
   },
 ];

@@ -1,6 +1,6 @@
 /** The backup volume: folders whose files and names survive a power loss only after they were synced. */
 import { basename, dirname } from 'node:path';
-import type { ServerFiles } from '../../src/server/hosting/backup/server-files.ts';
+import type { ServerFiles } from '../../src/server/hosting/catalog/server-files.ts';
 import type { Dice } from '../world/dice.ts';
 import type { SimProcess } from '../world/scheduler.ts';
 

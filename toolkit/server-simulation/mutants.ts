@@ -52,7 +52,7 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'a backup replaces an older one before it is on disk',
     breaks: ['durability', 'liveness'],
     focus: 'lost disk',
-    edits: [{ file: 'src/server/hosting/backup/server-files.ts', right: 'await files.sync(partial);', wrong: '' }],
+    edits: [{ file: 'src/server/hosting/catalog/server-files.ts', right: 'await files.sync(partial);', wrong: '' }],
   },
   {
     name: 'forget-ignores-age',
@@ -60,7 +60,11 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['durability', 'liveness', 'one-name'],
     focus: 'expiry',
     edits: [
-      { file: 'src/server/hosting/group-expiry.ts', right: 'entry.usedAt >= afterMs', wrong: 'entry.usedAt >= 0' },
+      {
+        file: 'src/server/hosting/procedures/group-expiry.ts',
+        right: 'entry.usedAt >= afterMs',
+        wrong: 'entry.usedAt >= 0',
+      },
     ],
   },
   {
@@ -69,7 +73,11 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['liveness'],
     focus: 'shutdown',
     edits: [
-      { file: 'src/server/hosting/hosted-groups.ts', right: '!this.#context.deps.settings.keepsVote', wrong: 'true' },
+      {
+        file: 'src/server/hosting/groups/hosted-groups.ts',
+        right: '!this.#context.deps.settings.keepsVote',
+        wrong: 'true',
+      },
     ],
   },
   {
@@ -77,7 +85,9 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'a restore also rolls back roles, removals and invites',
     breaks: ['rights'],
     focus: 'rollback',
-    edits: [{ file: 'src/server/hosting/backup/recovery.ts', right: '...(isCarried && {', wrong: '...(false && {' }],
+    edits: [
+      { file: 'src/server/hosting/procedures/recovery.ts', right: '...(isCarried && {', wrong: '...(false && {' },
+    ],
   },
   {
     name: 'room-founded-while-loading',
@@ -85,8 +95,16 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['one-name'],
     focus: 'loading',
     edits: [
-      { file: 'src/server/hosting/server-topics.ts', right: "if (wish !== 'ask') admit();", wrong: 'admit();' },
-      { file: 'src/server/hosting/server-topics.ts', right: "wish === 'ask' ? admit : null", wrong: 'null' },
+      {
+        file: 'src/server/hosting/connections/server-topics.ts',
+        right: "if (wish !== 'ask') admit();",
+        wrong: 'admit();',
+      },
+      {
+        file: 'src/server/hosting/connections/server-topics.ts',
+        right: "wish === 'ask' ? admit : null",
+        wrong: 'null',
+      },
     ],
   },
   {
@@ -96,7 +114,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'loading',
     edits: [
       {
-        file: 'src/server/hosting/server-topics.ts',
+        file: 'src/server/hosting/connections/server-topics.ts',
         right: 'this.leave(visit.peer, topic);',
         wrong: 'if (visit.admit !== null) return this.#admit(topic, visit);\nthis.leave(visit.peer, topic);',
       },
@@ -109,7 +127,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'size',
     edits: [
       {
-        file: 'src/server/hosting/group-loader.ts',
+        file: 'src/server/hosting/groups/group-loader.ts',
         right: 'hosted.leadSoon();',
         wrong: `if (size.usage.stored > settings.maxGroupBytes) {
   group.close();
@@ -126,7 +144,7 @@ hosted.leadSoon();`,
     focus: 'lost disk',
     edits: [
       {
-        file: 'src/server/hosting/group-upkeep.ts',
+        file: 'src/server/hosting/groups/group-upkeep.ts',
         right: 'this.#context.inBackground(recoverLost(slot.id));',
         wrong: '',
       },
@@ -152,7 +170,7 @@ hosted.leadSoon();`,
     focus: 'lost disk',
     edits: [
       {
-        file: 'src/server/hosting/backup/restore.ts',
+        file: 'src/server/hosting/procedures/restore.ts',
         right: 'importGroup(deps, id, content.newest, content)',
         wrong:
           'importGroup(deps, id, content.newest, content).then(() => startGeneration(deps, id, content.newest, true))',
@@ -271,7 +289,7 @@ hosted.leadSoon();`,
     focus: 'deletion',
     edits: [
       {
-        file: 'src/server/hosting/group-deletion.ts',
+        file: 'src/server/hosting/groups/group-deletion.ts',
         right: 'await index.tombstones.add(group, entry.topics);',
         wrong: '',
       },
@@ -282,7 +300,9 @@ hosted.leadSoon();`,
     bug: 'the server compacts the log that a change feed has not read yet',
     breaks: ['durability'],
     focus: 'feed',
-    edits: [{ file: 'src/server/hosting/group-loader.ts', right: 'feeds.needsLogBefore(index)', wrong: 'false' }],
+    edits: [
+      { file: 'src/server/hosting/groups/group-loader.ts', right: 'feeds.needsLogBefore(index)', wrong: 'false' },
+    ],
   },
   {
     name: 'feed-repeats-command',

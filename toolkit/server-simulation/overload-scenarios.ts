@@ -1,5 +1,5 @@
 /** Scripted runs in which a page returns to a server whose queue is long (H12, H13). */
-import { maxWaiting } from '../../src/server/hosting/arrival-queue.ts';
+import { maxWaiting } from '../../src/server/hosting/connections/arrival-queue.ts';
 import { type Scenario, waitFor } from './scenarios.ts';
 
 const returnBehind =

@@ -1,5 +1,5 @@
 /** Notices when the server continues a group after a loss, and tells the model which disks it could reach then. */
-import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
+import type { LogOnlyGroup } from '../../src/server/hosting/groups/leadership.ts';
 import type { MemoryTables } from '../../src/storage/memory-records.ts';
 import type { Browser } from './browser.ts';
 import type { Disks } from './model/losses.ts';

@@ -8,7 +8,7 @@ import { acceptBackend, type SocketPair } from '../../src/server/backend/local-s
 import type { Attempt } from '../../src/server/names/attempt.ts';
 import type { Target } from '../../src/server/cluster/peer-client.ts';
 import type { SocketRequest } from '../../src/server/cluster/peer-messages.ts';
-import type { PageAuthorization } from '../../src/server/hosting/page-connections.ts';
+import type { PageAuthorization } from '../../src/server/hosting/connections/page-connections.ts';
 import type { NamedServer } from '../../src/server/names/named-server.ts';
 import { routeOf } from '../../src/server/names/names.ts';
 import type { PageResponse } from '../../src/server/names/page-requests.ts';

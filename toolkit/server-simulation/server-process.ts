@@ -1,9 +1,9 @@
 /** One server process: the real assembly on a directory or a shared store, with simulated sockets. */
-import { ArrivalQueue } from '../../src/server/hosting/arrival-queue.ts';
-import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
-import type { RestoreResult } from '../../src/server/hosting/backup/restore.ts';
+import { ArrivalQueue } from '../../src/server/hosting/connections/arrival-queue.ts';
+import type { LogOnlyGroup } from '../../src/server/hosting/groups/leadership.ts';
+import type { RestoreResult } from '../../src/server/hosting/procedures/restore.ts';
 import type { Readiness, ServerCore } from '../../src/server/hosting/server-core.ts';
-import type { ServerSettings } from '../../src/server/hosting/server-settings.ts';
+import type { ServerSettings } from '../../src/server/hosting/catalog/server-settings.ts';
 import { assembleServer, type ServerAssembly } from '../../src/server/assembly/assemble-server.ts';
 import { ExpiringWarnings } from '../../src/server/assembly/expiring-warnings.ts';
 import type { Backend, OpenScope, ScopeStorage } from '../../src/server/backend/backend.ts';

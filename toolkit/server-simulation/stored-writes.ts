@@ -10,7 +10,7 @@ import type { GroupId } from '../../src/ids.ts';
 import { bodyAt, decodeHeader, decodeLogCommand, isCommand } from '../../src/machine/log-command.ts';
 import { SectionReader, sharedSections } from '../../src/machine/snapshot-stream.ts';
 import { StateReader } from '../../src/machine/state-chunks.ts';
-import type { LogOnlyGroup } from '../../src/server/hosting/leadership.ts';
+import type { LogOnlyGroup } from '../../src/server/hosting/groups/leadership.ts';
 import { storedIn } from '../../src/storage/cross-tab-database.ts';
 import { storeOf } from '../../src/storage/database.ts';
 import { MemoryRecords, MemoryTables } from '../../src/storage/memory-records.ts';

@@ -8,7 +8,7 @@ import { OwnerRouter } from '../cluster/owner-router.ts';
 import type { PeerTransport, Target } from '../cluster/peer-client.ts';
 import { PeerServer } from '../cluster/peer-server.ts';
 import { SocketRouter } from '../cluster/socket-router.ts';
-import type { ProblemLog } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 import type { Attempt } from '../names/attempt.ts';
 import { NameWaker } from '../names/due/name-waker.ts';
 import { NameRegistry, type NameRegistryInit } from '../names/name-registry.ts';

@@ -1,6 +1,6 @@
 /** Warnings about requests and connections. No event resolves one, so it is resolved when it has not recurred. */
 import type { Clock } from '../../clock.ts';
-import type { ProblemLog } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 
 /** A warning is logged as resolved after this long without another one about its subject. */
 const settledMs = 60_000;

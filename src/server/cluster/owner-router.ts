@@ -7,7 +7,7 @@ import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { Backoff } from '../../retry.ts';
-import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../hosting/catalog/server-settings.ts';
 import type { NameRegistry, UseOptions } from '../names/name-registry.ts';
 import type { Cluster, RemoteOwner } from '../names/name-store.ts';
 import type { NamedServer } from '../names/named-server.ts';

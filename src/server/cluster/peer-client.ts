@@ -3,7 +3,7 @@ import type { Clock } from '../../clock.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { randomBytes } from '../../identity/crypto.ts';
-import { messageOf } from '../hosting/server-settings.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
 import type { LeasePeers, RemoteOwner } from '../names/name-store.ts';
 import type { CallArgument, CallKind, CallResult } from '../names/owner-calls.ts';
 import { type Attempt, type FailedAttempt, repeatableCalls } from '../names/attempt.ts';

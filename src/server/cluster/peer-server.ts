@@ -3,7 +3,7 @@ import type { Clock } from '../../clock.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { randomBytes } from '../../identity/crypto.ts';
-import { messageOf } from '../hosting/server-settings.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
 import type { NameRegistry } from '../names/name-registry.ts';
 import { type CallArgument, type CallKind, isCallKind, useOptionsOf } from '../names/owner-calls.ts';
 import { attemptCall, isOutage } from '../names/attempt.ts';

@@ -4,7 +4,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { invalid } from '../../arguments.ts';
 import type { RaftError } from '../../errors.ts';
 import { openFromPage, sealForServer, type ServerKey } from '../../features/server-client/server-public-key.ts';
-import { keyVariable, parseKey } from '../hosting/key-secret.ts';
+import { keyVariable, parseKey } from '../hosting/catalog/key-secret.ts';
 import type { ObjectNamespace } from './workers-runtime.ts';
 
 /** The length of a signature in base64url, which is 132 bits. */

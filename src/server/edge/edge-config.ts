@@ -13,7 +13,7 @@ import {
   type Validators,
 } from '../../arguments.ts';
 import { validateLogger } from '../../host/logger.ts';
-import type { ServerSettings } from '../hosting/server-settings.ts';
+import type { ServerSettings } from '../hosting/catalog/server-settings.ts';
 import { validateHibernateAfter } from '../names/hibernation/hibernation.ts';
 import { prefixOf, validateMountPath, validateOrigins, validateUrl } from '../names/http-options.ts';
 import { describeEvent, problemLog, type ServerLog } from '../names/problem-log.ts';

@@ -9,7 +9,7 @@ import { NameObject } from './group-object.ts';
 import { WorkerRouter } from './worker-router.ts';
 import type { ObjectContext } from './workers-runtime.ts';
 
-export { generateKey } from '../hosting/key-secret.ts';
+export { generateKey } from '../hosting/catalog/key-secret.ts';
 export { notNow } from '../names/not-now.ts';
 export type { EdgeBackend, EdgeLimits, EdgeObject, EdgeOptions, EdgeServer } from './edge-server.ts';
 export type { Account, DisconnectOptions } from '../names/account.ts';

@@ -4,7 +4,7 @@ import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { bufferSource } from '../../identity/crypto.ts';
 import { retry } from '../../retry.ts';
-import { messageOf } from '../hosting/server-settings.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
 import { SocketPair } from '../backend/local-socket.ts';
 import { OwnerUnavailable, repeatableCalls } from '../names/attempt.ts';
 import { decodeError, type SocketRequest } from '../cluster/peer-messages.ts';

@@ -4,8 +4,8 @@
  */
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
-import { entryPrefix, type IndexEntry } from '../hosting/group-index.ts';
-import { storedServerKey, storeServerKey } from '../hosting/server-keys.ts';
+import { entryPrefix, type IndexEntry } from '../hosting/catalog/group-index.ts';
+import { storedServerKey, storeServerKey } from '../hosting/catalog/server-keys.ts';
 import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { BaseLevelDatabase } from '../../storage/key-value/leveldb-base.ts';

@@ -1,5 +1,5 @@
 /** The attachment that marks a page's socket while its object hibernates. It outlives the object's instance. */
-import type { PageAuthorization } from '../hosting/page-connections.ts';
+import type { PageAuthorization } from '../hosting/connections/page-connections.ts';
 
 /** What a new instance needs in order to connect a page again. */
 export interface PageAttachment {

@@ -3,7 +3,7 @@ import { networkOf, type Refusal } from '../../../signaling-server/admission.ts'
 import { RaftError } from '../../errors.ts';
 import { encodeResponse, requestIn, requestProtocol } from '../../features/server-client/socket-request.ts';
 import { systemClock } from '../../system-clock.ts';
-import type { ProblemLog } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 import { strippedPrefixProblem } from '../names/http-options.ts';
 import { pathOfName, routeOf } from '../names/names.ts';
 import { type PageHandshake, PageRouter } from '../names/page-router.ts';

@@ -1,7 +1,7 @@
 /** The outcomes of one attempt to reach the owner of a name, and the attempt to run a call at this process. */
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
-import { messageOf } from '../hosting/server-settings.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
 import type { NamedServer } from './named-server.ts';
 import { type CallArgument, type CallKind, type CallResult, runCall } from './owner-calls.ts';
 

@@ -1,8 +1,8 @@
 /** Where the names are in a backup folder: the empty name in the folder itself, and every other below `names/`. */
 import { basename, dirname, join } from 'node:path';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
-import type { ServerFiles } from '../hosting/backup/server-files.ts';
-import { backedUpServerKey } from '../hosting/server-keys.ts';
+import type { ServerFiles } from '../hosting/catalog/server-files.ts';
+import { backedUpServerKey } from '../hosting/catalog/server-keys.ts';
 import { folderOfName, nameOfFolder } from './names.ts';
 
 const namesFolder = 'names';

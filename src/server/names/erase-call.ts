@@ -6,8 +6,8 @@ import { RaftError } from '../../errors.ts';
 import { proposeErasures, tableOf } from '../../features/access-control/access-policy.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { GroupId, PersonId } from '../../ids.ts';
-import { CarriedRights } from '../hosting/backup/carried-rights.ts';
-import type { ServerDeps } from '../hosting/server-deps.ts';
+import { CarriedRights } from '../hosting/recovery/carried-rights.ts';
+import type { ServerDeps } from '../hosting/groups/server-deps.ts';
 import { enableAccounts } from './join-call.ts';
 
 export interface ErasureRequest {

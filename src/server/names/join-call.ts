@@ -17,9 +17,9 @@ import {
 import type { GroupReplica } from '../../host/group-replica.ts';
 import { deriveCredentials } from '../../identity/derived-keys.ts';
 import type { GroupId, InviteId, PersonId } from '../../ids.ts';
-import { storedName } from '../hosting/account-links.ts';
-import type { LogOnlyGroup } from '../hosting/leadership.ts';
-import type { ServerDeps } from '../hosting/server-deps.ts';
+import { storedName } from '../hosting/connections/account-links.ts';
+import type { LogOnlyGroup } from '../hosting/groups/leadership.ts';
+import type { ServerDeps } from '../hosting/groups/server-deps.ts';
 import type { Account } from './account.ts';
 import { invalidRequest, type PageRequest, type PageResponse, refusal } from './page-requests.ts';
 import { meetExpiredGroup, reportIfReplaced } from './returning-browser.ts';

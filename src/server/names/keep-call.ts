@@ -8,9 +8,9 @@ import { openFromPage, type ServerKey } from '../../features/server-client/serve
 import { accessKindOf } from '../../identity/derived-keys.ts';
 import { decodeInvite, type DecodedInvite } from '../../identity/invite.ts';
 import type { PersonId } from '../../ids.ts';
-import { accountAccess } from '../hosting/backup/recovery-access.ts';
+import { accountAccess } from '../hosting/recovery/recovery-access.ts';
 import type { ServerCore } from '../hosting/server-core.ts';
-import type { ServerDeps } from '../hosting/server-deps.ts';
+import type { ServerDeps } from '../hosting/groups/server-deps.ts';
 import type { Account } from './account.ts';
 import { invalidRequest, type PageRequest, type PageResponse, refusal as refuse } from './page-requests.ts';
 

@@ -4,9 +4,9 @@
  */
 import { RaftError } from '../../errors.ts';
 import { makeServerKey, type ServerKey } from '../../features/server-client/server-public-key.ts';
-import type { GroupIndex } from '../hosting/group-index.ts';
-import { LoadLimit } from '../hosting/load-limit.ts';
-import { messageOf } from '../hosting/server-settings.ts';
+import type { GroupIndex } from '../hosting/catalog/group-index.ts';
+import { LoadLimit } from '../hosting/groups/load-limit.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
 import { SerialQueue } from '../../queue.ts';
 import { serverKeyIn } from './backup-layout.ts';
 import { isOutage } from './attempt.ts';

@@ -1,7 +1,7 @@
 /** The interface of the storage behind a server: a database for each name, which one process owns at a time. */
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
-import type { IndexEntry } from '../hosting/group-index.ts';
+import type { IndexEntry } from '../hosting/catalog/group-index.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { WakeRecord } from './due/wake-time.ts';
 

@@ -6,9 +6,9 @@
 import type { GroupId } from '../../ids.ts';
 import { BackupFolder } from '../hosting/backup/backup-folder.ts';
 import { backupCheckMs, needsBackup } from '../hosting/backup/backups.ts';
-import { expiryCheckMs, isExpired } from '../hosting/group-expiry.ts';
-import { isIncomplete } from '../hosting/group-index.ts';
-import { type ProblemLog, messageOf, suggestCommand } from '../hosting/server-settings.ts';
+import { expiryCheckMs, isExpired } from '../hosting/procedures/group-expiry.ts';
+import { isIncomplete } from '../hosting/catalog/group-index.ts';
+import { type ProblemLog, messageOf, suggestCommand } from '../hosting/catalog/server-settings.ts';
 import { backedUpNames, backupFolderOf } from './backup-layout.ts';
 import { forEachName } from './for-each-name.ts';
 import type { HibernatingNames } from './hibernation/hibernating-names.ts';

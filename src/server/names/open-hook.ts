@@ -5,7 +5,7 @@
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { Backoff } from '../../retry.ts';
-import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../hosting/catalog/server-settings.ts';
 
 export interface OpenHookInit {
   readonly clock: Clock;

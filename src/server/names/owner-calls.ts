@@ -4,10 +4,10 @@
  */
 import { invalid } from '../../arguments.ts';
 import type { GroupId } from '../../ids.ts';
-import type { InviteKeys } from '../hosting/group-index.ts';
-import type { FolderOutcome, RestoreResult } from '../hosting/backup/restore.ts';
+import type { InviteKeys } from '../hosting/catalog/group-index.ts';
+import type { FolderOutcome, RestoreResult } from '../hosting/procedures/restore.ts';
 import type { ServerCore } from '../hosting/server-core.ts';
-import type { SuppliedSnapshot } from '../hosting/snapshot-intake.ts';
+import type { SuppliedSnapshot } from '../hosting/groups/snapshot-intake.ts';
 import { locateBackupFolder } from './backup-layout.ts';
 import { deleteGroups, type DeleteResult } from './delete-call.ts';
 import type { FeedChunkRequest, FeedRequest, FeedResponse, FeedWait } from '../hosting/feeds/feed-reads.ts';

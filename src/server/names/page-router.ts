@@ -5,9 +5,9 @@
 import type { IncomingMessage } from 'node:http';
 import { originRefused, type Refusal, unauthorized } from '../../../signaling-server/admission.ts';
 import type { Clock } from '../../clock.ts';
-import type { ArrivalQueue } from '../hosting/arrival-queue.ts';
-import type { PageAuthorization } from '../hosting/page-connections.ts';
-import { type ProblemLog, messageOf } from '../hosting/server-settings.ts';
+import type { ArrivalQueue } from '../hosting/connections/arrival-queue.ts';
+import type { PageAuthorization } from '../hosting/connections/page-connections.ts';
+import { type ProblemLog, messageOf } from '../hosting/catalog/server-settings.ts';
 import type { RequestRoute } from './names.ts';
 import { notNow } from './not-now.ts';
 import type { OwnerCaller } from './owner-calls.ts';

@@ -1,5 +1,5 @@
 /** Turns the problems that a server's components report repeatedly into one log event for each change. */
-import type { ProblemLog } from '../hosting/server-settings.ts';
+import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 
 /** A problem that needs an operator's attention, or the end of one. */
 export interface ServerLogEvent {

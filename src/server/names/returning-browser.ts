@@ -1,8 +1,8 @@
 /** The part of `POST /g/NAME/join` for a browser that has stored a group which the name does not have at present. */
 import type { OpenedJoinRequest } from '../../features/server-client/join-messages.ts';
-import { type Authorization, recoveryAccess } from '../hosting/backup/recovery-access.ts';
-import type { ServerDeps } from '../hosting/server-deps.ts';
-import { isUnusedSuccessor } from '../hosting/unused-successor.ts';
+import { type Authorization, recoveryAccess } from '../hosting/recovery/recovery-access.ts';
+import type { ServerDeps } from '../hosting/groups/server-deps.ts';
+import { isUnusedSuccessor } from '../hosting/groups/unused-successor.ts';
 
 /**
  * Decides about a sign-in to a name whose group has expired (O2).

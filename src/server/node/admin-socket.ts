@@ -9,8 +9,8 @@ import { join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { isMainThread } from 'node:worker_threads';
 import { RaftError } from '../../errors.ts';
-import type { RestoreResult } from '../hosting/backup/restore.ts';
-import { messageOf } from '../hosting/server-settings.ts';
+import type { RestoreResult } from '../hosting/procedures/restore.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
 import type { Operations } from '../names/operations.ts';
 import { type AdminRequest, runAdminRequest } from './admin-requests.ts';
 

@@ -8,10 +8,10 @@ import { completeOptions, type SignalingServerOptions } from '../../../signaling
 import { originsProblem } from '../../../signaling-server/origins.ts';
 import type { Clock } from '../../clock.ts';
 import { orInvalid, validator } from '../../arguments.ts';
-import { ArrivalQueue } from '../hosting/arrival-queue.ts';
-import type { RestoreResult } from '../hosting/backup/restore.ts';
+import { ArrivalQueue } from '../hosting/connections/arrival-queue.ts';
+import type { RestoreResult } from '../hosting/procedures/restore.ts';
 import type { Group } from '../../group/group.ts';
-import { type ProblemLog, messageOf, type ServerSettings } from '../hosting/server-settings.ts';
+import { type ProblemLog, messageOf, type ServerSettings } from '../hosting/catalog/server-settings.ts';
 import type { DisconnectOptions } from '../names/account.ts';
 import { disconnect } from '../names/disconnect.ts';
 import type { DeleteResult } from '../names/delete-call.ts';

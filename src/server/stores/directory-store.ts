@@ -5,8 +5,8 @@
  */
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
-import { entryPrefix, type IndexEntry } from '../hosting/group-index.ts';
-import { storedServerKey } from '../hosting/server-keys.ts';
+import { entryPrefix, type IndexEntry } from '../hosting/catalog/group-index.ts';
+import { storedServerKey } from '../hosting/catalog/server-keys.ts';
 import { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { LevelOperation } from '../../storage/key-value/leveldb-connection.ts';
 import { noteKey } from '../../storage/key-value/leveldb-records.ts';

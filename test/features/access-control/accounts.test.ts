@@ -4,7 +4,7 @@ import { restrictionsIn } from '../../../src/features/access-control/lost-restri
 import { decodeOperation, encodeOperation, type Operation } from '../../../src/features/access-control/operations.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
-import { CarriedRights } from '../../../src/server/hosting/backup/carried-rights.ts';
+import { CarriedRights } from '../../../src/server/hosting/recovery/carried-rights.ts';
 
 const [ann, backend] = ['a@example.org', 'backend'] as [PersonId, PersonId];
 const link = { id: 'link' as InviteId, role: 'owner', uses: null, until: null, label: '', isForDevice: false };

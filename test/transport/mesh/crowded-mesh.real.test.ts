@@ -4,7 +4,7 @@ import type { Peer } from '../../../signaling-server/topics.ts';
 import type { Credentials } from '../../../src/identity/derived-keys.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { ServerTopics } from '../../../src/server/hosting/server-topics.ts';
+import { ServerTopics } from '../../../src/server/hosting/connections/server-topics.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';

@@ -1,6 +1,6 @@
 /** WebSocket messages are encrypted and bound to one link, one direction and one sequence number. */
 import { expect, test } from 'vitest';
-import { nativeCipher } from '../../../src/server/hosting/native-cipher.ts';
+import { nativeCipher } from '../../../src/server/hosting/connections/native-cipher.ts';
 import { LinkKey, type MessageSeal } from '../../../src/transport/socket/message-seal.ts';
 
 async function pair(): Promise<readonly [MessageSeal, MessageSeal]> {

@@ -1,7 +1,7 @@
 /** The tables of a shared store in memory. Each method does what its statement in `src/server/stores/postgres` does. */
 import type { ServerKey } from '../../../src/features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { entryPrefix, type IndexEntry } from '../../../src/server/hosting/group-index.ts';
+import { entryPrefix, type IndexEntry } from '../../../src/server/hosting/catalog/group-index.ts';
 import {
   type Beat,
   type FencedChange,

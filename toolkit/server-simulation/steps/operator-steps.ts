@@ -1,5 +1,5 @@
 /** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
-import type { RestoreResult } from '../../../src/server/hosting/backup/restore.ts';
+import type { RestoreResult } from '../../../src/server/hosting/procedures/restore.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
 import type { MemoryFiles } from '../memory-files.ts';

@@ -12,7 +12,7 @@ import type { AppliedCommand } from '../../../machine/committed-command.ts';
 import { definesMay } from '../../../machine/access-control-start.ts';
 import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
 import { SectionReader } from '../../../machine/snapshot-stream.ts';
-import { type FeedPosition, positionOf } from '../../hosting/feeds/feed-position.ts';
+import { type FeedPosition, positionOf } from '../../hosting/catalog/feed-position.ts';
 import type { FeedResponse } from '../../hosting/feeds/feed-reads.ts';
 import type { CallArgument, CallResult } from '../../names/owner-calls.ts';
 import { decodeCursor, encodeCursor } from './feed-cursor.ts';

@@ -1,7 +1,7 @@
 /** The cursors of a change feed: a group and a position in its log, as a string that applications store. */
 import { invalid } from '../../../arguments.ts';
 import type { GroupId } from '../../../ids.ts';
-import { type FeedPosition, origin } from '../../hosting/feeds/feed-position.ts';
+import { type FeedPosition, origin } from '../../hosting/catalog/feed-position.ts';
 
 const cursorForm = /^c1\.([\w-]+)\.([\w-]*)\.(\d{1,15})\.(\d{1,15})\.(\d{1,10})$/;
 

@@ -17,9 +17,9 @@ import { type GroupRoom, readRooms, roomFields } from '../../../identity/group-r
 import { type GroupId, isGroupId, isHostId } from '../../../ids.ts';
 import { BackupFile } from '../../../storage/read-backup.ts';
 import { decodeRecord, encodeRecord } from '../../../storage/record-format.ts';
-import { type RightsCheckpoint, checkpointFields, readCheckpoint } from './checkpoint.ts';
-import type { InviteKeys, Rerun } from '../group-index.ts';
-import { partialSuffix, readBytes, type ServerFiles, writeDurably } from './server-files.ts';
+import { type RightsCheckpoint, checkpointFields, readCheckpoint } from '../catalog/checkpoint.ts';
+import type { InviteKeys, Rerun } from '../catalog/group-index.ts';
+import { partialSuffix, readBytes, type ServerFiles, writeDurably } from '../catalog/server-files.ts';
 
 export interface Manifest {
   readonly access: AccessSecret;

@@ -20,12 +20,12 @@ import {
   nameOfStore,
   openStoreFile,
 } from './backup-folder.ts';
-import { type RightsCheckpoint, latestOf } from './checkpoint.ts';
+import { type RightsCheckpoint, latestOf } from '../catalog/checkpoint.ts';
 import { FolderEvidence, markOf } from './folder-evidence.ts';
-import { type GroupIndex, type IndexEntry, isIncomplete } from '../group-index.ts';
-import { writeDurably } from './server-files.ts';
-import { backUpKeys } from '../server-keys.ts';
-import { type ProblemLog, messageOf } from '../server-settings.ts';
+import { type GroupIndex, type IndexEntry, isIncomplete } from '../catalog/group-index.ts';
+import { writeDurably } from '../catalog/server-files.ts';
+import { backUpKeys } from '../catalog/server-keys.ts';
+import { type ProblemLog, messageOf } from '../catalog/server-settings.ts';
 
 export interface BackupsInit {
   readonly key: ServerKey;

@@ -12,13 +12,13 @@ import { noKeys } from '../../../identity/stored-keys.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { GroupRecord } from '../../../storage/database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
-import type { GroupIndex } from '../group-index.ts';
-import { backedUpServerKey } from '../server-keys.ts';
-import { messageOf, type ProblemLog } from '../server-settings.ts';
+import type { GroupIndex } from '../catalog/group-index.ts';
+import { backedUpServerKey } from '../catalog/server-keys.ts';
+import { messageOf, type ProblemLog } from '../catalog/server-settings.ts';
 import { type BackupFolder, type Manifest, openStoreFile } from './backup-folder.ts';
-import { isAhead } from './checkpoint.ts';
-import { lastIndexOf, readFile, readStore } from './store-replay.ts';
-import { isMoreUpToDate, withoutOverwrittenTail } from './uncommitted-tail.ts';
+import { isAhead } from '../catalog/checkpoint.ts';
+import { lastIndexOf, readFile, readStore } from '../recovery/store-replay.ts';
+import { isMoreUpToDate, withoutOverwrittenTail } from '../recovery/uncommitted-tail.ts';
 
 interface FolderEvidenceInit {
   readonly key: ServerKey;

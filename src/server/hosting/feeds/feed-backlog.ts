@@ -4,9 +4,9 @@
  */
 import type { Index } from '../../../core/types.ts';
 import type { GroupId } from '../../../ids.ts';
-import type { HostedGroup } from '../hosted-group.ts';
-import type { ServerDeps } from '../server-deps.ts';
-import type { FeedLog } from './feed-log.ts';
+import type { HostedGroup } from '../groups/hosted-group.ts';
+import type { ServerDeps } from '../groups/server-deps.ts';
+import type { FeedLog } from '../groups/feed-log.ts';
 
 /** How long a command may stay unread before its feed is reported. */
 export const laggingMs = 30_000;

@@ -7,13 +7,13 @@ import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
-import type { HostedGroup } from '../hosted-group.ts';
-import type { ServerDeps } from '../server-deps.ts';
-import { proofsOf } from '../backup/store-replay.ts';
+import type { HostedGroup } from '../groups/hosted-group.ts';
+import type { ServerDeps } from '../groups/server-deps.ts';
+import { proofsOf } from '../recovery/store-replay.ts';
 import { FeedBacklog } from './feed-backlog.ts';
-import type { FeedLog } from './feed-log.ts';
-import { type FeedPosition, type FeedProgress, isSamePosition, origin } from './feed-position.ts';
-import { feedLimitOf } from './feed-retention.ts';
+import type { FeedLog } from '../groups/feed-log.ts';
+import { type FeedPosition, type FeedProgress, isSamePosition, origin } from '../catalog/feed-position.ts';
+import { feedLimitOf } from '../groups/feed-retention.ts';
 
 interface FeedName {
   readonly group: GroupId;

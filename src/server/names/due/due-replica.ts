@@ -2,7 +2,7 @@
 import type { Clock } from '../../../clock.ts';
 import type { AnyGroup } from '../../../host/feature.ts';
 import type { Host } from '../../../host/host.ts';
-import type { ServerDeps } from '../../hosting/server-deps.ts';
+import type { ServerDeps } from '../../hosting/groups/server-deps.ts';
 
 export type DueReading =
   | /** The replica is catching up, or applies a due command. */ { readonly kind: 'working' }

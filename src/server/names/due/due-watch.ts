@@ -4,9 +4,9 @@
  */
 import { RaftError } from '../../../errors.ts';
 import type { AnyGroup, AnyMachine } from '../../../host/feature.ts';
-import { isIncomplete } from '../../hosting/group-index.ts';
-import type { ServerDeps } from '../../hosting/server-deps.ts';
-import { messageOf } from '../../hosting/server-settings.ts';
+import { isIncomplete } from '../../hosting/catalog/group-index.ts';
+import type { ServerDeps } from '../../hosting/groups/server-deps.ts';
+import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import { DueReplica } from './due-replica.ts';
 import { latestWakeAt, type WakeRecord, type WakeTime } from './wake-time.ts';
 

@@ -1,6 +1,6 @@
 /** Opens the names whose wake time has come. At the edge, each object's alarm does that instead. */
 import type { Clock } from '../../../clock.ts';
-import { messageOf } from '../../hosting/server-settings.ts';
+import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import { isOutage } from '../attempt.ts';
 import { forEachName } from '../for-each-name.ts';
 import type { NameRegistry } from '../name-registry.ts';

@@ -4,7 +4,7 @@
  */
 import type { ConnectionExtension, SuspendableConnection } from '../../../../signaling-server/topics.ts';
 import type { Clock } from '../../../clock.ts';
-import type { PageAuthorization } from '../../hosting/page-connections.ts';
+import type { PageAuthorization } from '../../hosting/connections/page-connections.ts';
 import type { Claim } from '../name-store.ts';
 import type { NamedServer } from '../named-server.ts';
 import type { SocketHold } from '../socket-hold.ts';

@@ -3,7 +3,7 @@
  * from here, because a claim outlives the server of a hibernating name (Z8).
  */
 import type { Topics } from '../../../../signaling-server/topics.ts';
-import type { ServerSettings } from '../../hosting/server-settings.ts';
+import type { ServerSettings } from '../../hosting/catalog/server-settings.ts';
 import type { Claim, ClaimOptions, NameStore, RemoteOwner } from '../name-store.ts';
 import type { NamedServer } from '../named-server.ts';
 import { type AcceptedPage, ClaimedName, type ClaimedNameInit } from './claimed-name.ts';

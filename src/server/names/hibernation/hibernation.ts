@@ -6,7 +6,7 @@
 import { validator, type Validator } from '../../../arguments.ts';
 import type { Clock } from '../../../clock.ts';
 import { fromPage, fromServer } from '../../../features/server-client/hibernation-messages.ts';
-import type { RecentDisconnects } from '../../hosting/page-connections.ts';
+import type { RecentDisconnects } from '../../hosting/connections/page-connections.ts';
 import type { NamedServer } from '../named-server.ts';
 import { IdleWatch } from './idle-watch.ts';
 

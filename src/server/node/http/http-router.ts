@@ -9,7 +9,7 @@ import type { ServerRouting, SocketAdapter } from '../../assembly/assemble-serve
 import type { SocketPair } from '../../backend/local-socket.ts';
 import type { Target } from '../../cluster/peer-client.ts';
 import type { SignalingRequest } from '../../cluster/peer-messages.ts';
-import type { PageAuthorization } from '../../hosting/page-connections.ts';
+import type { PageAuthorization } from '../../hosting/connections/page-connections.ts';
 import type { Attempt } from '../../names/attempt.ts';
 import type { NamedServer } from '../../names/named-server.ts';
 import type { RequestRoute, Route } from '../../names/names.ts';

@@ -4,7 +4,7 @@ import { Agent as TlsAgent, request as httpsRequest, type RequestOptions } from 
 import { isIP, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
-import { messageOf } from '../../hosting/server-settings.ts';
+import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import type { Attempt, FailedAttempt } from '../../names/attempt.ts';
 import type { PeerRequest, PeerTransport } from '../../cluster/peer-client.ts';
 

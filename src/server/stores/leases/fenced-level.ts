@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
-import { messageOf } from '../../hosting/server-settings.ts';
+import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import { SerialQueue } from '../../../queue.ts';
 import type { Level, LevelRange, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { groupsRange } from '../../../storage/key-value/leveldb-records.ts';

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
-import type { ProblemLog } from '../../hosting/server-settings.ts';
+import type { ProblemLog } from '../../hosting/catalog/server-settings.ts';
 import { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type {
   CatalogEntry,

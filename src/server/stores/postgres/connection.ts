@@ -1,7 +1,7 @@
 /** One connection to PostgreSQL, made with the settings of the application's pool. Used by `Connections`. */
 import type { EventEmitter } from 'node:events';
 import type { Clock } from '../../../clock.ts';
-import { messageOf } from '../../hosting/server-settings.ts';
+import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import { Unanswered } from '../leases/fenced-tables.ts';
 import type { PostgresPool } from './postgres-option.ts';
 import { asText, type Queryable, type QueryClass, type Row, runStatement } from './statement.ts';

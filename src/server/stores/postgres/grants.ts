@@ -1,5 +1,5 @@
 /** Keeps other roles away from the tables, which contain the server's private keys. */
-import type { ProblemLog } from '../../hosting/server-settings.ts';
+import type { ProblemLog } from '../../hosting/catalog/server-settings.ts';
 import type { Connections } from './connections.ts';
 import { dataTables, prefixOf } from './migrations.ts';
 

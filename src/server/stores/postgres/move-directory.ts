@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { invalid } from '../../../arguments.ts';
 import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
-import { serverKeyNote } from '../../hosting/server-keys.ts';
+import { serverKeyNote } from '../../hosting/catalog/server-keys.ts';
 import { optionalPackage, rethrow } from '../../../optional-package.ts';
 import type { Level, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { formatKey, inLevelDb, noteKey } from '../../../storage/key-value/leveldb-records.ts';

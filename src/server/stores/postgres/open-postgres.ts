@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
-import { type ProblemLog, messageOf } from '../../hosting/server-settings.ts';
+import { type ProblemLog, messageOf } from '../../hosting/catalog/server-settings.ts';
 import { gapMs, Unanswered } from '../leases/fenced-tables.ts';
 import { LeasedStore } from '../leases/leased-store.ts';
 import { problemLog, type ServerLog } from '../../names/problem-log.ts';

@@ -3,8 +3,8 @@ import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../ids.ts';
-import { entryPrefix, type IndexEntry } from '../../hosting/group-index.ts';
-import { serverKeyNote } from '../../hosting/server-keys.ts';
+import { entryPrefix, type IndexEntry } from '../../hosting/catalog/group-index.ts';
+import { serverKeyNote } from '../../hosting/catalog/server-keys.ts';
 import type { LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import {

@@ -1,10 +1,10 @@
 /** The response to each kind of progress that a consumer can report. */
 import { expect, test, vi } from 'vitest';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
-import { origin } from '../../../../src/server/hosting/feeds/feed-position.ts';
+import { origin } from '../../../../src/server/hosting/catalog/feed-position.ts';
 import { FeedReads, type FeedRequest } from '../../../../src/server/hosting/feeds/feed-reads.ts';
-import { FeedRetention } from '../../../../src/server/hosting/feeds/feed-retention.ts';
-import type { ServerDeps } from '../../../../src/server/hosting/server-deps.ts';
+import { FeedRetention } from '../../../../src/server/hosting/groups/feed-retention.ts';
+import type { ServerDeps } from '../../../../src/server/hosting/groups/server-deps.ts';
 import { VirtualClock } from '../../../../toolkit/world/virtual-clock.ts';
 import { groupId } from '../fixture.ts';
 import { at, feedLog, group, progressAt, retentionInit } from './fixture.ts';

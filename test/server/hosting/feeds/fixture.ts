@@ -3,13 +3,13 @@ import { expect } from 'vitest';
 import { entryBytes } from '../../../../src/core/types.ts';
 import { fullAccess } from '../../../../src/identity/derived-keys.ts';
 import type { GroupId } from '../../../../src/ids.ts';
-import { FeedLog } from '../../../../src/server/hosting/feeds/feed-log.ts';
+import { FeedLog } from '../../../../src/server/hosting/groups/feed-log.ts';
 import {
   type FeedPosition,
   type FeedProgress,
   positionOf,
-} from '../../../../src/server/hosting/feeds/feed-position.ts';
-import type { FeedRetentionInit } from '../../../../src/server/hosting/feeds/feed-retention.ts';
+} from '../../../../src/server/hosting/catalog/feed-position.ts';
+import type { FeedRetentionInit } from '../../../../src/server/hosting/groups/feed-retention.ts';
 import { type Cluster, entries, ledBy } from '../../../core/cluster.ts';
 import { defaultSettings, groupId, openDatabase, openIndex } from '../fixture.ts';
 

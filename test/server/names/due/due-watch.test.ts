@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { RaftError } from '../../../../src/errors.ts';
 import type { AnyGroup, AnyMachine } from '../../../../src/host/feature.ts';
-import type { ServerDeps } from '../../../../src/server/hosting/server-deps.ts';
+import type { ServerDeps } from '../../../../src/server/hosting/groups/server-deps.ts';
 import { DueWatch } from '../../../../src/server/names/due/due-watch.ts';
 import type { WakeTime } from '../../../../src/server/names/due/wake-time.ts';
 import { nextTurn } from '../../../../toolkit/testing/virtual/cryptography.ts';

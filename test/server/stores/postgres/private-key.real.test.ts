@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { hasPostgres, postgresPassword } from '../../../../scripts/shared/postgres.ts';
 import { createServer, postgres, type ServerOptions } from '../../../../src/server/index.ts';
-import { serverKeyNote } from '../../../../src/server/hosting/server-keys.ts';
+import { serverKeyNote } from '../../../../src/server/hosting/catalog/server-keys.ts';
 import { moveDirectory } from '../../../../src/server/stores/postgres/move-directory.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
 import { counter } from '../../cluster/application.ts';

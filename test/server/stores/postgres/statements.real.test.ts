@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import pg from 'pg';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { hasPostgres } from '../../../../scripts/shared/postgres.ts';
-import { entryPrefix } from '../../../../src/server/hosting/group-index.ts';
+import { entryPrefix } from '../../../../src/server/hosting/catalog/group-index.ts';
 import { type Fence, type FencedChange, Unanswered } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
 import { PostgresTables } from '../../../../src/server/stores/postgres/postgres-tables.ts';

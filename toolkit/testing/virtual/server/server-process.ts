@@ -4,7 +4,7 @@ import { pause } from '../../../../src/clock.ts';
 import { assembleServer } from '../../../../src/server/assembly/assemble-server.ts';
 import { ExpiringWarnings } from '../../../../src/server/assembly/expiring-warnings.ts';
 import type { OpenScope } from '../../../../src/server/backend/backend.ts';
-import type { ServerFiles } from '../../../../src/server/hosting/backup/server-files.ts';
+import type { ServerFiles } from '../../../../src/server/hosting/catalog/server-files.ts';
 import { disconnect } from '../../../../src/server/names/disconnect.ts';
 import { pathOfName, validateName } from '../../../../src/server/names/names.ts';
 import { type Authorize, PageAccess } from '../../../../src/server/names/page-access.ts';

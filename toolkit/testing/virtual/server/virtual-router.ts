@@ -4,7 +4,7 @@ import { closeWith, Connection } from '../../../../signaling-server/connection.t
 import { completeOptions } from '../../../../signaling-server/options.ts';
 import type { Clock } from '../../../../src/clock.ts';
 import type { ServerRouting, SocketAdapter } from '../../../../src/server/assembly/assemble-server.ts';
-import type { PageAuthorization } from '../../../../src/server/hosting/page-connections.ts';
+import type { PageAuthorization } from '../../../../src/server/hosting/connections/page-connections.ts';
 import { SocketHold } from '../../../../src/server/names/socket-hold.ts';
 import type { NamedServer } from '../../../../src/server/names/named-server.ts';
 import { routeOf } from '../../../../src/server/names/names.ts';

@@ -1,0 +1,59 @@
+/** The settings of a server that do not concern HTTP. `command.ts` derives them from the command line. */
+import type { TimingOptions } from '../../../member/timing-option.ts';
+
+/** Reports a problem about `subject` that needs an operator's attention. Null reports that it is resolved. */
+export type ProblemLog = (subject: string, advice: string | null) => void;
+
+export interface BackupSettings {
+  readonly directory: string;
+  /** The interval between two backups of a group that changes. */
+  readonly everyMs: number;
+  /** How many backups of each group are retained. */
+  readonly kept: number;
+}
+
+/** Returns what an operator runs to recover a group or to restore a path, for the log. */
+export type SuggestCommand = (operation: 'recover' | 'restore', argument: string, name: string) => string;
+
+export interface ServerSettings {
+  /** The name that this server is for. Default: the empty name. */
+  readonly name?: string;
+  /** Replaces the commands that the log suggests, if `flotilla serve --data` cannot reach this server. */
+  readonly suggest?: SuggestCommand;
+  /** The data directory, for the commands that the log suggests. */
+  readonly data: string;
+  /** The maximum number of groups per token, or in total if there are no tokens. */
+  readonly maxGroups: number;
+  /** The maximum size of one group's log and snapshots, after compaction. */
+  readonly maxGroupBytes: number;
+  /** Whether that limit applies to all groups of the name together. The store must then report their total size. */
+  readonly sharesSizeLimit?: boolean;
+  /** The size of the log entries by which a change feed may lag. See `feedLimitOf` for the default. */
+  readonly maxFeedBytes?: number | undefined;
+  /** The entries between two snapshots, and those that compaction retains. The simulation lowers them. */
+  readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
+  /** See `ServerOptions.serverTime`. */
+  readonly serverTime?: boolean | undefined;
+  readonly timing?: TimingOptions | undefined;
+  /** How long a group stays loaded without clients. */
+  readonly closeAfterMs: number;
+  /** How long a name with connected pages is idle before it hibernates in Node. Default: `Infinity`. */
+  readonly hibernateAfterMs?: number | undefined;
+  /** How long an unvisited group is retained; null to retain all groups. */
+  readonly forgetAfterMs: number | null;
+  /** Whether the server stays the leader of its groups when it shuts down. If undefined, that depends on the group. */
+  readonly keepsVote: boolean | undefined;
+  readonly backups: BackupSettings | null;
+  readonly logProblem: ProblemLog;
+}
+
+export function suggestCommand(
+  { data, name = '', suggest }: Pick<ServerSettings, 'data' | 'name' | 'suggest'>,
+  operation: 'recover' | 'restore',
+  argument: string,
+): string {
+  const command = `flotilla serve --data ${data} --${operation} ${argument}${name === '' ? '' : ` --name ${name}`}`;
+  return suggest?.(operation, argument, name) ?? command;
+}
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
