@@ -87,28 +87,10 @@ const protocol = '^signaling-server/protocol\\.ts$';
 const featureFiles = (feature, ...names) => `^src/features/${feature}/(${names.join('|')})\\.ts$`;
 
 /** The feature files that run inside the deterministic apply loop. */
-const replicated = featureFiles(
-  'access-control',
-  'operations',
-  '(account|erase|invite|person)-operations',
-  'people-table',
-  'records',
-  'rules',
-);
+const replicated = '^src/features/access-control/table/';
 
 /** The feature files that run inside a member. Like the member, they are synchronous and free of I/O. */
-const inMember = featureFiles(
-  'access-control',
-  'access-policy',
-  'account-switch',
-  'command-gate',
-  'entry-proofs',
-  'people-links',
-  'people-votes',
-  'removed-peers',
-  'signed-commands',
-  'table-origins',
-);
+const inMember = '^src/features/access-control/member/';
 
 /** The presence protocol, without the file that connects it to a host. */
 const presence = featureFiles('presence', 'group-presence', 'peer-values', 'presence-exchange', 'receiver');
@@ -117,10 +99,7 @@ const presence = featureFiles('presence', 'group-presence', 'peer-values', 'pres
 const inGroup = featureFiles('access-control', 'group-people', 'invite-expiry');
 
 /** The feature files that only derive, encode and verify keys. */
-const keys = [
-  featureFiles('access-control', 'device-keys', 'group-secret', 'invite-key'),
-  featureFiles('server-client', 'server-public-key'),
-];
+const keys = ['^src/features/access-control/keys/', featureFiles('server-client', 'server-public-key')];
 
 const folders = (...names) => `^src/(${names.join('|')})/`;
 

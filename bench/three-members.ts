@@ -2,20 +2,20 @@
 import { emptyState } from '../src/core/initial-state.ts';
 import { seededRandom } from '../src/core/random.ts';
 import type { NodeId } from '../src/core/types.ts';
-import { WebCryptoKeys } from '../src/features/access-control/device-keys.ts';
+import { WebCryptoKeys } from '../src/features/access-control/keys/device-keys.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../src/identity/host-keys.ts';
 import { memberId } from '../src/ids.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { Member } from '../src/member/member.ts';
 import { newProposals } from '../src/member/commands/proposals.ts';
-import type { PeopleInit } from '../src/features/access-control/signed-commands.ts';
-import { PeopleTable } from '../src/features/access-control/people-table.ts';
+import type { PeopleInit } from '../src/features/access-control/member/signed-commands.ts';
+import { PeopleTable } from '../src/features/access-control/table/people-table.ts';
 import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
 import { systemClock } from '../src/system-clock.ts';
 import type { MemberMessage } from '../src/transport/messages.ts';
-import { accessPolicy } from '../src/features/access-control/access-policy.ts';
+import { accessPolicy } from '../src/features/access-control/member/access-policy.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -13,7 +13,7 @@ import {
   signedMarker,
 } from '../../src/machine/log-command.ts';
 import { type ProposalBatch, ProposalQueue } from '../../src/member/commands/proposal-queue.ts';
-import { deviceOf } from '../../src/features/access-control/operations.ts';
+import { deviceOf } from '../../src/features/access-control/table/operations.ts';
 import { game, page } from '../people.ts';
 
 export interface PeoplePage {

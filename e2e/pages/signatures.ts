@@ -1,5 +1,5 @@
 /** Exposes command signature verification, so that a test can check which signatures this browser accepts. */
-import { WebCryptoKeys } from '../../src/features/access-control/device-keys.ts';
+import { WebCryptoKeys } from '../../src/features/access-control/keys/device-keys.ts';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 
 export type IsSigned = (

@@ -24,7 +24,12 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: within('test/features/access-control', 'admission-', 'missed-upgrade', 'original-links'),
   },
   invites: {
-    sources: within('src/features/access-control', 'invite-operations.ts', 'invite-deadlines.ts', 'invite-expiry.ts'),
+    sources: within(
+      'src/features/access-control',
+      'table/invite-operations.ts',
+      'invite-deadlines.ts',
+      'invite-expiry.ts',
+    ),
     tests: within('test/features/access-control', 'invite-', 'table.test'),
   },
   feeds: {
@@ -74,7 +79,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   erasure: {
     sources: [
-      'src/features/access-control/erase-operations.ts',
+      'src/features/access-control/table/erase-operations.ts',
       'src/member/snapshots/history-erasure.ts',
       ...within('src/server', 'backend/erasure.ts', 'names/erase-call.ts'),
     ],

@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { keyPairOf, sign, verify } from '../../src/identity/crypto.ts';
 import { isMixedOrder, verifyPortably } from '../../src/identity/curve.ts';
-import { WebCryptoKeys } from '../../src/features/access-control/device-keys.ts';
+import { WebCryptoKeys } from '../../src/features/access-control/keys/device-keys.ts';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import { keyWith, signatureCases } from './mixed-order.ts';
 

@@ -1,7 +1,7 @@
 /** The result of signature verification when WebCrypto throws. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { isMixedOrder } from '../../src/identity/curve.ts';
-import { WebCryptoKeys } from '../../src/features/access-control/device-keys.ts';
+import { WebCryptoKeys } from '../../src/features/access-control/keys/device-keys.ts';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 
 afterEach(() => vi.restoreAllMocks());

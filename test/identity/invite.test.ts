@@ -12,7 +12,7 @@ import {
   serverKeyOf,
   signalingOf,
 } from '../../src/identity/invite.ts';
-import { newInviteKey } from '../../src/features/access-control/invite-key.ts';
+import { newInviteKey } from '../../src/features/access-control/keys/invite-key.ts';
 import type { GroupId } from '../../src/ids.ts';
 
 const access = fullAccess(new Uint8Array(32).fill(7));

@@ -10,12 +10,12 @@ import {
   signedMarker,
 } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { commandStatement, type Operation } from '../../src/features/access-control/operations.ts';
-import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/signed-commands.ts';
+import { commandStatement, type Operation } from '../../src/features/access-control/table/operations.ts';
+import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
 import { simKeys, simPeople } from '../../toolkit/world/sim-people.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';
-import { proposeOperation, tableOf } from '../../src/features/access-control/access-policy.ts';
+import { proposeOperation, tableOf } from '../../src/features/access-control/member/access-policy.ts';
 
 /** Records each command with its author. */
 const talk = defineMachine({

@@ -9,7 +9,7 @@ import { RaftError } from '../../src/errors.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
-import type { PeopleInit } from '../../src/features/access-control/signed-commands.ts';
+import type { PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { highWaterBytes } from '../../src/transport/link.ts';
 import type { Lane, LinkProgress } from '../../src/transport/transport.ts';

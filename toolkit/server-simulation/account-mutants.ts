@@ -1,7 +1,7 @@
 /** Bugs in the handling of accounts. */
 import type { ServerMutant } from './server-mutant.ts';
 
-const accounts = 'src/features/access-control/account-operations.ts';
+const accounts = 'src/features/access-control/table/account-operations.ts';
 const links = 'src/server/hosting/connections/account-links.ts';
 
 export const accountMutants: readonly ServerMutant[] = [
@@ -34,7 +34,7 @@ export const accountMutants: readonly ServerMutant[] = [
     edits: [
       { file: 'src/features/server-client/account-room.ts', right: 'stored.account === user', wrong: 'true' },
       {
-        file: 'src/features/access-control/signed-commands.ts',
+        file: 'src/features/access-control/member/signed-commands.ts',
         right: 'table.accountOf(device) !== (account ?? null)',
         wrong: 'false',
       },

@@ -157,7 +157,7 @@ hosted.leadSoon();`,
     focus: 'votes',
     edits: [
       {
-        file: 'src/features/access-control/people-links.ts',
+        file: 'src/features/access-control/member/people-links.ts',
         right: "if (message.kind === 'Rooms') return false;",
         wrong: 'return false;',
       },
@@ -241,9 +241,13 @@ hosted.leadSoon();`,
     breaks: ['rights'],
     focus: 'votes',
     edits: [
-      { file: 'src/features/access-control/command-gate.ts', right: 'table.wasRemoved(hostOf(id))', wrong: 'false' },
       {
-        file: 'src/features/access-control/people-votes.ts',
+        file: 'src/features/access-control/member/command-gate.ts',
+        right: 'table.wasRemoved(hostOf(id))',
+        wrong: 'false',
+      },
+      {
+        file: 'src/features/access-control/member/people-votes.ts',
         right: 'if (dueAt === null) return [];',
         wrong: 'if (dueAt === null || Date.now() - (this.dueSince ??= Date.now()) < 4000) return [];',
       },

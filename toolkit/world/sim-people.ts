@@ -5,9 +5,9 @@
 import type { Index } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type HostId, hostOf, type NodeId } from '../../src/ids.ts';
-import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/signed-commands.ts';
-import { type PeopleRules, standardPeopleRules } from '../../src/features/access-control/rules.ts';
-import { PeopleTable } from '../../src/features/access-control/people-table.ts';
+import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
+import { type PeopleRules, standardPeopleRules } from '../../src/features/access-control/table/rules.ts';
+import { PeopleTable } from '../../src/features/access-control/table/people-table.ts';
 
 /** The id of the simulated group, which is included in signed statements. */
 export const simGroup = 'group';

@@ -11,12 +11,12 @@ import type { HostId, PersonId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
 import { GroupPeople } from './group-people.ts';
-import { readOnlyLinkKeys } from './invite-key.ts';
+import { readOnlyLinkKeys } from './keys/invite-key.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import { PeopleAccess } from './people-access.ts';
-import { tableOf } from './access-policy.ts';
-import { encodeOperation } from './operations.ts';
+import { tableOf } from './member/access-policy.ts';
+import { encodeOperation } from './table/operations.ts';
 
 export { firstKeys } from './invite-links.ts';
 

@@ -23,13 +23,13 @@ import { type GroupId, type HostId, hostOf, type InviteId } from '../../ids.ts';
 import type { Member } from '../../member/member.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { countRecoveries, type JoinOperation, readToken, type TokenFields, writeToken } from './admission-token.ts';
-import { inviteKeys, noInviteKey } from './invite-key.ts';
-import { joinStatement, type Operation, type SecretName } from './operations.ts';
+import { inviteKeys, noInviteKey } from './keys/invite-key.ts';
+import { joinStatement, type Operation, type SecretName } from './table/operations.ts';
 import { SignalGate } from '../../transport/mesh/signal-gate.ts';
 import type { Gate, GatedSignal, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
 import type { ChangeSignal } from './change-signal.ts';
-import type { PeopleTable } from './people-table.ts';
+import type { PeopleTable } from './table/people-table.ts';
 
 export interface AdmissionGateInit {
   readonly group: GroupId;

@@ -5,7 +5,7 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 import { publicKeyBytes, signatureBytes } from '../../identity/crypto.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { isInvite } from '../../identity/stored-keys.ts';
-import { isSecret, type Operation, type SecretName } from './operations.ts';
+import { isSecret, type Operation, type SecretName } from './table/operations.ts';
 
 export type JoinOperation = Extract<Operation, { kind: 'join' }>;
 

@@ -12,10 +12,10 @@ import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import { hostOf, type InviteId, type PersonId } from '../../ids.ts';
 import { proposalIn } from '../../machine/command-ids.ts';
-import type { MissedTime } from './command-gate.ts';
+import type { MissedTime } from './member/command-gate.ts';
 import type { Member } from '../../member/member.ts';
-import type { Person } from './records.ts';
-import type { PeopleTable } from './people-table.ts';
+import type { Person } from './table/records.ts';
+import type { PeopleTable } from './table/people-table.ts';
 import type { GroupTimes, TimeAnchor } from '../../storage/group-times.ts';
 import { InviteDeadlines } from './invite-deadlines.ts';
 

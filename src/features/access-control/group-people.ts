@@ -6,10 +6,10 @@ import { callOptions, validator, type Validator, text, integerInRange } from '..
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import { isPerson, isRole, type Operation, peopleLimits } from './operations.ts';
+import { isPerson, isRole, type Operation, peopleLimits } from './table/operations.ts';
 import type { Role } from '../../machine/author.ts';
-import { ranksBelow } from './rules.ts';
-import type { PeopleTable } from './people-table.ts';
+import { ranksBelow } from './table/rules.ts';
+import type { PeopleTable } from './table/people-table.ts';
 import { nameIn } from '../../group/presence.ts';
 import { type CallOptions, callValidators, validateCallOptions } from '../../group/calls.ts';
 import { readGroupDate, toGroupDate } from './invite-expiry.ts';

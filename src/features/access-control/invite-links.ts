@@ -7,13 +7,13 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import type { Credentials } from '../../identity/derived-keys.ts';
 import type { GroupKeys, InviteKey } from '../../identity/stored-keys.ts';
 import { encodeInvite } from '../../identity/invite.ts';
-import { inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './invite-key.ts';
+import { inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './keys/invite-key.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, HostId, RandomBytes, InviteId } from '../../ids.ts';
 import type { InviteTerms, Invite } from '../../group/people.ts';
 import type { Role } from '../../machine/author.ts';
-import { ranksBelow } from './rules.ts';
-import type { PeopleTable } from './people-table.ts';
+import { ranksBelow } from './table/rules.ts';
+import type { PeopleTable } from './table/people-table.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 
 type CreatedInvite = GroupKeys['made'][number];

@@ -6,10 +6,10 @@ import type { Clock } from '../../clock.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { HostId } from '../../ids.ts';
-import { proposeOperation, tableAtLogEndOf, tableOf } from './access-policy.ts';
+import { proposeOperation, tableAtLogEndOf, tableOf } from './member/access-policy.ts';
 import { ChangeSignal } from './change-signal.ts';
-import type { Operation } from './operations.ts';
-import type { PeopleTable } from './people-table.ts';
+import type { Operation } from './table/operations.ts';
+import type { PeopleTable } from './table/people-table.ts';
 import type { Role } from '../../machine/author.ts';
 
 /** The longest wait for committed entries to be applied. In a busy group, some may always be pending. */

@@ -6,7 +6,7 @@ import { hostOf, type InviteId, type NodeId } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { readGroupDate } from './invite-expiry.ts';
-import { noInviteKey } from './invite-key.ts';
+import { noInviteKey } from './keys/invite-key.ts';
 import { type InviteLinks, openTo } from './invite-links.ts';
 import type { ReplicaView } from './replica-view.ts';
 

@@ -5,10 +5,10 @@ import { founding } from '../../machine/access-control-start.ts';
 import { decodePayload } from '../../machine/log-command.ts';
 import type { OriginPolicy, PolicyContext, SkippedCommand } from '../../member/member-policy.ts';
 import type { Origin } from '../../transport/messages.ts';
-import { headOf } from './entry-proofs.ts';
-import { peopleLimits } from './operations.ts';
-import { PeopleRecords } from './records.ts';
-import type { PeopleInit } from './signed-commands.ts';
+import { headOf } from './member/entry-proofs.ts';
+import { peopleLimits } from './table/operations.ts';
+import { PeopleRecords } from './table/records.ts';
+import type { PeopleInit } from './member/signed-commands.ts';
 
 type TableOriginsInit = Pick<PeopleInit, 'table' | 'generationAt'> & Pick<PolicyContext, 'raft'>;
 

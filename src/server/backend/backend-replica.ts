@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import { tableOf } from '../../features/access-control/access-policy.ts';
+import { tableOf } from '../../features/access-control/member/access-policy.ts';
 import { allowingRecovery, type CallOptions, unlessAborted } from '../../group/calls.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AnyGroup, AnyMachine } from '../../host/feature.ts';

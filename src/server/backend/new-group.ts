@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import { proposeAccounts, tableOf } from '../../features/access-control/access-policy.ts';
+import { proposeAccounts, tableOf } from '../../features/access-control/member/access-policy.ts';
 import type { AnyGroup, AnyMachine } from '../../host/feature.ts';
 import type { Host } from '../../host/host.ts';
 import type { OpeningOptions } from '../../host/opening-options.ts';

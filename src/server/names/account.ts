@@ -1,5 +1,5 @@
 /** The application's user, as `authorize` returns it, and its validation. */
-import { isRole } from '../../features/access-control/operations.ts';
+import { isRole } from '../../features/access-control/table/operations.ts';
 import type { Role } from '../../machine/author.ts';
 
 /** A user of the application. */

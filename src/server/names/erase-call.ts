@@ -3,7 +3,7 @@
  */
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import { proposeErasures, tableOf } from '../../features/access-control/access-policy.ts';
+import { proposeErasures, tableOf } from '../../features/access-control/member/access-policy.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { GroupId, PersonId } from '../../ids.ts';
 import { CarriedRights } from '../hosting/recovery/carried-rights.ts';

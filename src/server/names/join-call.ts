@@ -5,10 +5,10 @@
 import { exclusionOf } from '../../core/configuration.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
-import { proposeAccounts, tableOf } from '../../features/access-control/access-policy.ts';
-import { noInviteKey, readOnlyLinkKeys } from '../../features/access-control/invite-key.ts';
-import { encodeOperation, isPerson, isRole, type Operation } from '../../features/access-control/operations.ts';
-import type { PeopleTable } from '../../features/access-control/people-table.ts';
+import { proposeAccounts, tableOf } from '../../features/access-control/member/access-policy.ts';
+import { noInviteKey, readOnlyLinkKeys } from '../../features/access-control/keys/invite-key.ts';
+import { encodeOperation, isPerson, isRole, type Operation } from '../../features/access-control/table/operations.ts';
+import type { PeopleTable } from '../../features/access-control/table/people-table.ts';
 import {
   type JoinAnswer,
   type OpenedJoinRequest,

@@ -3,7 +3,7 @@
  * server's key, so a proxy that terminates TLS cannot read it.
  */
 import { RaftError } from '../../errors.ts';
-import { noInviteKey } from '../../features/access-control/invite-key.ts';
+import { noInviteKey } from '../../features/access-control/keys/invite-key.ts';
 import { openFromPage, type ServerKey } from '../../features/server-client/server-public-key.ts';
 import { accessKindOf } from '../../identity/derived-keys.ts';
 import { decodeInvite, type DecodedInvite } from '../../identity/invite.ts';

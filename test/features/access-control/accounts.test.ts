@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest';
 import { decode } from '../../../src/encoding/msgpack.ts';
 import { restrictionsIn } from '../../../src/features/access-control/lost-restrictions.ts';
-import { decodeOperation, encodeOperation, type Operation } from '../../../src/features/access-control/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import {
+  decodeOperation,
+  encodeOperation,
+  type Operation,
+} from '../../../src/features/access-control/table/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import { CarriedRights } from '../../../src/server/hosting/recovery/carried-rights.ts';
 

@@ -12,13 +12,13 @@ import { readToken, writeToken } from '../../../src/features/access-control/admi
 import { ChangeSignal } from '../../../src/features/access-control/change-signal.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { InviteKey, GroupSecret } from '../../../src/identity/stored-keys.ts';
-import { inviteKeys, newInviteKey } from '../../../src/features/access-control/invite-key.ts';
+import { inviteKeys, newInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
-import { nameOf, newGroupSecret, proofOf } from '../../../src/features/access-control/group-secret.ts';
+import { nameOf, newGroupSecret, proofOf } from '../../../src/features/access-control/keys/group-secret.ts';
 import type { GroupId, HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
 import type { InviteTerms } from '../../../src/group/people.ts';
-import { NotAllowed, type SecretName } from '../../../src/features/access-control/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { NotAllowed, type SecretName } from '../../../src/features/access-control/table/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import { CountingClock } from '../../../toolkit/testing/counting-clock.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 

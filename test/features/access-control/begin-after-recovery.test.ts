@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import type { NodeId } from '../../../src/core/types.ts';
-import { admitCommands } from '../../../src/features/access-control/command-gate.ts';
-import { encodeOperation } from '../../../src/features/access-control/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { admitCommands } from '../../../src/features/access-control/member/command-gate.ts';
+import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import type { HostDeps } from '../../../src/host/host.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';

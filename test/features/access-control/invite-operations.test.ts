@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { readGroupDate, toGroupDate } from '../../../src/features/access-control/invite-expiry.ts';
 import { openTo } from '../../../src/features/access-control/invite-links.ts';
-import { addInvite, checkInvite } from '../../../src/features/access-control/invite-operations.ts';
-import { peopleLimits } from '../../../src/features/access-control/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { addInvite, checkInvite } from '../../../src/features/access-control/table/invite-operations.ts';
+import { peopleLimits } from '../../../src/features/access-control/table/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import type { InviteTerms } from '../../../src/group/people.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 

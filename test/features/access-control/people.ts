@@ -15,7 +15,7 @@ import type { GroupMessage } from '../../../src/transport/messages.ts';
 import type { Gate, GroupEntry } from '../../../src/transport/transport.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
 import type { LocalGroup } from '../../../src/host/local-group.ts';
-import { tableOf } from '../../../src/features/access-control/access-policy.ts';
+import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
 export interface Said {
   readonly by: string;

@@ -12,11 +12,11 @@ import {
   NotAllowed,
   type Operation,
   type SecretName,
-} from '../../../src/features/access-control/operations.ts';
+} from '../../../src/features/access-control/table/operations.ts';
 import type { Role } from '../../../src/machine/author.ts';
-import type { PeopleRules } from '../../../src/features/access-control/rules.ts';
+import type { PeopleRules } from '../../../src/features/access-control/table/rules.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import { PeopleJudge } from '../../../toolkit/simulation/checkers/people-judge.ts';
 
 export class Wrong extends Error {}

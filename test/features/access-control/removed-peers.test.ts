@@ -1,10 +1,10 @@
 /** Which kinds of messages a removed browser still receives (P16). */
 import { expect, test } from 'vitest';
 import type { Entry, NodeId } from '../../../src/core/types.ts';
-import { encodeOperation, type Operation } from '../../../src/features/access-control/operations.ts';
-import { PeopleLinks } from '../../../src/features/access-control/people-links.ts';
+import { encodeOperation, type Operation } from '../../../src/features/access-control/table/operations.ts';
+import { PeopleLinks } from '../../../src/features/access-control/member/people-links.ts';
 import { encodeLogCommand, encodePayload, sessionId } from '../../../src/machine/log-command.ts';
-import { forRemovedPeer } from '../../../src/features/access-control/removed-peers.ts';
+import { forRemovedPeer } from '../../../src/features/access-control/member/removed-peers.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 
 test.each<[GroupMessage['kind'], toVoter: boolean, toOther: boolean]>([

@@ -2,10 +2,10 @@
 import { expect, test, vi } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import { founding } from '../../../src/machine/access-control-start.ts';
-import { authenticateEntry } from '../../../src/features/access-control/entry-proofs.ts';
-import { encodeOperation } from '../../../src/features/access-control/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
-import { SignedCommands } from '../../../src/features/access-control/signed-commands.ts';
+import { authenticateEntry } from '../../../src/features/access-control/member/entry-proofs.ts';
+import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { SignedCommands } from '../../../src/features/access-control/member/signed-commands.ts';
 import { rightsEntryOffset, rightsRecoveryId } from '../../../src/identity/rights-recovery.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import {

@@ -3,7 +3,7 @@
  * runs more seeds.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type PeopleRules, standardPeopleRules } from '../../../src/features/access-control/rules.ts';
+import { type PeopleRules, standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { PlayedGroup, Wrong } from './played-group.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ChangeSignal } from '../../../src/features/access-control/change-signal.ts';
-import { noInviteKey } from '../../../src/features/access-control/invite-key.ts';
+import { noInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { ServerInvite, type ServerInviteInit } from '../../../src/features/access-control/server-invite.ts';
 import { encodeInvite } from '../../../src/identity/invite.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';

@@ -1,8 +1,8 @@
 /** The table of people at its limit. Cost is counted in records read, not in time. */
 import { expect, test, vi } from 'vitest';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
-import { peopleLimits } from '../../../src/features/access-control/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { peopleLimits } from '../../../src/features/access-control/table/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 
 const device = (number: number): HostId => `device${number}` as HostId;
 const person = (number: number): PersonId => `device${number}` as PersonId;

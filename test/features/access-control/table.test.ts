@@ -10,10 +10,10 @@ import {
   peopleLimits,
   type SecretName,
   type Successors,
-} from '../../../src/features/access-control/operations.ts';
+} from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { noInviteKey } from '../../../src/features/access-control/invite-key.ts';
+import { noInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { makeServerKey, openFromPage } from '../../../src/features/server-client/server-public-key.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { tableOf } from '../../../src/features/access-control/access-policy.ts';
+import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
 import { newAccess } from '../../../src/identity/derived-keys.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';

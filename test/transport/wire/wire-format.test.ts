@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type Credentials, deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
-import { newInviteKey } from '../../../src/features/access-control/invite-key.ts';
+import { newInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
 import {
   decodeFrame,

@@ -14,7 +14,7 @@ import { type SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
 import type { MachineStore } from '../../../src/member/member-components.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
-import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import type { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import type { IdleTime } from '../../../src/storage/database.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
 import type { LinkProgress } from '../../../src/transport/transport.ts';

@@ -14,13 +14,13 @@ import {
   joinStatement,
   type Operation,
   type SecretName,
-} from '../../../src/features/access-control/operations.ts';
-import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+} from '../../../src/features/access-control/table/operations.ts';
+import type { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
 import { oddEnd, simGroup, simKeys } from '../../world/sim-people.ts';
 import { nextBrowser, stranger } from '../checkers/authors-checker.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext } from './fault-context.ts';
 import type { FaultKind } from './fault-kinds.ts';
-import { proposeOperation, tableOf } from '../../../src/features/access-control/access-policy.ts';
+import { proposeOperation, tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
 const maintainEveryMs = 1_000;
 const publicKeyBytes = 32;

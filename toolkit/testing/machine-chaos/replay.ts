@@ -4,7 +4,7 @@
  */
 import { invalid } from '../../../src/arguments.ts';
 import type { Index } from '../../../src/core/types.ts';
-import { standardPeopleRules } from '../../../src/features/access-control/rules.ts';
+import { standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
 import { readRejection, reasonOf, storedReason } from '../../../src/machine/committed-command.ts';
 import {
   type ApplyContext,

@@ -4,10 +4,10 @@
  */
 import { isMember, isVoter } from '../../../core/configuration.ts';
 import type { Index, NodeId } from '../../../core/types.ts';
-import { tableAtLogEndOf, tableOf } from '../../../features/access-control/access-policy.ts';
+import { tableAtLogEndOf, tableOf } from '../../../features/access-control/member/access-policy.ts';
 import { ChangeSignal } from '../../../features/access-control/change-signal.ts';
-import { encodeOperation, peopleLimits } from '../../../features/access-control/operations.ts';
-import type { PeopleTable } from '../../../features/access-control/people-table.ts';
+import { encodeOperation, peopleLimits } from '../../../features/access-control/table/operations.ts';
+import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { GroupFeature } from '../../../host/feature.ts';
 import type { AdmittedLink } from '../../../host/group-links.ts';

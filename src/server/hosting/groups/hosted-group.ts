@@ -15,7 +15,7 @@ import type { GroupIndex, IndexEntry } from '../catalog/group-index.ts';
 import { type ServerSettings, suggestCommand } from '../catalog/server-settings.ts';
 import type { SizeLimit } from './size-limit.ts';
 import type { SnapshotIntake } from './snapshot-intake.ts';
-import { tableOf } from '../../../features/access-control/access-policy.ts';
+import { tableOf } from '../../../features/access-control/member/access-policy.ts';
 
 /** Why a group cannot commit on this server. `/readyz` counts the groups by cause. */
 export type ProblemCause =

@@ -2,8 +2,8 @@
  * Rebuilds the record of a backend's name (O1) where it is missing: after a lost disk, and in the store of a released
  * server. The evidence is a backup's manifest, or a table of accounts whose backend has this name's host key.
  */
-import { noInviteKey } from '../../../features/access-control/invite-key.ts';
-import type { PeopleTable } from '../../../features/access-control/people-table.ts';
+import { noInviteKey } from '../../../features/access-control/keys/invite-key.ts';
+import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
 import { deriveTopic } from '../../../identity/derived-keys.ts';
 import type { GroupId, HostId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';

@@ -1,7 +1,7 @@
 /** Decides whether the successor of an expired group can be deleted without any loss (O3). */
 import { configurationIn, membersOf } from '../../../core/configuration.ts';
 import type { Entry } from '../../../core/types.ts';
-import { decodeOperation } from '../../../features/access-control/operations.ts';
+import { decodeOperation } from '../../../features/access-control/table/operations.ts';
 import type { GroupId } from '../../../ids.ts';
 import { decodeProposal, readStore } from '../recovery/store-replay.ts';
 import type { HostingDeps } from './hosting-context.ts';

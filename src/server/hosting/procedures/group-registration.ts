@@ -1,6 +1,6 @@
 /** Decides whether the server hosts a group that a page registers with `POST /keep`, and has it join the group. */
 import type { DecodedInvite } from '../../../identity/invite.ts';
-import { noInviteKey } from '../../../features/access-control/invite-key.ts';
+import { noInviteKey } from '../../../features/access-control/keys/invite-key.ts';
 import type { GroupId } from '../../../ids.ts';
 import { deriveTopic } from '../../../identity/derived-keys.ts';
 import { SerialQueue } from '../../../queue.ts';

@@ -14,7 +14,7 @@ import { mergeRights, orderForRights } from './merge-rights.ts';
 import { recoveryAccess } from './recovery-access.ts';
 import { lastIndexOf, replay, type Replayed } from './store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from './uncommitted-tail.ts';
-import { deviceOf } from '../../../features/access-control/operations.ts';
+import { deviceOf } from '../../../features/access-control/table/operations.ts';
 
 export interface ServerCopy {
   readonly identity: HostIdentity;

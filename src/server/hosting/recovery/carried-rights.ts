@@ -7,10 +7,10 @@ import type { Index, NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
 import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
-import { PeopleTable } from '../../../features/access-control/people-table.ts';
+import { PeopleTable } from '../../../features/access-control/table/people-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
 import type { Author } from '../../../machine/author.ts';
-import { eraseUser } from '../../../features/access-control/erase-operations.ts';
+import { eraseUser } from '../../../features/access-control/table/erase-operations.ts';
 
 /** The maximum size of the encoded table. It leaves space in a frame for the enclosing message. */
 const maxTableBytes = maxFrameBytes - 512 * 1024;

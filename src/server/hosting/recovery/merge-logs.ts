@@ -3,7 +3,7 @@
  * others have are appended to it. Sessions make each take effect once, and in its proposer's order.
  */
 import type { NodeId } from '../../../core/types.ts';
-import { deviceOf } from '../../../features/access-control/operations.ts';
+import { deviceOf } from '../../../features/access-control/table/operations.ts';
 import { isReservedVersion } from '../../../machine/compatibility.ts';
 import { switchedVersion } from '../../../machine/due-entries.ts';
 import { encodeLogCommand, maxElapsedMs, type SessionId } from '../../../machine/log-command.ts';

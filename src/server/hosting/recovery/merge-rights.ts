@@ -1,8 +1,13 @@
 /** Computes the permissions with which a group continues from the branches of its history (P18, I11). */
 import type { Index } from '../../../core/types.ts';
 import { isNeeded, restrictionsIn } from '../../../features/access-control/lost-restrictions.ts';
-import { decodeOperation, deviceOf, NotAllowed, type Operation } from '../../../features/access-control/operations.ts';
-import { ranksBelow } from '../../../features/access-control/rules.ts';
+import {
+  decodeOperation,
+  deviceOf,
+  NotAllowed,
+  type Operation,
+} from '../../../features/access-control/table/operations.ts';
+import { ranksBelow } from '../../../features/access-control/table/rules.ts';
 import { commonIndex, outlineOf } from '../../../features/recovery/log-parts.ts';
 import type { Author } from '../../../machine/author.ts';
 import type { Moment } from '../../../machine/command-policy.ts';

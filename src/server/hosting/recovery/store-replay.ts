@@ -3,7 +3,7 @@
  * sessions. No member runs, and nothing is written.
  */
 import type { Entry, Index, NodeId } from '../../../core/types.ts';
-import { WebCryptoKeys } from '../../../features/access-control/device-keys.ts';
+import { WebCryptoKeys } from '../../../features/access-control/keys/device-keys.ts';
 import { type Generation, recoveryBefore, signedGroup } from '../../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../../identity/host-keys.ts';
 import type { GroupId } from '../../../ids.ts';
@@ -14,9 +14,9 @@ import { dueSession } from '../../../machine/due-entries.ts';
 import { type DecodedPayload, decodePayload, type LogCommand } from '../../../machine/log-command.ts';
 import { SectionReader, sharedSections } from '../../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
-import { type ProofContext, authenticateEntry } from '../../../features/access-control/entry-proofs.ts';
+import { type ProofContext, authenticateEntry } from '../../../features/access-control/member/entry-proofs.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
-import { PeopleTable } from '../../../features/access-control/people-table.ts';
+import { PeopleTable } from '../../../features/access-control/table/people-table.ts';
 import { storedIn } from '../../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../../storage/database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes } from '../../../../src/identity/crypto.ts';
-import { newGroupSecret } from '../../../../src/features/access-control/group-secret.ts';
+import { newGroupSecret } from '../../../../src/features/access-control/keys/group-secret.ts';
 import { deriveRoomKey } from '../../../../src/features/rooms/room-key.ts';
 import { makeServerKey } from '../../../../src/features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../../src/ids.ts';

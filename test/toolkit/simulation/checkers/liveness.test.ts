@@ -1,8 +1,8 @@
 /** Tests the liveness checks L2 and L8: they must accept a correct group, and still fail a group that is stuck. */
 import { describe, expect, it } from 'vitest';
 import type { RaftOptions } from '../../../../src/core/options.ts';
-import { proposeOperation } from '../../../../src/features/access-control/access-policy.ts';
-import type { Operation } from '../../../../src/features/access-control/operations.ts';
+import { proposeOperation } from '../../../../src/features/access-control/member/access-policy.ts';
+import type { Operation } from '../../../../src/features/access-control/table/operations.ts';
 import { type HostId, hostOf } from '../../../../src/ids.ts';
 import { untilExceptBacklog } from '../../../../toolkit/simulation/checkers/backlog.ts';
 import { checkAgreement, checkRepaired } from '../../../../toolkit/simulation/checkers/liveness.ts';

@@ -2,14 +2,14 @@
  * The rotating secret of an access-controlled group. The private signaling topic is derived from the newest secret, so
  * a removed user cannot see who is online there. The log identifies each secret by its hash, called its name.
  */
-import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
-import { encode } from '../../encoding/msgpack.ts';
-import type { GroupId, HostId, RandomBytes } from '../../ids.ts';
-import type { SecretName } from './operations.ts';
-import { type Credentials, saltOf } from '../../identity/derived-keys.ts';
-import { bufferSource, derive, sha256 } from '../../identity/crypto.ts';
-import { subtle } from '../../identity/subtle.ts';
-import type { GroupSecret } from '../../identity/stored-keys.ts';
+import { fromBase64Url, toBase64Url } from '../../../encoding/base64url.ts';
+import { encode } from '../../../encoding/msgpack.ts';
+import type { GroupId, HostId, RandomBytes } from '../../../ids.ts';
+import type { SecretName } from '../table/operations.ts';
+import { type Credentials, saltOf } from '../../../identity/derived-keys.ts';
+import { bufferSource, derive, sha256 } from '../../../identity/crypto.ts';
+import { subtle } from '../../../identity/subtle.ts';
+import type { GroupSecret } from '../../../identity/stored-keys.ts';
 
 const secretBytes = 32;
 

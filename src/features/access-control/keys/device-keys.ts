@@ -1,16 +1,16 @@
 /**
  * Signs commands with this device's key, and verifies other devices' signatures, for
- * `access-control/signed-commands.ts`. Web Crypto is asynchronous and the member is not, so results are delivered
+ * `access-control/member/signed-commands.ts`. Web Crypto is asynchronous and the member is not, so results are delivered
  * through callbacks.
  */
-import { toBase64Url } from '../../encoding/base64url.ts';
-import { RaftError } from '../../errors.ts';
-import type { HostId } from '../../ids.ts';
-import { bufferSource } from '../../identity/crypto.ts';
-import { subtle } from '../../identity/subtle.ts';
-import { isMixedOrder, isPoint, verifyPortably } from '../../identity/curve.ts';
-import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
-import { retry } from '../../retry.ts';
+import { toBase64Url } from '../../../encoding/base64url.ts';
+import { RaftError } from '../../../errors.ts';
+import type { HostId } from '../../../ids.ts';
+import { bufferSource } from '../../../identity/crypto.ts';
+import { subtle } from '../../../identity/subtle.ts';
+import { isMixedOrder, isPoint, verifyPortably } from '../../../identity/curve.ts';
+import { hostIdOf, type HostSigner } from '../../../identity/host-keys.ts';
+import { retry } from '../../../retry.ts';
 
 interface KnownKey {
   readonly host: HostId;

@@ -3,12 +3,12 @@
  * its public key. A joining browser signs its device id with this key, and the group then admits the device. Because
  * each invite has its own key, invites can be revoked individually.
  */
-import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
-import type { GroupId, RandomBytes } from '../../ids.ts';
-import { type Credentials, saltOf } from '../../identity/derived-keys.ts';
-import { derive, type KeyPair, keyPairOf } from '../../identity/crypto.ts';
-import type { GroupRoom } from '../../identity/group-room.ts';
-import { type InviteKey, inviteKeyLength } from '../../identity/stored-keys.ts';
+import { fromBase64Url, toBase64Url } from '../../../encoding/base64url.ts';
+import type { GroupId, RandomBytes } from '../../../ids.ts';
+import { type Credentials, saltOf } from '../../../identity/derived-keys.ts';
+import { derive, type KeyPair, keyPairOf } from '../../../identity/crypto.ts';
+import type { GroupRoom } from '../../../identity/group-room.ts';
+import { type InviteKey, inviteKeyLength } from '../../../identity/stored-keys.ts';
 
 const utf8 = new TextEncoder();
 const seedBytes = 16;

@@ -3,8 +3,8 @@
  * evaluates them when it applies an entry, so all reach the same decision. Mutation tests replace single rules with
  * broken versions.
  */
-import type { Index } from '../../core/types.ts';
-import type { Role } from '../../machine/author.ts';
+import type { Index } from '../../../core/types.ts';
+import type { Role } from '../../../machine/author.ts';
 
 /** Ranks a role for comparisons. A server ranks like an editor because it votes, although it may not write. */
 function rankOf(role: Role | null): number {

@@ -1,10 +1,10 @@
 /** The changes of users and their devices. `PeopleTable` checks the author's permission first. */
-import type { Index } from '../../core/types.ts';
-import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import type { Moment } from '../../machine/command-policy.ts';
+import type { Index } from '../../../core/types.ts';
+import type { HostId, InviteId, PersonId } from '../../../ids.ts';
+import type { Moment } from '../../../machine/command-policy.ts';
 import { checkInvite, revokeInvites } from './invite-operations.ts';
 import { NotAllowed, type Operation, peopleLimits, type Successors } from './operations.ts';
-import type { Author, Role } from '../../machine/author.ts';
+import type { Author, Role } from '../../../machine/author.ts';
 import type { PeopleRecords, Person } from './records.ts';
 import { ranksBelow } from './rules.ts';
 

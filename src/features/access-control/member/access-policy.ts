@@ -1,14 +1,14 @@
 /** Assembles the `MemberPolicy` of an access-controlled group, and gives access to a member's table. */
-import type { AttachedPolicy, MemberPolicy, PolicyContext } from '../../member/member-policy.ts';
-import type { Member } from '../../member/member.ts';
-import type { ProposalHandle, ProposalOutcome } from '../../member/commands/proposal.ts';
+import type { AttachedPolicy, MemberPolicy, PolicyContext } from '../../../member/member-policy.ts';
+import type { Member } from '../../../member/member.ts';
+import type { ProposalHandle, ProposalOutcome } from '../../../member/commands/proposal.ts';
 import { appendAccountSwitch, type SwitchKind } from './account-switch.ts';
-import { encodeOperation, type Operation } from './operations.ts';
+import { encodeOperation, type Operation } from '../table/operations.ts';
 import { PeopleLinks } from './people-links.ts';
-import type { PeopleTable } from './people-table.ts';
+import type { PeopleTable } from '../table/people-table.ts';
 import { PeopleVotes } from './people-votes.ts';
 import { type PeopleInit, SignedCommands } from './signed-commands.ts';
-import { TableOrigins } from './table-origins.ts';
+import { TableOrigins } from '../table-origins.ts';
 
 class AccessPolicy implements AttachedPolicy {
   readonly table: PeopleTable;

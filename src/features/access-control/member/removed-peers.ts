@@ -2,8 +2,8 @@
  * What a member still sends to a browser that was removed from the group (P16). The link stays open for a moment: the
  * browser has to learn of its removal, and the group may need its vote to commit the configuration without it.
  */
-import type { Index } from '../../core/types.ts';
-import type { GroupMessage } from '../../transport/messages.ts';
+import type { Index } from '../../../core/types.ts';
+import type { GroupMessage } from '../../../transport/messages.ts';
 
 export interface RemovedPeer {
   /** The index of the log entry that removed the browser. */

@@ -2,15 +2,15 @@
  * The records of the access-control table (users, devices and invites), and their encoding in snapshots.
  * Only `people-table.ts` and its `*-operations.ts` change them, in the apply loop.
  */
-import type { Index } from '../../core/types.ts';
-import { keyedHash } from '../../encoding/keyed-hash.ts';
-import { FieldReader } from '../../encoding/field-reader.ts';
-import { decode, encode } from '../../encoding/msgpack.ts';
-import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import { isInvite } from '../../identity/stored-keys.ts';
+import type { Index } from '../../../core/types.ts';
+import { keyedHash } from '../../../encoding/keyed-hash.ts';
+import { FieldReader } from '../../../encoding/field-reader.ts';
+import { decode, encode } from '../../../encoding/msgpack.ts';
+import type { HostId, InviteId, PersonId } from '../../../ids.ts';
+import { isInvite } from '../../../identity/stored-keys.ts';
 import { isDevice, isName, isPerson, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
-import type { Author, Role } from '../../machine/author.ts';
-import type { Invite } from '../../group/people.ts';
+import type { Author, Role } from '../../../machine/author.ts';
+import type { Invite } from '../../../group/people.ts';
 import type { PeopleRules } from './rules.ts';
 
 export interface Person extends Author {

@@ -3,15 +3,15 @@
  * permissions entry of a recovery (P18). Used by members as entries arrive (`signed-commands.ts`), and by a server when
  * it replays a stored log.
  */
-import type { Entry, Index } from '../../core/types.ts';
-import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
-import type { HostId } from '../../ids.ts';
-import { founding } from '../../machine/access-control-start.ts';
-import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../machine/log-command.ts';
-import type { Proof } from '../../machine/command-policy.ts';
-import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from './operations.ts';
-import { carriesRights, isMerge, rightsEntryOffset } from '../../identity/rights-recovery.ts';
-import type { PeopleTable } from './people-table.ts';
+import type { Entry, Index } from '../../../core/types.ts';
+import { fromBase64Url, toBase64Url } from '../../../encoding/base64url.ts';
+import type { HostId } from '../../../ids.ts';
+import { founding } from '../../../machine/access-control-start.ts';
+import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../../machine/log-command.ts';
+import type { Proof } from '../../../machine/command-policy.ts';
+import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from '../table/operations.ts';
+import { carriesRights, isMerge, rightsEntryOffset } from '../../../identity/rights-recovery.ts';
+import type { PeopleTable } from '../table/people-table.ts';
 
 /** The part of `PeopleInit` that verification needs. */
 export interface ProofContext {

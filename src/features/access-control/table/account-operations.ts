@@ -1,9 +1,9 @@
 /** The changes of the accounts of a backend's group. `PeopleTable` checks the author's permission first. */
-import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import type { Moment } from '../../machine/command-policy.ts';
+import type { HostId, InviteId, PersonId } from '../../../ids.ts';
+import type { Moment } from '../../../machine/command-policy.ts';
 import { revokeInvites } from './invite-operations.ts';
 import { NotAllowed, type Operation, peopleLimits, type SignIn, type Successors } from './operations.ts';
-import type { Author, Role } from '../../machine/author.ts';
+import type { Author, Role } from '../../../machine/author.ts';
 import type { AccountRecord, PeopleRecords } from './records.ts';
 import { changePerson, dropDevice, protectBackend, removePerson, setRole } from './person-operations.ts';
 

@@ -3,12 +3,12 @@
  * replicated state, next to the sessions, and changes only through log entries, so it is the same on every member.
  * It is the `CommandPolicy` of the apply loop, and `group.users` and `group.invites` read it.
  */
-import type { Index } from '../../core/types.ts';
-import { encode } from '../../encoding/msgpack.ts';
-import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import type { Invite } from '../../group/people.ts';
-import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../machine/command-policy.ts';
-import { erasureSessionMark, haltSessionMark } from '../../machine/compatibility.ts';
+import type { Index } from '../../../core/types.ts';
+import { encode } from '../../../encoding/msgpack.ts';
+import type { HostId, InviteId, PersonId } from '../../../ids.ts';
+import type { Invite } from '../../../group/people.ts';
+import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/command-policy.ts';
+import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
 import {
   checkFounder,
   checkSignIn,
@@ -29,7 +29,7 @@ import {
   peopleLimits,
   type SignIn,
 } from './operations.ts';
-import type { Author, Role } from '../../machine/author.ts';
+import type { Author, Role } from '../../../machine/author.ts';
 import { PeopleRecords, type Person } from './records.ts';
 import { type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
 import {

@@ -4,7 +4,7 @@
  * switch therefore consists of two entries that the leader appends together: an upgrade to the highest version, which
  * current code ignores, and the enabling operation.
  */
-import { erasureSessionMark, haltSessionMark } from '../../machine/compatibility.ts';
+import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
 import {
   type DecodedPayload,
   encodeLogCommand,
@@ -12,9 +12,9 @@ import {
   maxVersion,
   type SessionId,
   signedMarker,
-} from '../../machine/log-command.ts';
-import type { PolicyContext } from '../../member/member-policy.ts';
-import { commandStatement, encodeOperation } from './operations.ts';
+} from '../../../machine/log-command.ts';
+import type { PolicyContext } from '../../../member/member-policy.ts';
+import { commandStatement, encodeOperation } from '../table/operations.ts';
 import type { PeopleInit } from './signed-commands.ts';
 
 const haltMarks = { accounts: haltSessionMark, erasures: erasureSessionMark } as const;

@@ -2,18 +2,18 @@
  * Applies users' roles to a member's links: who may connect, and what readers, demoted users and removed browsers may
  * send and receive (P16, P17).
  */
-import { isVoter } from '../../core/configuration.ts';
-import type { Index, NodeId } from '../../core/types.ts';
-import type { AccessKind } from '../../identity/derived-keys.ts';
-import { haveSameHost, type HostId, hostOf } from '../../ids.ts';
-import { proposalIn } from '../../machine/command-ids.ts';
-import type { LinkPolicy, ReaderVerdict } from '../../member/link-policy.ts';
-import type { PolicyContext } from '../../member/member-policy.ts';
-import type { GroupMessage, Propose } from '../../transport/messages.ts';
-import { RateLimit } from '../../transport/rate-limit.ts';
-import type { Admission, PeerLink } from '../../transport/transport.ts';
+import { isVoter } from '../../../core/configuration.ts';
+import type { Index, NodeId } from '../../../core/types.ts';
+import type { AccessKind } from '../../../identity/derived-keys.ts';
+import { haveSameHost, type HostId, hostOf } from '../../../ids.ts';
+import { proposalIn } from '../../../machine/command-ids.ts';
+import type { LinkPolicy, ReaderVerdict } from '../../../member/link-policy.ts';
+import type { PolicyContext } from '../../../member/member-policy.ts';
+import type { GroupMessage, Propose } from '../../../transport/messages.ts';
+import { RateLimit } from '../../../transport/rate-limit.ts';
+import type { Admission, PeerLink } from '../../../transport/transport.ts';
 import { operationIn } from './command-gate.ts';
-import type { PeopleTable } from './people-table.ts';
+import type { PeopleTable } from '../table/people-table.ts';
 import { forRemovedPeer } from './removed-peers.ts';
 
 /**

@@ -4,25 +4,25 @@
  * the commit. Committed entries wait for their verification, in log order. This file is loaded only for a machine that
  * defines `may`, and for a log-only member.
  */
-import { membersOf } from '../../core/configuration.ts';
-import type { Entry, Index, NodeId } from '../../core/types.ts';
-import { type HostId, hostOf, type PersonId } from '../../ids.ts';
-import { founding } from '../../machine/access-control-start.ts';
-import { type DecodedHeader, encodePayload, openedAt, proofBytes, signedMarker } from '../../machine/log-command.ts';
-import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { statelessMachine } from '../../machine/stateless-machine.ts';
-import type { InviteTerms } from '../../group/people.ts';
-import type { Proof } from '../../machine/command-policy.ts';
-import { commandStatement, encodeOperation } from './operations.ts';
-import type { Role, Author } from '../../machine/author.ts';
-import { PeopleTable } from './people-table.ts';
-import { Queue } from '../../queue.ts';
+import { membersOf } from '../../../core/configuration.ts';
+import type { Entry, Index, NodeId } from '../../../core/types.ts';
+import { type HostId, hostOf, type PersonId } from '../../../ids.ts';
+import { founding } from '../../../machine/access-control-start.ts';
+import { type DecodedHeader, encodePayload, openedAt, proofBytes, signedMarker } from '../../../machine/log-command.ts';
+import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
+import { statelessMachine } from '../../../machine/stateless-machine.ts';
+import type { InviteTerms } from '../../../group/people.ts';
+import type { Proof } from '../../../machine/command-policy.ts';
+import { commandStatement, encodeOperation } from '../table/operations.ts';
+import type { Role, Author } from '../../../machine/author.ts';
+import { PeopleTable } from '../table/people-table.ts';
+import { Queue } from '../../../queue.ts';
 import { admitCommands, withOwner, type MissedTime } from './command-gate.ts';
 import { authenticateEntry } from './entry-proofs.ts';
 import { maxReadersCommandBytes } from './people-links.ts';
-import { placeholder } from '../../member/commands/command-versions.ts';
-import type { ProposalBatch } from '../../member/commands/proposal-queue.ts';
-import type { CommandSigning, PolicyContext } from '../../member/member-policy.ts';
+import { placeholder } from '../../../member/commands/command-versions.ts';
+import type { ProposalBatch } from '../../../member/commands/proposal-queue.ts';
+import type { CommandSigning, PolicyContext } from '../../../member/member-policy.ts';
 
 /**
  * Ed25519 signing and verification with a device's key. Results may arrive asynchronously, because WebCrypto is async.

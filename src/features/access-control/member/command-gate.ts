@@ -4,14 +4,14 @@
  * time that the group time has missed (C6, P7). None of this changes how entries are applied, so members of every
  * release compute the same state.
  */
-import { membersOf, votersOf } from '../../core/configuration.ts';
-import type { Raft } from '../../core/raft.ts';
-import type { NodeId } from '../../core/types.ts';
-import { type HostId, hostOf } from '../../ids.ts';
-import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../machine/log-command.ts';
-import { decodeOperation, encodeOperation, type Operation } from './operations.ts';
-import type { PeopleTable } from './people-table.ts';
-import type { PeerReports } from '../../member/peer-reports.ts';
+import { membersOf, votersOf } from '../../../core/configuration.ts';
+import type { Raft } from '../../../core/raft.ts';
+import type { NodeId } from '../../../core/types.ts';
+import { type HostId, hostOf } from '../../../ids.ts';
+import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../../machine/log-command.ts';
+import { decodeOperation, encodeOperation, type Operation } from '../table/operations.ts';
+import type { PeopleTable } from '../table/people-table.ts';
+import type { PeerReports } from '../../../member/peer-reports.ts';
 
 /** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */
 export interface MissedTime {

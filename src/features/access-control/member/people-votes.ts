@@ -3,13 +3,13 @@
  * members of readers, and makes those of former readers learners. The autopilot gives these changes priority over its
  * voter policy.
  */
-import { isVoter, membersOf, type MemberStep, votersOf } from '../../core/configuration.ts';
-import type { Raft } from '../../core/raft.ts';
-import type { Configuration, Index, NodeId } from '../../core/types.ts';
-import { hostOf } from '../../ids.ts';
-import type { PeopleTable } from './people-table.ts';
-import type { KnownMember } from '../../member/membership/voter-policy.ts';
-import type { MembershipPolicy } from '../../member/member-policy.ts';
+import { isVoter, membersOf, type MemberStep, votersOf } from '../../../core/configuration.ts';
+import type { Raft } from '../../../core/raft.ts';
+import type { Configuration, Index, NodeId } from '../../../core/types.ts';
+import { hostOf } from '../../../ids.ts';
+import type { PeopleTable } from '../table/people-table.ts';
+import type { KnownMember } from '../../../member/membership/voter-policy.ts';
+import type { MembershipPolicy } from '../../../member/member-policy.ts';
 
 /** The reason that is traced with each change. The simulator recognizes these changes by it. */
 export const accessChangeReason = 'a user was removed or changed role';
