@@ -44,7 +44,6 @@ const tools = {
   simulation: [...belowMember, 'member', 'group', 'features', 'world', 'linearizability', 'trace'],
   // Of `browser` only the store locks.
   testing: [...belowFeatures, 'features', 'browser', 'server', 'world', 'linearizability', 'simulation', 'trace'],
-  'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'server', 'world'],
   devtools: ['core', 'encoding', 'machine', 'group', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'identity', 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
   bin: ['cli', 'trace'],
@@ -140,9 +139,7 @@ const layers = [
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
-      ...(['node', 'server', 'cli', 'bin', 'server-simulation', 'testing'].includes(layer)
-        ? ['^signaling-server/']
-        : []),
+      ...(['node', 'server', 'cli', 'bin', 'testing'].includes(layer) ? ['^signaling-server/'] : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
       ...(layer === 'playwright' ? ['^src/index\\.ts$', '^signaling-server/index\\.ts$'] : []),
     ],
@@ -208,7 +205,7 @@ module.exports = {
       name: `${folder}-apart`,
       comment: `${folder} may use the tests' helpers and scripts/shared, which is below scripts, bench and e2e`,
       severity: 'error',
-      from: { path: `^${folder}/`, pathNot: '^test/scripts/' },
+      from: { path: `^${folder}/`, pathNot: '^test/(scripts|server-simulation/tests)/' },
       to: { path: '^(scripts|bench|e2e)/', pathNot: `^(${folder}|scripts/shared)/` },
     })),
     {
@@ -271,7 +268,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|server-simulation/|world/(globals|instant-crypto|instant-gzip|web-socket)|playwright/[^/]+$|testing/(virtual/|(difference|disagreement|table-equality)\\.ts)))',
+          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|playwright/[^/]+$|testing/(virtual/|(difference|disagreement|table-equality)\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -281,8 +278,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^(src|toolkit)/',
-        pathNot:
-          '^(src/(node/|server/|cli/|storage/key-value/level)|toolkit/(server-simulation/|testing/virtual/server/))',
+        pathNot: '^(src/(node/|server/|cli/|storage/key-value/level)|toolkit/testing/virtual/server/)',
       },
       // A custom key-value store has the same record format, whose files import no package.
       to: {

@@ -1,7 +1,7 @@
 /** Counts the messages, synced writes and WebRTC connections of groups of several sizes, in virtual time. */
 import { progress } from '../scripts/shared/figures.ts';
-import { commandIntervalMs, type Counts } from '../test/scripts/crowd/counts.ts';
-import { Crowd } from '../test/scripts/crowd/crowd.ts';
+import { commandIntervalMs, type Counts } from '../test/server-simulation/tests/crowd/counts.ts';
+import { Crowd } from '../test/server-simulation/tests/crowd/crowd.ts';
 import type { Measure } from './measure.ts';
 
 type Tell = (name: string, value: number, unit: string) => void;

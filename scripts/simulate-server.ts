@@ -1,7 +1,7 @@
 /** `npm run simulate:server`: the real server and real hosts in virtual time, checked against six invariants. */
-import { coverageGaps, describeExemptions, totalCounts } from '../toolkit/server-simulation/coverage.ts';
-import { serverMutants } from '../toolkit/server-simulation/mutants.ts';
-import type { RunResult } from '../toolkit/server-simulation/report.ts';
+import { coverageGaps, describeExemptions, totalCounts } from '../test/server-simulation/coverage.ts';
+import { serverMutants } from '../test/server-simulation/mutants/mutants.ts';
+import type { RunResult } from '../test/server-simulation/report.ts';
 import { commandLine, drawSeed, flagOption, maxSeed, wholeNumber, wordOption } from './shared/command-line.ts';
 import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';

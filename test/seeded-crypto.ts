@@ -3,7 +3,7 @@
  * (`host/tabs.ts`). `setup.ts` releases it after each test. Code outside the run's turns gets real randomness.
  */
 import { isInTurn, nextTurn, orderCrypto, stopOrderingCrypto } from '../toolkit/testing/virtual/cryptography.ts';
-import { ed25519Point, p256Point } from '../toolkit/world/instant-crypto.ts';
+import { ed25519Point, p256Point } from './server-simulation/world/instant-crypto.ts';
 import { Dice } from '../toolkit/world/dice.ts';
 
 const { subtle } = crypto;

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Plugin } from 'vite';
-import type { ServerMutant } from '../../toolkit/server-simulation/server-mutant.ts';
+import type { ServerMutant } from '../../test/server-simulation/mutants/server-mutant.ts';
 import type { Bundle } from '../simulate/bundle.ts';
 import { fastSpread } from '../simulate/fast-spread.ts';
 

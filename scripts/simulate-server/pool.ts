@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { ServerMutant } from '../../toolkit/server-simulation/server-mutant.ts';
-import type { RunResult } from '../../toolkit/server-simulation/report.ts';
+import type { ServerMutant } from '../../test/server-simulation/mutants/server-mutant.ts';
+import type { RunResult } from '../../test/server-simulation/report.ts';
 import { bundleServerWorker } from './bundle.ts';
 
 export interface PoolOptions {

@@ -1,26 +1,26 @@
 /** A worker thread of the server simulation: runs one seed after the other, and posts each result. */
 import { parentPort } from 'node:worker_threads';
-import { accessScenarios } from '../../toolkit/server-simulation/access-scenarios.ts';
-import { accountScenarios } from '../../toolkit/server-simulation/account-scenarios.ts';
-import { admissionScenarios } from '../../toolkit/server-simulation/admission-scenarios.ts';
-import { clusterScenarios } from '../../toolkit/server-simulation/cluster/scenarios.ts';
-import { alarmScenarios } from '../../toolkit/server-simulation/alarm-scenarios.ts';
-import { dueScenarios } from '../../toolkit/server-simulation/due-scenarios.ts';
-import { expiryScenarios } from '../../toolkit/server-simulation/expiry-scenarios.ts';
-import { feedScenarios } from '../../toolkit/server-simulation/feed-scenarios.ts';
-import { hibernationScenarios } from '../../toolkit/server-simulation/hibernation-scenarios.ts';
-import { linkScenarios } from '../../toolkit/server-simulation/link-scenarios.ts';
-import { nameScenarios } from '../../toolkit/server-simulation/name-scenarios.ts';
-import { networkScenarios } from '../../toolkit/server-simulation/network-scenarios.ts';
-import { outboxScenarios } from '../../toolkit/server-simulation/outbox-scenarios.ts';
-import { overloadScenarios } from '../../toolkit/server-simulation/overload-scenarios.ts';
-import { presenceScenarios } from '../../toolkit/server-simulation/presence-scenarios.ts';
-import type { RunResult } from '../../toolkit/server-simulation/report.ts';
-import { runSeed, runYear } from '../../toolkit/server-simulation/run.ts';
-import { scenarios } from '../../toolkit/server-simulation/scenarios.ts';
-import { splitScenarios } from '../../toolkit/server-simulation/split-scenarios.ts';
-import { upgradeScenarios } from '../../toolkit/server-simulation/upgrade-scenarios.ts';
-import type { YearPlan } from '../../toolkit/server-simulation/year/year.ts';
+import { accessScenarios } from '../../test/server-simulation/scenarios/access-scenarios.ts';
+import { accountScenarios } from '../../test/server-simulation/scenarios/account-scenarios.ts';
+import { admissionScenarios } from '../../test/server-simulation/scenarios/admission-scenarios.ts';
+import { clusterScenarios } from '../../test/server-simulation/cluster/scenarios.ts';
+import { alarmScenarios } from '../../test/server-simulation/scenarios/alarm-scenarios.ts';
+import { dueScenarios } from '../../test/server-simulation/scenarios/due-scenarios.ts';
+import { expiryScenarios } from '../../test/server-simulation/scenarios/expiry-scenarios.ts';
+import { feedScenarios } from '../../test/server-simulation/scenarios/feed-scenarios.ts';
+import { hibernationScenarios } from '../../test/server-simulation/scenarios/hibernation-scenarios.ts';
+import { linkScenarios } from '../../test/server-simulation/scenarios/link-scenarios.ts';
+import { nameScenarios } from '../../test/server-simulation/scenarios/name-scenarios.ts';
+import { networkScenarios } from '../../test/server-simulation/scenarios/network-scenarios.ts';
+import { outboxScenarios } from '../../test/server-simulation/scenarios/outbox-scenarios.ts';
+import { overloadScenarios } from '../../test/server-simulation/scenarios/overload-scenarios.ts';
+import { presenceScenarios } from '../../test/server-simulation/scenarios/presence-scenarios.ts';
+import type { RunResult } from '../../test/server-simulation/report.ts';
+import { runSeed, runYear } from '../../test/server-simulation/run.ts';
+import { scenarios } from '../../test/server-simulation/scenarios/scenarios.ts';
+import { splitScenarios } from '../../test/server-simulation/scenarios/split-scenarios.ts';
+import { upgradeScenarios } from '../../test/server-simulation/scenarios/upgrade-scenarios.ts';
+import type { YearPlan } from '../../test/server-simulation/year/year.ts';
 
 export type Job = number | { readonly seed: number; readonly scenario: string } | YearPlan;
 

@@ -1,7 +1,7 @@
 /** Adds up the results of many runs, and prints them. */
 import { allProbes, type Probe } from '../../toolkit/simulation/checkers/probes.ts';
 import { allFaultKinds, type FaultKind, faultRoles, rolesOf } from '../../toolkit/simulation/faults/fault-kinds.ts';
-import type { RunResult as WeeksResult } from '../../toolkit/server-simulation/report.ts';
+import type { RunResult as WeeksResult } from '../../test/server-simulation/report.ts';
 import type { RunResult } from './jobs.ts';
 
 /** The faults that block messages between members. */

@@ -5,7 +5,7 @@ import type { HostIdentity, HostSigner } from '../../src/identity/host-keys.ts';
 import { type HostId, hostIdBytes } from '../../src/ids.ts';
 import type { ConnectorFactory } from '../../src/transport/transport.ts';
 import { MemoryNetwork } from '../../toolkit/testing/links/memory-network.ts';
-import { ed25519Key } from '../../toolkit/world/instant-crypto.ts';
+import { ed25519Key } from '../server-simulation/world/instant-crypto.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 /** Does what `hostSigner` does, but synchronously. */

@@ -6,7 +6,7 @@ import type * as Features from '../../src/features/index.ts';
 import type { Host } from '../../src/host/host.ts';
 import type { defineMachine } from '../../src/machine/reducer.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { instantGzip } from '../../toolkit/world/instant-gzip.ts';
+import { instantGzip } from '../server-simulation/world/instant-gzip.ts';
 import { hostId, keys, list, signalingUrl, Tabs } from '../host/tabs.ts';
 import { unpackModules } from './released-package.ts';
 

@@ -1,6 +1,6 @@
 /** More seeds of the randomized scenario in `people-life.ts`, including forced recoveries by removed owners. */
 import { expect, test } from 'vitest';
-import { peopleMutants } from '../../../toolkit/server-simulation/host-mutants.ts';
+import { peopleMutants } from '../../server-simulation/mutants/host-mutants.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { play, search } from './people-life.ts';
 

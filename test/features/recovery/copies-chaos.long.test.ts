@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import type { LogEntry } from '../../../src/member/member-status.ts';
 import type { MemoryStores } from '../../../src/storage/memory.ts';
-import { hostMutants, peopleMutants } from '../../../toolkit/server-simulation/host-mutants.ts';
+import { hostMutants, peopleMutants } from '../../server-simulation/mutants/host-mutants.ts';
 import { cloneDisk, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../../cases.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
@@ -197,7 +197,10 @@ test('I6 is broken by a mutant, and a scripted scenario detects that a member st
 });
 
 test('every host mutant has a pinned seed or a scripted test, and every seed has a mutant', () => {
-  const otherFiles = ['../access-control/people-chaos.long.test.ts', '../../scripts/simulate-year.long.test.ts'];
+  const otherFiles = [
+    '../access-control/people-chaos.long.test.ts',
+    '../../server-simulation/tests/simulate-year.long.test.ts',
+  ];
   const pinnedElsewhere = otherFiles.flatMap((file) => new PinnedSeeds(new URL(file, import.meta.url)).names);
   const tested = [...seeds.names, ...pinnedElsewhere, 'terms-are-counted', 'copies-end'];
   expect(tested.toSorted()).toEqual([...hostMutants, ...peopleMutants].map(({ name }) => name).toSorted());

@@ -1,7 +1,7 @@
 /** The schedule of an object's alarm, with a new instance of the object for each attempt. */
 import { expect, test, vi } from 'vitest';
 import type { ObjectAlarm } from '../../../src/server/edge/object-alarm.ts';
-import { SimAlarm } from '../../../toolkit/server-simulation/sim-alarm.ts';
+import { SimAlarm } from '../../server-simulation/sim-alarm.ts';
 
 function start() {
   const stored = new SimAlarm('board');

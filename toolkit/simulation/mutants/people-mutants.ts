@@ -1,6 +1,6 @@
 /**
  * Mutants that replace an access control rule. Mutants of the host's secret handling and admission are in
- * `toolkit/server-simulation/host-mutants.ts`.
+ * `test/server-simulation/mutants/host-mutants.ts`.
  */
 import { type Mutant, mutantsOf } from './mutant.ts';
 

@@ -5,7 +5,7 @@ import type { Claim } from '../../../../src/server/names/name-store.ts';
 import { describeEvent } from '../../../../src/server/names/problem-log.ts';
 import { type FencedTables, Unanswered } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
-import { MemoryTables } from '../../../../toolkit/server-simulation/cluster/memory-tables.ts';
+import { MemoryTables } from '../../../server-simulation/cluster/memory-tables.ts';
 import { VirtualClock } from '../../../../toolkit/world/virtual-clock.ts';
 
 export const unanswered = (): Promise<never> => Promise.reject(new Unanswered('the connection is broken'));
