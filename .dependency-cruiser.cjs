@@ -64,6 +64,9 @@ const transportMayImport = {
 /** The folders of `server`. Each may import only those before it. */
 const serverOrder = ['hosting', 'names', 'stores', 'cluster', 'backend', 'assembly'];
 
+/** The same within `server/hosting`. `server-core.ts` at its top assembles them. */
+const hostingOrder = ['catalog', 'recovery', 'backup', 'connections', 'groups', 'feeds', 'procedures'];
+
 /** The runtimes of the server, which may import all of those folders, but not each other. */
 const serverRuntimes = ['node', 'edge'];
 
@@ -167,11 +170,23 @@ const serverFolders = [...serverOrder, ...serverRuntimes].map((folder, index) =>
   };
 });
 
+const hostingFolders = hostingOrder.map((folder, index) => {
+  const allowed = hostingOrder.slice(0, index + 1);
+  return {
+    name: `hosting-${folder}-arrows`,
+    comment: `src/server/hosting/${folder} may import only ${allowed.join(', ')}`,
+    severity: 'error',
+    from: { path: `^src/server/hosting/${folder}/` },
+    to: { path: '^src/server/hosting/', pathNot: `^src/server/hosting/(${allowed.join('|')})/` },
+  };
+});
+
 module.exports = {
   forbidden: [
     ...layers,
     ...transportFolders,
     ...serverFolders,
+    ...hostingFolders,
     ...lowerFeatureFiles,
     {
       name: 'server-takes-files-and-sockets-as-parameters',
