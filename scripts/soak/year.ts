@@ -1,4 +1,4 @@
-/** Rounds of `npm run soak -- year`: see `toolkit/server-simulation/year`. */
+/** Rounds of `npm run soak -- year`: see `test/server-simulation/year`. */
 import { runSeeds } from '../simulate-server/pool.ts';
 
 export async function playWeeks(

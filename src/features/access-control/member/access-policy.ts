@@ -8,7 +8,7 @@ import { PeopleLinks } from './people-links.ts';
 import type { PeopleTable } from '../table/people-table.ts';
 import { PeopleVotes } from './people-votes.ts';
 import { type PeopleInit, SignedCommands } from './signed-commands.ts';
-import { TableOrigins } from '../table-origins.ts';
+import { TableOrigins } from './table-origins.ts';
 
 class AccessPolicy implements AttachedPolicy {
   readonly table: PeopleTable;
