@@ -224,8 +224,8 @@ test('every CLI option and npm script used in a documentation code block exists'
   expect(missing).toEqual([]);
 });
 
-test('the security page explains every refusal reason', () => {
-  const page = readFileSync('docs/security.md', 'utf8');
+test('the security design explains every refusal reason', () => {
+  const page = readFileSync('docs/internals/security-design.md', 'utf8');
   expect(refusalReasons.filter((reason) => !page.includes(`| \`${reason}\``))).toEqual([]);
 });
 
