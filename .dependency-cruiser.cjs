@@ -62,7 +62,7 @@ const transportMayImport = {
 };
 
 /** The folders of `server`. Each may import only those before it. */
-const serverOrder = ['hosting', 'names', 'stores', 'cluster', 'backend', 'assembly'];
+const serverOrder = ['hosting', 'namespaces', 'stores', 'cluster', 'backend', 'assembly'];
 
 /** The same within `server/hosting`. `server-core.ts` at its top assembles them. */
 const hostingOrder = ['catalog', 'recovery', 'backup', 'connections', 'groups', 'feeds', 'procedures'];

@@ -44,10 +44,10 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   hibernation: {
     sources: [
-      ...within('src/server/names/hibernation', 'hibernation.ts', 'idle-watch.ts', 'settled-groups.ts'),
+      ...within('src/server/namespaces/hibernation', 'hibernation.ts', 'idle-watch.ts', 'settled-groups.ts'),
       ...within('src/features/server-client', 'connection-hibernation.ts', 'group-hibernation.ts'),
     ],
-    tests: ['test/server/names/hibernation/', 'test/features/server-client/hibernation'],
+    tests: ['test/server/namespaces/hibernation/', 'test/features/server-client/hibernation'],
   },
   copies: {
     sources: ['src/member/commands/durable-copies.ts'],
@@ -65,7 +65,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'wake-times': {
     sources: [
-      ...within('src/server/names/due', 'due-replica.ts', 'due-watch.ts', 'name-waker.ts', 'wake-time.ts'),
+      ...within('src/server/namespaces/due', 'due-replica.ts', 'due-watch.ts', 'name-waker.ts', 'wake-time.ts'),
       'src/server/edge/object-alarm.ts',
     ],
     tests: within('test/server', 'names/due/', 'edge/object-alarm'),
@@ -81,7 +81,7 @@ export const areas: Readonly<Record<string, Area>> = {
     sources: [
       'src/features/access-control/table/erase-operations.ts',
       'src/member/snapshots/history-erasure.ts',
-      ...within('src/server', 'backend/erasure.ts', 'names/erase-call.ts'),
+      ...within('src/server', 'backend/erasure.ts', 'namespaces/erase-call.ts'),
     ],
     tests: [
       'test/features/access-control/erase-operations.test.ts',

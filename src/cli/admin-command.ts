@@ -7,17 +7,17 @@ import { checkBackupFolder, type RestoreResult } from '../server/hosting/procedu
 import type { ServerSettings } from '../server/hosting/catalog/server-settings.ts';
 import { requirePackages } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
-import { backedUpNames, locateBackupFolder } from '../server/names/backup-layout.ts';
+import { backedUpNames, locateBackupFolder } from '../server/namespaces/backup-layout.ts';
 import { OwnerRouter } from '../server/cluster/owner-router.ts';
 import { DirectoryStore } from '../server/stores/directory-store.ts';
 import { HttpPeerTransport } from '../server/node/http/peer-transport.ts';
-import { NameRegistry } from '../server/names/name-registry.ts';
+import { NameRegistry } from '../server/namespaces/namespace-registry.ts';
 import { nodePlatform } from '../server/node/node-platform.ts';
-import { Operations } from '../server/names/operations.ts';
+import { Operations } from '../server/namespaces/operations.ts';
 import { moveDirectory } from '../server/stores/postgres/move-directory.ts';
 import { openPostgres } from '../server/stores/postgres/open-postgres.ts';
 import type { PostgresOption } from '../server/stores/postgres/postgres-option.ts';
-import { describeEvent, type ServerLog } from '../server/names/problem-log.ts';
+import { describeEvent, type ServerLog } from '../server/namespaces/problem-log.ts';
 import { type AdminRequest, runAdminRequest } from '../server/node/admin-requests.ts';
 import { sendAdminRequest } from '../server/node/admin-socket.ts';
 

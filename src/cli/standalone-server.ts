@@ -6,10 +6,10 @@ import { listen, SignalingServerError } from '../../signaling-server/server.ts';
 import type { LogOnlyGroup } from '../server/hosting/groups/leadership.ts';
 import { serveFile, type Site } from '../server/node/static/application-files.ts';
 import type { ServerSettings } from '../server/hosting/catalog/server-settings.ts';
-import type { NameStore } from '../server/names/name-store.ts';
+import type { NameStore } from '../server/namespaces/namespace-store.ts';
 import { NodeServer, pathOf } from '../server/node/node-server.ts';
 import type { Logger } from '../host/logger.ts';
-import type { ServerLog } from '../server/names/problem-log.ts';
+import type { ServerLog } from '../server/namespaces/problem-log.ts';
 import { ServerUrl } from '../server/node/server-url.ts';
 import { listenForAdmin } from '../server/node/admin-socket.ts';
 

@@ -5,9 +5,9 @@ import type { Duplex } from 'node:stream';
 import type { Group } from '../group/group.ts';
 import type { BackendOpenOptions } from './backend/open-options.ts';
 import type { RestoreResult } from './hosting/procedures/restore.ts';
-import type { DisconnectOptions } from './names/account.ts';
-import type { DeleteResult } from './names/delete-call.ts';
-import type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './names/operations.ts';
+import type { DisconnectOptions } from './namespaces/account.ts';
+import type { DeleteResult } from './namespaces/delete-call.ts';
+import type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './namespaces/operations.ts';
 import type { FeedChange, ChangesOptions, FeedOptions } from './backend/feed/feed-options.ts';
 
 /** A server that connects pages and hosts their groups, inside your own HTTP server. Returned by `createServer`. */

@@ -1,6 +1,6 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
 import type { FeedChange } from './backend/feed/feed-options.ts';
-import type { ServerGroupInfo, ServerRecoverOptions } from './names/operations.ts';
+import type { ServerGroupInfo, ServerRecoverOptions } from './namespaces/operations.ts';
 import { messageOf, type SuggestCommand } from './hosting/catalog/server-settings.ts';
 import { requirePackages, rethrow } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
@@ -11,26 +11,26 @@ import { nodePlatform } from './node/node-platform.ts';
 import { NodeServer } from './node/node-server.ts';
 import { openServers } from './node/open-servers.ts';
 import { openPostgres } from './stores/postgres/open-postgres.ts';
-import { describeEvent, type ServerLog } from './names/problem-log.ts';
-import { serverLogOf } from './names/server-logger.ts';
+import { describeEvent, type ServerLog } from './namespaces/problem-log.ts';
+import { serverLogOf } from './namespaces/server-logger.ts';
 import { defaultUrl, type ServerOptions, settingsOf, validateServerOptions } from './server-options.ts';
 import { ServerUrl } from './node/server-url.ts';
 
 export { postgres } from './stores/postgres/postgres-option.ts';
 export { getServer } from './node/open-servers.ts';
-export { notNow } from './names/not-now.ts';
+export { notNow } from './namespaces/not-now.ts';
 export type { PostgresOption, PostgresOptions, PostgresPool } from './stores/postgres/postgres-option.ts';
 export type { FlotillaServer };
 export type { RestoreResult } from './hosting/procedures/restore.ts';
-export type { DeleteResult } from './names/delete-call.ts';
-export type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './names/operations.ts';
+export type { DeleteResult } from './namespaces/delete-call.ts';
+export type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './namespaces/operations.ts';
 export type { FeedChange, ChangesOptions, CursorStep, FeedOptions, Resync } from './backend/feed/feed-options.ts';
 export type { BackendOpenOptions } from './backend/open-options.ts';
 export type { LogFields, Logger } from '../host/logger.ts';
-export type { ServerLog, ServerLogEvent } from './names/problem-log.ts';
+export type { ServerLog, ServerLogEvent } from './namespaces/problem-log.ts';
 export type { BackupOptions, DirectoryOption, ServerOptions } from './server-options.ts';
-export type { Account, DisconnectOptions } from './names/account.ts';
-export type { Authorize } from './names/page-access.ts';
+export type { Account, DisconnectOptions } from './namespaces/account.ts';
+export type { Authorize } from './namespaces/page-access.ts';
 
 // oxlint-disable-next-line no-console -- without a logger, an operator would not learn of a full disk
 const logToConsole: ServerLog = (event) => console.warn(`flotilla: ${describeEvent(event)}`);

@@ -18,10 +18,10 @@ import { type Logger, validateLogger } from '../host/logger.ts';
 import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
 import type { ServerSettings } from './hosting/catalog/server-settings.ts';
 import { type PostgresOption, postgres } from './stores/postgres/postgres-option.ts';
-import { validateHibernateAfter } from './names/hibernation/hibernation.ts';
-import type { ServerLog } from './names/problem-log.ts';
-import { validateMountPath, validateOrigins, validateUrl } from './names/http-options.ts';
-import type { Authorize } from './names/page-access.ts';
+import { validateHibernateAfter } from './namespaces/hibernation/hibernation.ts';
+import type { ServerLog } from './namespaces/problem-log.ts';
+import { validateMountPath, validateOrigins, validateUrl } from './namespaces/http-options.ts';
+import type { Authorize } from './namespaces/page-access.ts';
 
 /** Stores all names in a directory, which one process uses at a time. Requires the package `classic-level`. */
 export interface DirectoryOption {

@@ -1,7 +1,7 @@
 /** Why scheduled commands are late: a backlog, or a server's clock that is behind the group time. */
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { ServerLogEvent } from '../../src/server/names/problem-log.ts';
+import type { ServerLogEvent } from '../../src/server/namespaces/problem-log.ts';
 import { openCluster, type VirtualServerOptions } from '../../toolkit/testing/index.ts';
 import { timers, withoutDue } from '../machine/timers.ts';
 

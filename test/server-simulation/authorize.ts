@@ -1,5 +1,5 @@
 /** The application's `authorize`. A token is its user's id, and a visitor without one is a guest. */
-import { notNow } from '../../src/server/names/not-now.ts';
+import { notNow } from '../../src/server/namespaces/not-now.ts';
 import { acknowledgeInServer } from './backend-requests.ts';
 import { LinkWatch } from './link-watch.ts';
 import type { Stage } from './stage.ts';

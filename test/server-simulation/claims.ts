@@ -1,5 +1,5 @@
 /** Records the claims of a store, and checks that a process claims a name once at a time. */
-import type { NameStore } from '../../src/server/names/name-store.ts';
+import type { NameStore } from '../../src/server/namespaces/namespace-store.ts';
 import type { Report } from './report.ts';
 
 export function watchClaims(store: NameStore, report: Report, who: string): NameStore {

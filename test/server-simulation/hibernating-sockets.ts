@@ -1,9 +1,9 @@
 /** The signaling sockets of one name on a simulated server that hibernates, as a Durable Object keeps them. */
 import { EventEmitter } from 'node:events';
 import type { PageAuthorization } from '../../src/server/hosting/connections/page-connections.ts';
-import { Hibernation, type PageSockets } from '../../src/server/names/hibernation/hibernation.ts';
-import type { NameRegistry } from '../../src/server/names/name-registry.ts';
-import type { NamedServer } from '../../src/server/names/named-server.ts';
+import { Hibernation, type PageSockets } from '../../src/server/namespaces/hibernation/hibernation.ts';
+import type { NameRegistry } from '../../src/server/namespaces/namespace-registry.ts';
+import type { NamedServer } from '../../src/server/namespaces/namespace-server.ts';
 import type { Report } from './report.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 import type { SimSocket } from './world/web-socket.ts';

@@ -7,7 +7,7 @@ import type { PeopleTable } from '../../src/features/access-control/table/people
 import type { FeatureContext } from '../../src/host/feature-context.ts';
 import { type HostId, hostOf } from '../../src/ids.ts';
 import type { AuthorizedAccount } from '../../src/server/hosting/connections/page-connections.ts';
-import type { NamedServer } from '../../src/server/names/named-server.ts';
+import type { NamedServer } from '../../src/server/namespaces/namespace-server.ts';
 import type { Propose } from '../../src/transport/messages.ts';
 import { type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';

@@ -10,15 +10,20 @@ import type { Backend, OpenScope, ScopeStorage } from '../../src/server/backend/
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
 import type { ChangeFeeds } from '../../src/server/backend/feed/change-feeds.ts';
 import { LeasedStore } from '../../src/server/stores/leases/leased-store.ts';
-import type { DisconnectOptions } from '../../src/server/names/account.ts';
-import { disconnect } from '../../src/server/names/disconnect.ts';
+import type { DisconnectOptions } from '../../src/server/namespaces/account.ts';
+import { disconnect } from '../../src/server/namespaces/disconnect.ts';
 import type { MachinesByName } from '../../src/server/backend/due-machines.ts';
-import { NameRegistry, type NameRegistryInit } from '../../src/server/names/name-registry.ts';
-import type { NameStore } from '../../src/server/names/name-store.ts';
-import { pathOfName } from '../../src/server/names/names.ts';
-import { Operations } from '../../src/server/names/operations.ts';
-import { describeEvent, problemLog, type ServerLog, type ServerLogEvent } from '../../src/server/names/problem-log.ts';
-import { PageAccess } from '../../src/server/names/page-access.ts';
+import { NameRegistry, type NameRegistryInit } from '../../src/server/namespaces/namespace-registry.ts';
+import type { NameStore } from '../../src/server/namespaces/namespace-store.ts';
+import { pathOfName } from '../../src/server/namespaces/namespaces.ts';
+import { Operations } from '../../src/server/namespaces/operations.ts';
+import {
+  describeEvent,
+  problemLog,
+  type ServerLog,
+  type ServerLogEvent,
+} from '../../src/server/namespaces/problem-log.ts';
+import { PageAccess } from '../../src/server/namespaces/page-access.ts';
 import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { watchClaims } from './claims.ts';
 import type { SimDatabase } from './cluster/database.ts';

@@ -1,8 +1,8 @@
 /** The server's computers, its storage, which outlives the processes, and the faults that the workload causes there. */
 import type { LogOnlyGroup } from '../../src/server/hosting/groups/leadership.ts';
 import type { RestoreResult } from '../../src/server/hosting/procedures/restore.ts';
-import { pathOfName } from '../../src/server/names/names.ts';
-import type { PageResponse } from '../../src/server/names/page-requests.ts';
+import { pathOfName } from '../../src/server/namespaces/namespaces.ts';
+import type { PageResponse } from '../../src/server/namespaces/page-requests.ts';
 import { Balancer, type ServerMachine } from './cluster/balancer.ts';
 import { SimDatabase } from './cluster/database.ts';
 import { type FindPeer, PeerNetwork } from './cluster/peer-network.ts';

@@ -1,6 +1,6 @@
 /** Gives a name of a simulated server the alarm of a Durable Object. Its storage outlives the processes. */
 import { type AlarmStorage, ObjectAlarm } from '../../src/server/edge/object-alarm.ts';
-import type { NameRegistry } from '../../src/server/names/name-registry.ts';
+import type { NameRegistry } from '../../src/server/namespaces/namespace-registry.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 
 const alarmMs = 10_000;

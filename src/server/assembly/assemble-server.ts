@@ -9,14 +9,14 @@ import type { PeerTransport, Target } from '../cluster/peer-client.ts';
 import { PeerServer } from '../cluster/peer-server.ts';
 import { SocketRouter } from '../cluster/socket-router.ts';
 import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
-import type { Attempt } from '../names/attempt.ts';
-import { NameWaker } from '../names/due/name-waker.ts';
-import { NameRegistry, type NameRegistryInit } from '../names/name-registry.ts';
-import { NameSweep } from '../names/name-sweep.ts';
-import { Operations } from '../names/operations.ts';
-import { PageRouter } from '../names/page-router.ts';
-import { problemLog } from '../names/problem-log.ts';
-import type { PageAccess } from '../names/page-access.ts';
+import type { Attempt } from '../namespaces/attempt.ts';
+import { NameWaker } from '../namespaces/due/namespace-waker.ts';
+import { NameRegistry, type NameRegistryInit } from '../namespaces/namespace-registry.ts';
+import { NameSweep } from '../namespaces/namespace-sweep.ts';
+import { Operations } from '../namespaces/operations.ts';
+import { PageRouter } from '../namespaces/page-router.ts';
+import { problemLog } from '../namespaces/problem-log.ts';
+import type { PageAccess } from '../namespaces/page-access.ts';
 
 /** The parts of a server that a runtime passes its requests and sockets to. */
 export interface ServerRouting {

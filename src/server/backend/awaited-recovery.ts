@@ -8,7 +8,7 @@ import { GroupGenerations } from '../../features/recovery/group-generations.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature, SwitchStep } from '../../host/feature.ts';
 import { isDroppedBy, type Recovery } from '../../identity/group-generation.ts';
-import type { FoundGroup } from '../names/backend-calls.ts';
+import type { FoundGroup } from '../namespaces/backend-calls.ts';
 import type { ReplicaDatabase } from './replica-database.ts';
 
 export class AwaitedRecovery implements GroupFeature {

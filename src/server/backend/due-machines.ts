@@ -1,7 +1,7 @@
 /** Connects the option `machines` to the backend, for `DueWatch`. */
 import type { AnyMachine } from '../../host/feature.ts';
 import { validateMachine } from '../../machine/machine.ts';
-import type { DueMachines } from '../names/due/due-watch.ts';
+import type { DueMachines } from '../namespaces/due/due-watch.ts';
 import type { Backend } from './backend.ts';
 
 /** See `ServerOptions.machines`. */

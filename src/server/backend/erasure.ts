@@ -5,8 +5,8 @@ import { allowingRecovery, type CallOptions } from '../../group/calls.ts';
 import type { EndedInvite } from '../../group/people.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import type { PersonId } from '../../ids.ts';
-import type { ErasureProgress } from '../names/erase-call.ts';
-import type { OwnerCaller } from '../names/owner-calls.ts';
+import type { ErasureProgress } from '../namespaces/erase-call.ts';
+import type { OwnerCaller } from '../namespaces/owner-calls.ts';
 
 export interface ErasureInit {
   readonly clock: Clock;

@@ -8,11 +8,11 @@ import type { WebSocket as ServerSocket } from 'ws';
 import { Connection } from '../../../signaling-server/connection.ts';
 import { completeOptions } from '../../../signaling-server/options.ts';
 import type { Clock } from '../../clock.ts';
-import type { Attempt } from '../names/attempt.ts';
+import type { Attempt } from '../namespaces/attempt.ts';
 import type { OwnerRouter } from '../cluster/owner-router.ts';
 import type { Target } from '../cluster/peer-client.ts';
-import type { NameRegistry } from '../names/name-registry.ts';
-import type { NamedServer } from '../names/named-server.ts';
+import type { NameRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamedServer } from '../namespaces/namespace-server.ts';
 
 const open = 1;
 const closed = 3;

@@ -4,7 +4,7 @@ import { type CallOptions, callValidators } from '../../group/calls.ts';
 import { type OpeningOptions, openingOptionsExcept, type OptionSubset } from '../../host/opening-options.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { type MachineDefinition, validateMachine } from '../../machine/machine.ts';
-import { validateName } from '../names/names.ts';
+import { validateName } from '../namespaces/namespaces.ts';
 
 /** The backend's replica is in memory, does not vote, and is invisible to pages. The server has its own `logger`. */
 const notForBackends = [

@@ -10,8 +10,8 @@ import type { GroupId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../../storage/database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
 import { storeNewMember } from '../../storage/new-member.ts';
-import type { FoundGroup, GroupLookup } from '../names/backend-calls.ts';
-import type { OwnerCaller } from '../names/owner-calls.ts';
+import type { FoundGroup, GroupLookup } from '../namespaces/backend-calls.ts';
+import type { OwnerCaller } from '../namespaces/owner-calls.ts';
 
 interface ReplicaDatabaseInit {
   readonly clock: Clock;

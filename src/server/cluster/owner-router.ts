@@ -8,16 +8,16 @@ import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { Backoff } from '../../retry.ts';
 import { type ProblemLog, messageOf } from '../hosting/catalog/server-settings.ts';
-import type { NameRegistry, UseOptions } from '../names/name-registry.ts';
-import type { Cluster, RemoteOwner } from '../names/name-store.ts';
-import type { NamedServer } from '../names/named-server.ts';
+import type { NameRegistry, UseOptions } from '../namespaces/namespace-registry.ts';
+import type { Cluster, RemoteOwner } from '../namespaces/namespace-store.ts';
+import type { NamedServer } from '../namespaces/namespace-server.ts';
 import {
   type CallArgument,
   type CallKind,
   type CallResult,
   type OwnerCaller,
   useOptionsOf,
-} from '../names/owner-calls.ts';
+} from '../namespaces/owner-calls.ts';
 import {
   type Attempt,
   attemptCall,
@@ -25,7 +25,7 @@ import {
   isOutage,
   OwnerUnavailable,
   repeatableCalls,
-} from '../names/attempt.ts';
+} from '../namespaces/attempt.ts';
 import { PeerClient, type PeerTransport, type Target } from './peer-client.ts';
 
 export interface OwnerRouterInit {

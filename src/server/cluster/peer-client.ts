@@ -4,9 +4,9 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import type { LeasePeers, RemoteOwner } from '../names/name-store.ts';
-import type { CallArgument, CallKind, CallResult } from '../names/owner-calls.ts';
-import { type Attempt, type FailedAttempt, repeatableCalls } from '../names/attempt.ts';
+import type { LeasePeers, RemoteOwner } from '../namespaces/namespace-store.ts';
+import type { CallArgument, CallKind, CallResult } from '../namespaces/owner-calls.ts';
+import { type Attempt, type FailedAttempt, repeatableCalls } from '../namespaces/attempt.ts';
 import {
   type Answer,
   decodeError,

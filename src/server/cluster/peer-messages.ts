@@ -10,9 +10,9 @@ import { bufferSource, derive, type Key, randomBytes } from '../../identity/cryp
 import { subtle } from '../../identity/subtle.ts';
 import type { PageAuthorization } from '../hosting/connections/page-connections.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import type { ClaimOptions } from '../names/name-store.ts';
-import type { CallKind } from '../names/owner-calls.ts';
-import type { Attempt } from '../names/attempt.ts';
+import type { ClaimOptions } from '../namespaces/namespace-store.ts';
+import type { CallKind } from '../namespaces/owner-calls.ts';
+import type { Attempt } from '../namespaces/attempt.ts';
 
 /** The signaling connection of an authorized page. */
 export interface SignalingRequest {

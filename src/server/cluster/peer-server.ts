@@ -4,9 +4,9 @@ import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import type { NameRegistry } from '../names/name-registry.ts';
-import { type CallArgument, type CallKind, isCallKind, useOptionsOf } from '../names/owner-calls.ts';
-import { attemptCall, isOutage } from '../names/attempt.ts';
+import type { NameRegistry } from '../namespaces/namespace-registry.ts';
+import { type CallArgument, type CallKind, isCallKind, useOptionsOf } from '../namespaces/owner-calls.ts';
+import { attemptCall, isOutage } from '../namespaces/attempt.ts';
 import { type Answer, type Destination, encodeError, PeerCipher, type RequestHead } from './peer-messages.ts';
 
 /** How long a challenge is handed out. It is accepted for twice as long. */

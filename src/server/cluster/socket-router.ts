@@ -1,7 +1,7 @@
 /** Decides whether this process accepts a WebSocket or forwards it. The runtime's adapter then handles the socket. */
-import type { Attempt } from '../names/attempt.ts';
-import type { NameRegistry } from '../names/name-registry.ts';
-import type { NamedServer } from '../names/named-server.ts';
+import type { Attempt } from '../namespaces/attempt.ts';
+import type { NameRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamedServer } from '../namespaces/namespace-server.ts';
 import type { OwnerRouter } from './owner-router.ts';
 import type { Target } from './peer-client.ts';
 import type { RequestHead, SignalingRequest, SocketRequest } from './peer-messages.ts';

@@ -14,10 +14,10 @@ import {
 } from '../../arguments.ts';
 import { validateLogger } from '../../host/logger.ts';
 import type { ServerSettings } from '../hosting/catalog/server-settings.ts';
-import { validateHibernateAfter } from '../names/hibernation/hibernation.ts';
-import { prefixOf, validateMountPath, validateOrigins, validateUrl } from '../names/http-options.ts';
-import { describeEvent, problemLog, type ServerLog } from '../names/problem-log.ts';
-import { serverLogOf } from '../names/server-logger.ts';
+import { validateHibernateAfter } from '../namespaces/hibernation/hibernation.ts';
+import { prefixOf, validateMountPath, validateOrigins, validateUrl } from '../namespaces/http-options.ts';
+import { describeEvent, problemLog, type ServerLog } from '../namespaces/problem-log.ts';
+import { serverLogOf } from '../namespaces/server-logger.ts';
 import type { EdgeLimits, EdgeOptions } from './edge-server.ts';
 
 type Options = EdgeOptions<unknown>;

@@ -2,12 +2,12 @@
 import type { Group } from '../../group/group.ts';
 import type { MachineDefinition } from '../../machine/machine.ts';
 import type { GroupId } from '../../ids.ts';
-import type { Account, DisconnectOptions } from '../names/account.ts';
-import type { notNow } from '../names/not-now.ts';
+import type { Account, DisconnectOptions } from '../namespaces/account.ts';
+import type { notNow } from '../namespaces/not-now.ts';
 import type { BackendOpenOptions } from '../backend/open-options.ts';
 import type { FeedChange, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
 import type { Logger } from '../../host/logger.ts';
-import type { ServerLog } from '../names/problem-log.ts';
+import type { ServerLog } from '../namespaces/problem-log.ts';
 
 /** The limits on the connections of one name. They have the defaults of `flotilla serve`, except for `pingMs`. */
 export interface EdgeLimits {

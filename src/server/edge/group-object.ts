@@ -2,9 +2,9 @@
 import { invalid } from '../../arguments.ts';
 import { systemClock } from '../../system-clock.ts';
 import { encodeError } from '../cluster/peer-messages.ts';
-import { Hibernation } from '../names/hibernation/hibernation.ts';
-import type { NamedServer } from '../names/named-server.ts';
-import type { CallArgument, CallKind } from '../names/owner-calls.ts';
+import { Hibernation } from '../namespaces/hibernation/hibernation.ts';
+import type { NamedServer } from '../namespaces/namespace-server.ts';
+import type { CallArgument, CallKind } from '../namespaces/owner-calls.ts';
 import { keyOf, signatureOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
 import type { EdgeObject } from './edge-server.ts';

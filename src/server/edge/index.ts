@@ -10,13 +10,13 @@ import { WorkerRouter } from './worker-router.ts';
 import type { ObjectContext } from './workers-runtime.ts';
 
 export { generateKey } from '../hosting/catalog/key-secret.ts';
-export { notNow } from '../names/not-now.ts';
+export { notNow } from '../namespaces/not-now.ts';
 export type { EdgeBackend, EdgeLimits, EdgeObject, EdgeOptions, EdgeServer } from './edge-server.ts';
-export type { Account, DisconnectOptions } from '../names/account.ts';
+export type { Account, DisconnectOptions } from '../namespaces/account.ts';
 export type { BackendOpenOptions } from '../backend/open-options.ts';
 export type { FeedChange, ChangesOptions, CursorStep, FeedOptions, Resync } from '../backend/feed/feed-options.ts';
 export type { LogFields, Logger } from '../../host/logger.ts';
-export type { ServerLog, ServerLogEvent } from '../names/problem-log.ts';
+export type { ServerLog, ServerLogEvent } from '../namespaces/problem-log.ts';
 
 const validateEnv = validator("the Worker's bindings", (given) => typeof given === 'object' && given !== null);
 const validateRequest = validator('a Request', (given) => given === undefined || URL.canParse((given as Request).url));

@@ -5,8 +5,8 @@
  */
 import type { Clock } from '../../clock.ts';
 import { noteKey } from '../../storage/key-value/leveldb-records.ts';
-import type { WakeRecord, WakeTime } from '../names/due/wake-time.ts';
-import type { WorkAlarm } from '../names/name-store.ts';
+import type { WakeRecord, WakeTime } from '../namespaces/due/wake-time.ts';
+import type { WorkAlarm } from '../namespaces/namespace-store.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 
 /** The note of a name whose `onOpen` may have unfinished work. An alarm has no request that could provide the name. */

@@ -6,7 +6,7 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import { bufferSource } from '../../identity/crypto.ts';
 import type { EncodedError, SocketRequest } from '../cluster/peer-messages.ts';
-import type { CallKind } from '../names/owner-calls.ts';
+import type { CallKind } from '../namespaces/owner-calls.ts';
 import { isSigned, signatureOf } from './bindings.ts';
 
 export type ObjectAction = SocketRequest | { readonly kind: 'call'; readonly call: CallKind };

@@ -8,12 +8,12 @@ import { openFromPage, type ServerKey } from '../../features/server-client/serve
 import { dueMachines } from '../backend/due-machines.ts';
 import type { ServerFiles } from '../hosting/catalog/server-files.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import { join } from '../names/join-call.ts';
-import { keep } from '../names/keep-call.ts';
-import { NameRegistry } from '../names/name-registry.ts';
-import type { NamedServer } from '../names/named-server.ts';
-import { type CallArgument, type CallKind, isCallKind } from '../names/owner-calls.ts';
-import type { PageRequest, PageResponse } from '../names/page-requests.ts';
+import { join } from '../namespaces/join-call.ts';
+import { keep } from '../namespaces/keep-call.ts';
+import { NameRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamedServer } from '../namespaces/namespace-server.ts';
+import { type CallArgument, type CallKind, isCallKind } from '../namespaces/owner-calls.ts';
+import type { PageRequest, PageResponse } from '../namespaces/page-requests.ts';
 import { WorkerBackend } from './edge-backend.ts';
 import type { EdgeConfig } from './edge-config.ts';
 import { ObjectAlarm } from './object-alarm.ts';

@@ -6,7 +6,7 @@ import type { ServerKey } from '../../features/server-client/server-public-key.t
 import type { GroupId } from '../../ids.ts';
 import { entryPrefix, type IndexEntry } from '../hosting/catalog/group-index.ts';
 import { storedServerKey, storeServerKey } from '../hosting/catalog/server-keys.ts';
-import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
+import type { CatalogEntry, Claim, NameStore } from '../namespaces/namespace-store.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { BaseLevelDatabase } from '../../storage/key-value/leveldb-base.ts';
 import { activeNameIn, type ObjectAlarm } from './object-alarm.ts';

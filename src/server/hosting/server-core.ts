@@ -17,7 +17,7 @@ import type { HostLinks } from '../../node/node-host.ts';
 import type { ArrivalQueue } from './connections/arrival-queue.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
 import { Backups } from './backup/backups.ts';
-import { ExpiredName } from './groups/expired-name.ts';
+import { ExpiredName } from './groups/expired-namespace.ts';
 import { deleteGroup, finishDeletions } from './groups/group-deletion.ts';
 import { GroupExpiry } from './procedures/group-expiry.ts';
 import { FeedReads } from './feeds/feed-reads.ts';

@@ -1,6 +1,6 @@
 /** The operator's commands of `flotilla serve`, which run in the server or, if none is running, in the command. */
 import type { RestoreResult } from '../hosting/procedures/restore.ts';
-import type { ServerGroupInfo, Operations } from '../names/operations.ts';
+import type { ServerGroupInfo, Operations } from '../namespaces/operations.ts';
 
 export type AdminRequest = { readonly name?: string } & (
   | { readonly list: 'table' | 'json' }

@@ -11,7 +11,7 @@ import { isMainThread } from 'node:worker_threads';
 import { RaftError } from '../../errors.ts';
 import type { RestoreResult } from '../hosting/procedures/restore.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import type { Operations } from '../names/operations.ts';
+import type { Operations } from '../namespaces/operations.ts';
 import { type AdminRequest, runAdminRequest } from './admin-requests.ts';
 
 type AdminResponse = { readonly done: string; readonly isComplete?: boolean } | { readonly problem: string };

@@ -12,9 +12,9 @@ import { ArrivalQueue } from '../hosting/connections/arrival-queue.ts';
 import type { RestoreResult } from '../hosting/procedures/restore.ts';
 import type { Group } from '../../group/group.ts';
 import { type ProblemLog, messageOf, type ServerSettings } from '../hosting/catalog/server-settings.ts';
-import type { DisconnectOptions } from '../names/account.ts';
-import { disconnect } from '../names/disconnect.ts';
-import type { DeleteResult } from '../names/delete-call.ts';
+import type { DisconnectOptions } from '../namespaces/account.ts';
+import { disconnect } from '../namespaces/disconnect.ts';
+import type { DeleteResult } from '../namespaces/delete-call.ts';
 import type { FeedChange, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
 import { assembleServer, type ServerAssembly } from '../assembly/assemble-server.ts';
 import type { Backend, OpenScope } from '../backend/backend.ts';
@@ -29,10 +29,10 @@ import { HttpPeerTransport, peerPath } from './http/peer-transport.ts';
 import { processAddressOf } from './http/process-address.ts';
 import { SocketDrain } from './http/socket-drain.ts';
 import { targetOf, withHeaders } from './http/web-request.ts';
-import { strippedPrefixProblem } from '../names/http-options.ts';
-import type { NameRegistry } from '../names/name-registry.ts';
-import type { NameStore } from '../names/name-store.ts';
-import { pathOfName, routeOf, validateName } from '../names/names.ts';
+import { strippedPrefixProblem } from '../namespaces/http-options.ts';
+import type { NameRegistry } from '../namespaces/namespace-registry.ts';
+import type { NameStore } from '../namespaces/namespace-store.ts';
+import { pathOfName, routeOf, validateName } from '../namespaces/namespaces.ts';
 import { nodePlatform } from './node-platform.ts';
 import type {
   DeleteOptions,
@@ -40,12 +40,12 @@ import type {
   Operations,
   ServerRecoverOptions,
   RestoreOptions,
-} from '../names/operations.ts';
-import { problemLog, type ServerLog } from '../names/problem-log.ts';
+} from '../namespaces/operations.ts';
+import { problemLog, type ServerLog } from '../namespaces/problem-log.ts';
 import { idleMs, ProcessorLoad } from './processor-load.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { ServerUrl } from './server-url.ts';
-import { type Authorize, PageAccess } from '../names/page-access.ts';
+import { type Authorize, PageAccess } from '../namespaces/page-access.ts';
 
 export interface NodeServerInit {
   readonly url: ServerUrl;

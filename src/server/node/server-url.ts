@@ -2,7 +2,7 @@
 import type { Server } from 'node:net';
 import { listeningUrl } from '../../../signaling-server/server.ts';
 import { invalid } from '../../arguments.ts';
-import { prefixOf } from '../names/http-options.ts';
+import { prefixOf } from '../namespaces/http-options.ts';
 
 const placeholder = 'ws://localhost';
 

@@ -11,8 +11,8 @@ import { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { LevelOperation } from '../../storage/key-value/leveldb-connection.ts';
 import { noteKey } from '../../storage/key-value/leveldb-records.ts';
 import { LevelSection } from './level-section.ts';
-import { wakeAtIn, wakeNote } from '../names/due/wake-time.ts';
-import type { CatalogEntry, Claim, NameStore } from '../names/name-store.ts';
+import { wakeAtIn, wakeNote } from '../namespaces/due/wake-time.ts';
+import type { CatalogEntry, Claim, NameStore } from '../namespaces/namespace-store.ts';
 
 const prefixOf = (name: string): string => `names!${name}!`;
 /** The prefix of the notes `catalog NAME GROUP`, which copy the index entries of all names but the empty one. */

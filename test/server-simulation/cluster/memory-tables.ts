@@ -14,8 +14,8 @@ import {
   type RecordQuery,
   unreachableLeaseMs,
 } from '../../../src/server/stores/leases/fenced-tables.ts';
-import { wakeAtIn, wakeNote } from '../../../src/server/names/due/wake-time.ts';
-import type { CatalogEntry, RemoteOwner } from '../../../src/server/names/name-store.ts';
+import { wakeAtIn, wakeNote } from '../../../src/server/namespaces/due/wake-time.ts';
+import type { CatalogEntry, RemoteOwner } from '../../../src/server/namespaces/namespace-store.ts';
 import { noteKey } from '../../../src/storage/key-value/leveldb-records.ts';
 import { keysIn } from '../../../toolkit/world/level-disk.ts';
 

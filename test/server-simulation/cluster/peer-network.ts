@@ -1,5 +1,5 @@
 /** The requests and sockets from one server process to the others, in place of `HttpPeerTransport`. */
-import type { Attempt } from '../../../src/server/names/attempt.ts';
+import type { Attempt } from '../../../src/server/namespaces/attempt.ts';
 import type { PeerRequest, PeerTransport } from '../../../src/server/cluster/peer-client.ts';
 import type { Network } from '../world/pipes.ts';
 import type { SimProcess } from '../../../toolkit/world/scheduler.ts';

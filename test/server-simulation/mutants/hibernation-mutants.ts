@@ -9,7 +9,7 @@ export const hibernationMutants: readonly ServerMutant[] = [
     focus: 'hibernation',
     edits: [
       {
-        file: 'src/server/names/hibernation/hibernation.ts',
+        file: 'src/server/namespaces/hibernation/hibernation.ts',
         right: 'sockets.suspended()) sockets.resume(',
         wrong: 'sockets.suspended().slice(0, 1)) sockets.resume(',
       },

@@ -273,7 +273,7 @@ hosted.leadSoon();`,
     focus: 'idle names',
     edits: [
       {
-        file: 'src/server/names/named-server.ts',
+        file: 'src/server/namespaces/namespace-server.ts',
         right: "isEmpty && !this.#claim.lost.aborted ? 'discard' : 'keep'",
         wrong: "'discard'",
       },
@@ -284,7 +284,13 @@ hosted.leadSoon();`,
     bug: 'the groups of a name that nobody opens are neither backed up nor expired',
     breaks: ['durability', 'liveness'],
     focus: 'idle names',
-    edits: [{ file: 'src/server/names/name-sweep.ts', right: "await owners.call(name, 'maintain', null);", wrong: '' }],
+    edits: [
+      {
+        file: 'src/server/namespaces/namespace-sweep.ts',
+        right: "await owners.call(name, 'maintain', null);",
+        wrong: '',
+      },
+    ],
   },
   {
     name: 'deleted-group-registered',

@@ -7,7 +7,7 @@ export const routingMutants: readonly ServerMutant[] = [
     bug: 'the router answers a sign-in as if the page had no account',
     breaks: ['liveness', 'one-name'],
     focus: 'shared browser',
-    edits: [{ file: 'src/server/names/page-router.ts', right: '!authorized.visitor.account', wrong: 'true' }],
+    edits: [{ file: 'src/server/namespaces/page-router.ts', right: '!authorized.visitor.account', wrong: 'true' }],
   },
   {
     name: 'socket-routed-to-root',

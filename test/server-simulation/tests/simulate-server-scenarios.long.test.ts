@@ -10,7 +10,7 @@ import { expiryScenarios } from '../scenarios/expiry-scenarios.ts';
 import { feedScenarios } from '../scenarios/feed-scenarios.ts';
 import { hibernationScenarios } from '../scenarios/hibernation-scenarios.ts';
 import { linkScenarios } from '../scenarios/link-scenarios.ts';
-import { nameScenarios } from '../scenarios/name-scenarios.ts';
+import { nameScenarios } from '../scenarios/namespace-scenarios.ts';
 import { networkScenarios } from '../scenarios/network-scenarios.ts';
 import { outboxScenarios } from '../scenarios/outbox-scenarios.ts';
 import { overloadScenarios } from '../scenarios/overload-scenarios.ts';

@@ -8,7 +8,7 @@ import { recordBytes } from '../../../src/storage/record-format.ts';
 import { Deployment } from '../cluster/fixture.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, type Mounted } from '../mounted.ts';
-import { board, newBrowser, type Notes, signIn, withAccounts } from '../names/account-fixture.ts';
+import { board, newBrowser, type Notes, signIn, withAccounts } from '../namespaces/account-fixture.ts';
 import { usePostgres } from '../stores/postgres/fixture.ts';
 
 const cluster = usePostgres();

@@ -8,7 +8,7 @@ import { importPackage } from '../../released/released-package.ts';
 import { type SignedNote, signedNotesBy } from '../../released/server-groups.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, type Mounted, polling } from '../mounted.ts';
-import { board, newBrowser, type Notes, signIn, stopsWith, withAccounts } from '../names/account-fixture.ts';
+import { board, newBrowser, type Notes, signIn, stopsWith, withAccounts } from '../namespaces/account-fixture.ts';
 import { poolFor } from '../stores/postgres/fixture.ts';
 
 vi.setConfig({ testTimeout: 90_000 });

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { Erasure, type ErasureInit } from '../../../src/server/backend/erasure.ts';
-import type { ErasureProgress } from '../../../src/server/names/erase-call.ts';
+import type { ErasureProgress } from '../../../src/server/namespaces/erase-call.ts';
 import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
 
 async function run(answers: readonly (ErasureProgress | RaftError)[], stopped: RaftError | null = null) {

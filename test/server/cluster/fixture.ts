@@ -8,7 +8,7 @@ import type pg from 'pg';
 import { expect, onTestFinished } from 'vitest';
 import type { TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
 import { createServer, type FlotillaServer, postgres, type ServerOptions } from '../../../src/server/index.ts';
-import { describeEvent } from '../../../src/server/names/problem-log.ts';
+import { describeEvent } from '../../../src/server/namespaces/problem-log.ts';
 import { compileCommand } from '../../compiled-command.ts';
 import { portOf } from '../mounted.ts';
 import { newSchema, poolFor } from '../stores/postgres/fixture.ts';

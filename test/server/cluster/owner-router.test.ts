@@ -1,8 +1,8 @@
 /** The outcome of a request whose attempts at another process fail. */
 import { expect, onTestFinished, test } from 'vitest';
 import { OwnerRouter } from '../../../src/server/cluster/owner-router.ts';
-import type { FailedAttempt } from '../../../src/server/names/attempt.ts';
-import { NameRegistry } from '../../../src/server/names/name-registry.ts';
+import type { FailedAttempt } from '../../../src/server/namespaces/attempt.ts';
+import { NameRegistry } from '../../../src/server/namespaces/namespace-registry.ts';
 import { diskFiles } from '../../../src/server/node/disk-files.ts';
 import { defaultSettings } from '../hosting/fixture.ts';
 import { SharedDatabase } from '../stores/leases/fixture.ts';

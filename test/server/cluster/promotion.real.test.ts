@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
 import { createServer, type FlotillaServer, postgres } from '../../../src/server/index.ts';
-import { describeEvent } from '../../../src/server/names/problem-log.ts';
+import { describeEvent } from '../../../src/server/namespaces/problem-log.ts';
 import { upTo } from '../backend/feed/feed-fixture.ts';
 import { portOf } from '../mounted.ts';
 import { poolFor, Relay } from '../stores/postgres/fixture.ts';

@@ -1,6 +1,6 @@
 /** A Worker with a scheduled command. `/set` schedules it, and the log shows when it is applied. */
 import { edgeServer, type EdgeServer } from '../../../src/server/edge/index.ts';
-import { timerMachine } from '../names/timer-machine.ts';
+import { timerMachine } from '../namespaces/timer-machine.ts';
 
 // oxlint-disable-next-line no-console -- the test reads the log, because a request would wake the object
 const machine = timerMachine(() => console.warn('the timer has fired'));

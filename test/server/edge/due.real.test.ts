@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { signalingOf } from '../../../src/identity/invite.ts';
 import { polling } from '../mounted.ts';
-import { timerMachine } from '../names/timer-machine.ts';
+import { timerMachine } from '../namespaces/timer-machine.ts';
 import { browser } from './pages.ts';
 import { Workerd } from './workerd.ts';
 

@@ -14,7 +14,7 @@ import { list } from '../../host/tabs.ts';
 import { Client, startServer } from '../../signaling-server/client.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { createInPage, polling, portOf } from '../mounted.ts';
-import { timerMachine } from '../names/timer-machine.ts';
+import { timerMachine } from '../namespaces/timer-machine.ts';
 
 async function create(options: ServerOptions = {}): Promise<FlotillaServer> {
   const flotilla = await createServer({ store: { directory: temporaryFolder() }, ...options });

@@ -7,10 +7,10 @@ import { throwIfAborted, unlessAborted } from '../../../group/calls.ts';
 import type { AnyMachine } from '../../../host/feature.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { Backend, OpenScope } from '../backend.ts';
-import { OwnerUnavailable } from '../../names/attempt.ts';
-import type { NameRegistry } from '../../names/name-registry.ts';
-import type { NamedServer } from '../../names/named-server.ts';
-import { type CallArgument, type CallKind, type CallResult, runCall } from '../../names/owner-calls.ts';
+import { OwnerUnavailable } from '../../namespaces/attempt.ts';
+import type { NameRegistry } from '../../namespaces/namespace-registry.ts';
+import type { NamedServer } from '../../namespaces/namespace-server.ts';
+import { type CallArgument, type CallKind, type CallResult, runCall } from '../../namespaces/owner-calls.ts';
 import { FeedConsumer, type FeedSource } from './feed-consumer.ts';
 import {
   type FeedChange,

@@ -14,7 +14,7 @@ import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
 import { SectionReader } from '../../../machine/snapshot-stream.ts';
 import { type FeedPosition, positionOf } from '../../hosting/catalog/feed-position.ts';
 import type { FeedResponse } from '../../hosting/feeds/feed-reads.ts';
-import type { CallArgument, CallResult } from '../../names/owner-calls.ts';
+import type { CallArgument, CallResult } from '../../namespaces/owner-calls.ts';
 import { decodeCursor, encodeCursor } from './feed-cursor.ts';
 import type { FeedChange, ChangesOptions, CursorStep, Resync } from './feed-options.ts';
 

@@ -12,7 +12,7 @@ import type { Index } from '../../../core/types.ts';
 import { type GroupId, validateGroupId } from '../../../ids.ts';
 import type { CommittedCommand } from '../../../machine/committed-command.ts';
 import { type MachineDefinition, validateMachine } from '../../../machine/machine.ts';
-import { validateName } from '../../names/names.ts';
+import { validateName } from '../../namespaces/namespaces.ts';
 import { isCursor } from './feed-cursor.ts';
 
 /** A step of a feed's cursor. Store `cursor` in the transaction of the effect, if the stored cursor is `previous`. */

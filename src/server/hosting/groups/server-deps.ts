@@ -1,6 +1,6 @@
 /** The collaborators that registration, expiry, restore and recovery work with. `ServerCore` creates them. */
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
-import type { ExpiredName } from './expired-name.ts';
+import type { ExpiredName } from './expired-namespace.ts';
 import type { HostedGroups } from './hosted-groups.ts';
 import type { ServerFiles } from '../catalog/server-files.ts';
 import type { HostingDeps } from './hosting-context.ts';

@@ -4,8 +4,8 @@ import type { SignalingEndpoint } from '../../../../signaling-server/endpoint.ts
 import { unlessAborted } from '../../../group/calls.ts';
 import { prometheusContentType } from '../../../node/prometheus.ts';
 import { type Readiness, type ReadinessCause, readinessOrder } from '../../hosting/server-core.ts';
-import type { NameRegistry } from '../../names/name-registry.ts';
-import type { NameSweep } from '../../names/name-sweep.ts';
+import type { NameRegistry } from '../../namespaces/namespace-registry.ts';
+import type { NameSweep } from '../../namespaces/namespace-sweep.ts';
 import type { ProcessorLoad } from '../processor-load.ts';
 import type { SocketForwarder } from './socket-forwarder.ts';
 

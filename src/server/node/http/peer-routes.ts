@@ -7,7 +7,7 @@ import { acceptBackend } from '../../backend/local-socket.ts';
 import type { RequestHead } from '../../cluster/peer-messages.ts';
 import type { PeerServer } from '../../cluster/peer-server.ts';
 import type { PeerRefusal, SocketRouter } from '../../cluster/socket-router.ts';
-import type { NamedServer } from '../../names/named-server.ts';
+import type { NamedServer } from '../../namespaces/namespace-server.ts';
 import type { HttpRouter } from './http-router.ts';
 import { keepAliveMs, peerHeader } from './peer-transport.ts';
 import { refuseUpgrade } from './web-request.ts';

@@ -5,7 +5,7 @@ import { isIP, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
 import { messageOf } from '../../hosting/catalog/server-settings.ts';
-import type { Attempt, FailedAttempt } from '../../names/attempt.ts';
+import type { Attempt, FailedAttempt } from '../../namespaces/attempt.ts';
 import type { PeerRequest, PeerTransport } from '../../cluster/peer-client.ts';
 
 /** The path of all requests between processes, relative to the server's URL. */

@@ -1,7 +1,7 @@
 /** Determines the address at which the other processes of a server reach this one. */
 import { isIPv6, type Server } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
-import type { Cluster } from '../../names/name-store.ts';
+import type { Cluster } from '../../namespaces/namespace-store.ts';
 
 /**
  * Returns the URL of this process, or null if the HTTP server does not listen, or only on a Unix socket.

@@ -1,7 +1,7 @@
 /** Forwards the WebSockets of pages and of the backend to the process that owns their name. */
 import type { IncomingMessage } from 'node:http';
 import type { SocketPair } from '../../backend/local-socket.ts';
-import type { Attempt } from '../../names/attempt.ts';
+import type { Attempt } from '../../namespaces/attempt.ts';
 import type { OwnerRouter } from '../../cluster/owner-router.ts';
 import type { Target } from '../../cluster/peer-client.ts';
 import type { SocketRequest } from '../../cluster/peer-messages.ts';

@@ -4,7 +4,7 @@
  */
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { LevelRange, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
-import type { CatalogEntry, RemoteOwner } from '../../names/name-store.ts';
+import type { CatalogEntry, RemoteOwner } from '../../namespaces/namespace-store.ts';
 
 /** The interval between two heartbeats of a process. */
 export const beatMs = 500;

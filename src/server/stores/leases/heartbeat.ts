@@ -1,7 +1,7 @@
 /** Renews the lease of this process, and tracks which other processes are alive. Part of `LeasedStore`. */
 import type { Clock } from '../../../clock.ts';
 import { type ProblemLog, messageOf } from '../../hosting/catalog/server-settings.ts';
-import type { LeasePeers, RemoteOwner } from '../../names/name-store.ts';
+import type { LeasePeers, RemoteOwner } from '../../namespaces/namespace-store.ts';
 import { type Beat, beatMs, cutOffMs, type FencedTables, gapMs, Unanswered } from './fenced-tables.ts';
 
 export interface HeartbeatInit {

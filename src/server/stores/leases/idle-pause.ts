@@ -7,7 +7,7 @@
  * it reads, so at least one sees the other, and no process stays paused beside an owner.
  */
 import type { Clock } from '../../../clock.ts';
-import type { ClusterMember } from '../../names/name-store.ts';
+import type { ClusterMember } from '../../namespaces/namespace-store.ts';
 import { type FencedTables, leaseMs } from './fenced-tables.ts';
 import type { LeaseHeartbeat } from './heartbeat.ts';
 import { PeerWaker } from './peer-waker.ts';

@@ -16,8 +16,8 @@ import type {
   LeasePeers,
   NameStore,
   RemoteOwner,
-} from '../../names/name-store.ts';
-import { problemLog, type ServerLog } from '../../names/problem-log.ts';
+} from '../../namespaces/namespace-store.ts';
+import { problemLog, type ServerLog } from '../../namespaces/problem-log.ts';
 import { FencedLevel, type FenceListener, type Loss } from './fenced-level.ts';
 import { type Beat, cutOffMs, type FencedTables, leaseMs, Unanswered, unreachableLeaseMs } from './fenced-tables.ts';
 import { LeaseHeartbeat } from './heartbeat.ts';

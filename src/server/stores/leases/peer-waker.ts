@@ -1,7 +1,7 @@
 /** Wakes the processes in the idle list, and removes the entries of those that have ended. Part of `IdlePause`. */
 import type { Clock } from '../../../clock.ts';
 import { Backoff } from '../../../retry.ts';
-import type { LeasePeers } from '../../names/name-store.ts';
+import type { LeasePeers } from '../../namespaces/namespace-store.ts';
 import type { FencedTables, IdleEntry } from './fenced-tables.ts';
 
 interface Attempts {

@@ -5,7 +5,7 @@ import { RaftError } from '../../../errors.ts';
 import { type ProblemLog, messageOf } from '../../hosting/catalog/server-settings.ts';
 import { gapMs, Unanswered } from '../leases/fenced-tables.ts';
 import { LeasedStore } from '../leases/leased-store.ts';
-import { problemLog, type ServerLog } from '../../names/problem-log.ts';
+import { problemLog, type ServerLog } from '../../namespaces/problem-log.ts';
 import { codeOf, connectMsOf, internalsOf, PostgresConnection, Silence } from './connection.ts';
 import type { Connections } from './connections.ts';
 import { warnOfGrants } from './grants.ts';

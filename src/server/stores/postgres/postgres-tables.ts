@@ -23,8 +23,8 @@ import {
   unreachableLeaseMs,
 } from '../leases/fenced-tables.ts';
 import { afterAllKeys } from '../leases/record-cache.ts';
-import { encodeWakeTime, wakeAtIn } from '../../names/due/wake-time.ts';
-import type { CatalogEntry, RemoteOwner } from '../../names/name-store.ts';
+import { encodeWakeTime, wakeAtIn } from '../../namespaces/due/wake-time.ts';
+import type { CatalogEntry, RemoteOwner } from '../../namespaces/namespace-store.ts';
 import { internalsOf } from './connection.ts';
 import { Connections } from './connections.ts';
 import { isSelfContained, repairIfCopied } from './copied-schema.ts';

@@ -3,7 +3,7 @@
  * Each key is a name's note, a colon and the name, so the primary key sorts them by time.
  */
 import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
-import { wakeNote } from '../../names/due/wake-time.ts';
+import { wakeNote } from '../../namespaces/due/wake-time.ts';
 
 export const wakeKey: string = noteKey(wakeNote);
 const indexName = `'!wake'`;

@@ -7,7 +7,7 @@ import type { Backups } from '../../../../src/server/hosting/backup/backups.ts';
 import { NodeServer } from '../../../../src/server/node/node-server.ts';
 import { list } from '../../../host/tabs.ts';
 import { mount, type Mounted } from '../../mounted.ts';
-import { board, signIn, withAccounts } from '../../names/account-fixture.ts';
+import { board, signIn, withAccounts } from '../../namespaces/account-fixture.ts';
 import { poolFor, usePostgres } from '../../stores/postgres/fixture.ts';
 import { temporaryFolder } from '../fixture.ts';
 

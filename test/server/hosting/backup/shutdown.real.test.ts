@@ -1,11 +1,11 @@
 /** What the backup folder has after a graceful shutdown. */
 import { expect, test, vi } from 'vitest';
 import { BackupFolder } from '../../../../src/server/hosting/backup/backup-folder.ts';
-import { backupFolderOf } from '../../../../src/server/names/backup-layout.ts';
+import { backupFolderOf } from '../../../../src/server/namespaces/backup-layout.ts';
 import { diskFiles } from '../../../../src/server/node/disk-files.ts';
 import { NodeServer } from '../../../../src/server/node/node-server.ts';
 import { mount, polling } from '../../mounted.ts';
-import { board } from '../../names/account-fixture.ts';
+import { board } from '../../namespaces/account-fixture.ts';
 import { temporaryFolder } from '../fixture.ts';
 
 test.each([

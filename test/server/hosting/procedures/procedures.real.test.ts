@@ -6,11 +6,19 @@ import { hasPostgres } from '../../../../scripts/shared/postgres.ts';
 import type { RaftError } from '../../../../src/errors.ts';
 import { joinGroup } from '../../../../src/node/index.ts';
 import { notNow, postgres, type ServerOptions } from '../../../../src/server/index.ts';
-import { backupFolderOf } from '../../../../src/server/names/backup-layout.ts';
+import { backupFolderOf } from '../../../../src/server/namespaces/backup-layout.ts';
 import { NodeServer } from '../../../../src/server/node/node-server.ts';
 import { copyBackups } from '../../backup-copy.ts';
 import { mount, type Mounted, polling } from '../../mounted.ts';
-import { board, newBrowser, notes, type Notes, signIn, stopsWith, withAccounts } from '../../names/account-fixture.ts';
+import {
+  board,
+  newBrowser,
+  notes,
+  type Notes,
+  signIn,
+  stopsWith,
+  withAccounts,
+} from '../../namespaces/account-fixture.ts';
 import { poolFor, usePostgres } from '../../stores/postgres/fixture.ts';
 import { temporaryFolder } from '../fixture.ts';
 import { Member } from '../../../../src/member/member.ts';

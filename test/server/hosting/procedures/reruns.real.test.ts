@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { exportStore, type RaftError } from '../../../../src/index.ts';
 import { mount, type Mounted, polling } from '../../mounted.ts';
-import { board, newBrowser, type Notes, signIn, stopsWith, withAccounts } from '../../names/account-fixture.ts';
+import { board, newBrowser, type Notes, signIn, stopsWith, withAccounts } from '../../namespaces/account-fixture.ts';
 import { temporaryFolder } from '../fixture.ts';
 
 vi.setConfig({ testTimeout: 180_000 });

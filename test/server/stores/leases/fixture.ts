@@ -1,8 +1,8 @@
 /** Processes that share the simulation's in-memory tables, in virtual time. */
 import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
-import type { Claim } from '../../../../src/server/names/name-store.ts';
-import { describeEvent } from '../../../../src/server/names/problem-log.ts';
+import type { Claim } from '../../../../src/server/namespaces/namespace-store.ts';
+import { describeEvent } from '../../../../src/server/namespaces/problem-log.ts';
 import { type FencedTables, Unanswered } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
 import { MemoryTables } from '../../../server-simulation/cluster/memory-tables.ts';

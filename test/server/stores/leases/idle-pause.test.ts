@@ -1,7 +1,7 @@
 /** The pause of idle processes, and the early cut-off of an owner, in virtual time. */
 import { expect, test, vi } from 'vitest';
 import { pause } from '../../../../src/clock.ts';
-import type { LeasePeers } from '../../../../src/server/names/name-store.ts';
+import type { LeasePeers } from '../../../../src/server/namespaces/namespace-store.ts';
 import { beatMs, cutOffMs, leaseMs } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import { SharedDatabase, type StoreProcess, unanswered } from './fixture.ts';
 

@@ -7,10 +7,10 @@ import { hasPostgres, postgresPassword, TemporaryPostgres } from '../../../../sc
 import type { Clock } from '../../../../src/clock.ts';
 import { beatMs } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import type { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
-import type { Claim, NameStore } from '../../../../src/server/names/name-store.ts';
+import type { Claim, NameStore } from '../../../../src/server/namespaces/namespace-store.ts';
 import { openPostgres } from '../../../../src/server/stores/postgres/open-postgres.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
-import { describeEvent } from '../../../../src/server/names/problem-log.ts';
+import { describeEvent } from '../../../../src/server/namespaces/problem-log.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
 
 /** Runs a cluster for the tests of a file, and returns a function that returns it. */

@@ -5,11 +5,11 @@ import { assembleServer } from '../../../../src/server/assembly/assemble-server.
 import { ExpiringWarnings } from '../../../../src/server/assembly/expiring-warnings.ts';
 import type { OpenScope } from '../../../../src/server/backend/backend.ts';
 import type { ServerFiles } from '../../../../src/server/hosting/catalog/server-files.ts';
-import { disconnect } from '../../../../src/server/names/disconnect.ts';
-import { pathOfName, validateName } from '../../../../src/server/names/names.ts';
-import { type Authorize, PageAccess } from '../../../../src/server/names/page-access.ts';
-import { describeEvent, problemLog } from '../../../../src/server/names/problem-log.ts';
-import { serverLogOf } from '../../../../src/server/names/server-logger.ts';
+import { disconnect } from '../../../../src/server/namespaces/disconnect.ts';
+import { pathOfName, validateName } from '../../../../src/server/namespaces/namespaces.ts';
+import { type Authorize, PageAccess } from '../../../../src/server/namespaces/page-access.ts';
+import { describeEvent, problemLog } from '../../../../src/server/namespaces/problem-log.ts';
+import { serverLogOf } from '../../../../src/server/namespaces/server-logger.ts';
 import { settingsOf, validateServerOptions } from '../../../../src/server/server-options.ts';
 import { DirectoryStore } from '../../../../src/server/stores/directory-store.ts';
 import { LevelDatabase } from '../../../../src/storage/key-value/leveldb.ts';

@@ -5,9 +5,9 @@ import { completeOptions } from '../../../../signaling-server/options.ts';
 import type { Clock } from '../../../../src/clock.ts';
 import type { ServerRouting, SocketAdapter } from '../../../../src/server/assembly/assemble-server.ts';
 import type { PageAuthorization } from '../../../../src/server/hosting/connections/page-connections.ts';
-import { SocketHold } from '../../../../src/server/names/socket-hold.ts';
-import type { NamedServer } from '../../../../src/server/names/named-server.ts';
-import { routeOf } from '../../../../src/server/names/names.ts';
+import { SocketHold } from '../../../../src/server/namespaces/socket-hold.ts';
+import type { NamedServer } from '../../../../src/server/namespaces/namespace-server.ts';
+import { routeOf } from '../../../../src/server/namespaces/namespaces.ts';
 import type { VirtualSocket } from './virtual-socket.ts';
 
 const checkMs = 1000;

@@ -1,0 +1,164 @@
+/**
+ * What a process retains of a name while it hibernates: the claim, and the connections of the pages. At the edge, the
+ * runtime retains both. Suspended pages exist only under a claim, or they would miss the commits of another owner (Z8).
+ */
+import type { ConnectionExtension, SuspendableConnection } from '../../../../signaling-server/topics.ts';
+import type { Clock } from '../../../clock.ts';
+import type { PageAuthorization } from '../../hosting/connections/page-connections.ts';
+import type { Claim } from '../namespace-store.ts';
+import type { NamedServer } from '../namespace-server.ts';
+import type { SocketHold } from '../socket-hold.ts';
+import { Hibernation, type PageSockets } from './hibernation.ts';
+
+export interface ClaimedNameInit {
+  readonly clock: Clock;
+  /** The `NameRegistry`. */
+  readonly names: {
+    use(name: string, action: () => void): Promise<void>;
+    hibernate(server: NamedServer): void;
+  };
+  readonly name: string;
+  readonly claim: Claim;
+  readonly afterMs: number;
+  /** Called when the claim has been released. */
+  readonly released: () => void;
+}
+
+/** A page's signaling socket that an adapter has accepted. */
+export interface AcceptedPage {
+  readonly authorization: PageAuthorization | undefined;
+  readonly hold: SocketHold;
+}
+
+interface Page extends AcceptedPage {
+  readonly connection: SuspendableConnection;
+}
+
+export class ClaimedName implements PageSockets<Page> {
+  /** Resolves when the claim has been released, or that has failed. Null while the claim is held. */
+  releasing: Promise<void> | null = null;
+  readonly #init: ClaimedNameInit;
+  readonly #hibernation: Hibernation<Page>;
+  readonly #connected = new Set<Page>();
+  readonly #suspended = new Set<Page>();
+  /** Reports a loss to the server that has the claim. Null while none has it. */
+  #borrower: AbortController | null = null;
+  #isAbandoned = false;
+
+  constructor(init: ClaimedNameInit) {
+    const { clock, afterMs, names, claim } = init;
+    this.#init = init;
+    this.#hibernation = new Hibernation<Page>({
+      clock,
+      afterMs,
+      sockets: this,
+      open: () => this.#open(),
+      close: (server) => names.hibernate(server),
+    });
+    claim.lost.addEventListener('abort', () => {
+      this.abandon();
+      this.#borrower?.abort(claim.lost.reason);
+    });
+  }
+
+  get isHibernating(): boolean {
+    return this.#suspended.size > 0;
+  }
+
+  /** Returns the claim for one `NamedServer`. It has its own signal, whose listeners are collected with the server. */
+  lend(): Claim {
+    const { claim } = this.#init;
+    this.#borrower = new AbortController();
+    if (claim.lost.aborted) this.#borrower.abort(claim.lost.reason);
+    const release: Claim['release'] = (how) => {
+      this.#borrower = null;
+      return this.#releaseIfUnused(how);
+    };
+    return { ...claim, lost: this.#borrower.signal, release };
+  }
+
+  async #releaseIfUnused(how: 'keep' | 'discard'): Promise<void> {
+    if (this.#borrower !== null || this.isHibernating || this.releasing !== null) return;
+    const { claim, released } = this.#init;
+    const releasing = claim.release(how);
+    this.releasing = releasing.then(released, released);
+    await releasing;
+  }
+
+  #releaseInBackground(): void {
+    this.#releaseIfUnused('keep').catch(() => undefined);
+  }
+
+  #open(): Promise<void> {
+    const { names, name } = this.#init;
+    return names.use(name, () => undefined);
+  }
+
+  opened(server: NamedServer): void {
+    this.#hibernation.opened(server);
+  }
+
+  /** Disconnects the suspended pages, and keeps the name from hibernating again. */
+  abandon(): void {
+    this.#isAbandoned = true;
+    for (const page of this.suspended()) this.refuse(page);
+  }
+
+  add(connection: SuspendableConnection, accepted: AcceptedPage): ConnectionExtension {
+    const page = { connection, ...accepted };
+    this.#connected.add(page);
+    return {
+      received: (text) => this.#hibernation.received(page, text) !== null,
+      closed: () => this.#remove(page),
+    };
+  }
+
+  #remove(page: Page): void {
+    this.#endHold(page);
+    if (!this.#suspended.delete(page) || this.isHibernating) return;
+    // Z9: opening the name records that its groups were in use until now. It is then released as after any visit.
+    this.#open().catch(() => this.#releaseInBackground());
+  }
+
+  #endHold(page: Page): void {
+    page.hold.release();
+    this.#connected.delete(page);
+  }
+
+  /** Returns no page after `abandon`. Their holds then count as other uses, which keep the name awake. */
+  connected(): readonly Page[] {
+    return this.#isAbandoned ? [] : [...this.#connected];
+  }
+
+  suspended(): readonly Page[] {
+    return [...this.#suspended];
+  }
+
+  isSuspended(page: Page): boolean {
+    return this.#suspended.has(page);
+  }
+
+  send({ connection }: Page, text: string): void {
+    connection.sendText(text);
+  }
+
+  suspend(page: Page): void {
+    this.#suspended.add(page);
+    this.#endHold(page);
+    page.connection.suspend();
+  }
+
+  resume(page: Page, server: NamedServer): void {
+    this.#suspended.delete(page);
+    this.#connected.add(page);
+    page.hold.take(server);
+    const authorization = page.authorization && { ...page.authorization, isResumed: true };
+    page.connection.resume(server.core.deps.connections.topicsFor(authorization));
+  }
+
+  refuse(page: Page): void {
+    this.#suspended.delete(page);
+    page.connection.end('draining', 'this process cannot open the name again');
+    this.#releaseInBackground();
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Hibernation in a process that holds the sockets of its pages itself, as Node does. `NameRegistry` gets its claims
+ * from here, because a claim outlives the server of a hibernating name (Z8).
+ */
+import type { Topics } from '../../../../signaling-server/topics.ts';
+import type { ServerSettings } from '../../hosting/catalog/server-settings.ts';
+import type { Claim, ClaimOptions, NameStore, RemoteOwner } from '../namespace-store.ts';
+import type { NamedServer } from '../namespace-server.ts';
+import { type AcceptedPage, ClaimedName, type ClaimedNameInit } from './claimed-namespace.ts';
+
+interface HibernatingNamesInit extends Pick<ClaimedNameInit, 'clock' | 'names'> {
+  readonly store: NameStore;
+  readonly settings: Pick<ServerSettings, 'hibernateAfterMs' | 'backups'>;
+}
+
+/** Longer than the interval of `GroupUpkeep`, which passes the last change of permissions to the backups. */
+const minWithBackupsMs = 1500;
+
+export class HibernatingNames {
+  readonly #init: HibernatingNamesInit;
+  readonly #afterMs: number;
+  readonly #claimed = new Map<string, ClaimedName>();
+
+  private constructor(init: HibernatingNamesInit, afterMs: number) {
+    this.#init = init;
+    this.#afterMs = afterMs;
+  }
+
+  /** Returns null unless the settings enable hibernation. */
+  static create(init: HibernatingNamesInit): HibernatingNames | null {
+    const { hibernateAfterMs = Infinity, backups } = init.settings;
+    if (hibernateAfterMs === Infinity) return null;
+    return new HibernatingNames(init, Math.max(hibernateAfterMs, backups === null ? 0 : minWithBackupsMs));
+  }
+
+  /** The number of names that hibernate. */
+  get size(): number {
+    return [...this.#claimed.keys()].filter((name) => this.has(name)).length;
+  }
+
+  has(name: string): boolean {
+    return this.#claimed.get(name)?.isHibernating === true;
+  }
+
+  /** Like `NameStore.claim`, but reuses the claim of a hibernating name. */
+  async claim(name: string, options: ClaimOptions): Promise<Claim | RemoteOwner> {
+    const { clock, names, store } = this.#init;
+    const known = this.#claimed.get(name);
+    if (known?.releasing === null) return known.lend();
+    await known?.releasing;
+    const claim = await store.claim(name, options);
+    if ('process' in claim) return claim;
+    const released = (): void => void this.#claimed.delete(name);
+    const claimed = new ClaimedName({ clock, names, name, claim, released, afterMs: this.#afterMs });
+    this.#claimed.set(name, claimed);
+    return claimed.lend();
+  }
+
+  /** See `Hibernation.opened`. */
+  opened(server: NamedServer): void {
+    this.#claimed.get(server.name)?.opened(server);
+  }
+
+  /** Returns a registry like `topics`, whose connection stays open while the name hibernates. */
+  adopt(server: NamedServer, topics: Topics, page: AcceptedPage): Topics {
+    const claimed = this.#claimed.get(server.name);
+    return claimed === undefined ? topics : { ...topics, extend: (connection) => claimed.add(connection, page) };
+  }
+
+  /** Disconnects the pages of the hibernating names, and releases those names. The open ones stay awake. */
+  abandon(): void {
+    for (const claimed of this.#claimed.values()) claimed.abandon();
+  }
+}

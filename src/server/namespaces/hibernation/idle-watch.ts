@@ -1,0 +1,84 @@
+/** Watches an open name, and reports when it has been quiet for a while and all its pages have consented (Z1, Z2). */
+import type { Clock } from '../../../clock.ts';
+import type { NamedServer } from '../namespace-server.ts';
+import { isComparingStates, settledState } from './settled-groups.ts';
+
+export interface IdleWatchInit<Socket> {
+  readonly clock: Clock;
+  readonly server: NamedServer;
+  /** How long the name must be quiet. */
+  readonly afterMs: number;
+  /** Returns the signaling sockets of the pages. Each has one hold on `server`. */
+  readonly pages: () => readonly Socket[];
+  /** Sends `idle` to a page. */
+  readonly ask: (page: Socket) => void;
+  /** Called once, in the same task as the last check. */
+  readonly idle: () => void;
+}
+
+const shortestCheckMs = 25;
+const longestCheckMs = 1000;
+/** How long pages get to respond to the first poll. */
+const responseMs = 500;
+
+export class IdleWatch<Socket> {
+  readonly stop: () => void;
+  readonly #init: IdleWatchInit<Socket>;
+  /** The `settledState`, and since when it has been the same. */
+  #quiet: { readonly state: string | null; readonly since: number };
+  /** The last poll: the pages that were asked, and those of them that have not consented. */
+  #poll: { readonly asked: ReadonlySet<Socket>; readonly awaited: Set<Socket> } | null = null;
+  #polledAt: number;
+  /** Whether pages that withheld their consent have been asked again since the name became quiet. */
+  #hasRepeated = false;
+
+  constructor(init: IdleWatchInit<Socket>) {
+    const { clock, afterMs } = init;
+    this.#init = init;
+    this.#polledAt = clock.now();
+    this.#quiet = { state: null, since: this.#polledAt };
+    const checkMs = Math.max(shortestCheckMs, Math.min(longestCheckMs, afterMs / 10));
+    this.stop = clock.every(checkMs, () => this.#tick());
+  }
+
+  #isQuiet(pages: readonly Socket[]): boolean {
+    const { clock, server, afterMs } = this.#init;
+    const state = settledState(server.core);
+    if (state === null || state !== this.#quiet.state) {
+      this.#quiet = { state, since: clock.now() };
+      this.#poll = null;
+      this.#hasRepeated = false;
+    }
+    if (state === null || !server.isHeldOnlyBy(pages.length) || isComparingStates(server.core)) return false;
+    return clock.now() - Math.max(this.#quiet.since, server.usedAt) >= afterMs;
+  }
+
+  #tick(): void {
+    const { clock, afterMs } = this.#init;
+    const pages = this.#init.pages();
+    if (!this.#isQuiet(pages) || pages.length === 0) return;
+    // While a page withholds its consent, as one without hibernation always does, the others are not asked again.
+    const objectors = pages.filter((page) => this.#poll?.awaited.has(page) === true);
+    // A page of release c185246a refuses the first poll after a call, however long ago that call was.
+    const isFirstRepeat = objectors.length > 0 && !this.#hasRepeated;
+    if (clock.now() - this.#polledAt < (isFirstRepeat ? Math.min(afterMs, responseMs) : afterMs)) return;
+    this.#hasRepeated ||= isFirstRepeat;
+    this.#ask(objectors.length > 0 ? objectors : pages);
+  }
+
+  #ask(pages: readonly Socket[]): void {
+    this.#polledAt = this.#init.clock.now();
+    this.#poll = { asked: new Set(pages), awaited: new Set(pages) };
+    for (const page of pages) this.#init.ask(page);
+  }
+
+  /** Records a page's consent. The name is idle when all pages have consented in one poll. */
+  consented(page: Socket): void {
+    const poll = this.#poll;
+    if (poll?.awaited.delete(page) !== true || poll.awaited.size > 0) return;
+    const pages = this.#init.pages();
+    if (!this.#isQuiet(pages)) return;
+    if (pages.some((each) => !poll.asked.has(each))) this.#ask(pages);
+    else this.#init.idle();
+  }
+}

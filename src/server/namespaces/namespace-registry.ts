@@ -1,0 +1,338 @@
+/**
+ * Claims a name when it is first used, and releases it when it is idle. The clock and the store are injected, so the
+ * same code runs in Node, at the edge and in the simulation.
+ */
+import { RaftError } from '../../errors.ts';
+import { makeServerKey, type ServerKey } from '../../features/server-client/server-public-key.ts';
+import type { GroupIndex } from '../hosting/catalog/group-index.ts';
+import { LoadLimit } from '../hosting/groups/load-limit.ts';
+import { messageOf } from '../hosting/catalog/server-settings.ts';
+import { SerialQueue } from '../../queue.ts';
+import { serverKeyIn } from './backup-layout.ts';
+import { isOutage } from './attempt.ts';
+import { forEachName } from './for-each-namespace.ts';
+import { HibernatingNames } from './hibernation/hibernating-namespaces.ts';
+import type { ClaimOptions, NameStore, RemoteOwner } from './namespace-store.ts';
+import { NamedServer, type NamedServerInit } from './namespace-server.ts';
+import {
+  type CallArgument,
+  type CallKind,
+  type CallResult,
+  type OwnerCaller,
+  runCall,
+  useOptionsOf,
+} from './owner-calls.ts';
+import { problemLog } from './problem-log.ts';
+
+export interface NameRegistryInit extends Omit<NamedServerInit, 'key' | 'quota' | 'loadLimit' | 'isShared'> {
+  /** Closed with the registry, or if the registry cannot be opened. */
+  readonly store: NameStore;
+  /** Called when a name has been opened, before its first use. */
+  readonly opened?: ((server: NamedServer) => void) | undefined;
+}
+
+type NameState =
+  | { readonly kind: 'opening'; readonly done: Promise<RemoteOwner | undefined> }
+  | { readonly kind: 'open'; readonly server: NamedServer }
+  | { readonly kind: 'closing'; readonly done: Promise<undefined> };
+
+export interface UseOptions extends Pick<NamedServerInit, 'restoreFrom'>, Partial<ClaimOptions> {
+  /** Whether the name stays open for `closeAfterMs` afterwards. Default: true. */
+  readonly isVisit?: boolean;
+}
+
+const tickMs = 1000;
+/** How long a shutdown waits for the names' last writes, which do not complete on a full disk. */
+const releaseMs = 2000;
+const resumeAgainMs = 60_000;
+
+const shuttingDown = (): RaftError => new RaftError('CLOSED', 'this server is shutting down');
+
+export class NameRegistry implements OwnerCaller {
+  readonly key: ServerKey;
+  readonly store: NameStore;
+  /** Null without the setting `hibernateAfterMs`. At the edge, the object runs `Hibernation` itself. */
+  readonly hibernating: HibernatingNames | null;
+  readonly #init: NamedServerInit & Pick<NameRegistryInit, 'opened'>;
+  readonly #names = new Map<string, NameState>();
+  readonly #stopTicking: () => void;
+  readonly #stopListening: (() => void) | undefined;
+  /** When each active name that has failed to open is resumed again. */
+  readonly #resumeAt = new Map<string, number>();
+  /** `enabled` from the first call of `resume`, after which a shared store is checked for active names repeatedly. */
+  #resuming: 'disabled' | 'enabled' | 'running' = 'disabled';
+  /** The latest index of a permanent root, whose groups also count while it hibernates. */
+  #rootIndex: GroupIndex | undefined;
+  #hasAddress = false;
+  #isClosing = false;
+
+  private constructor({ store, ...init }: NameRegistryInit, key: ServerKey) {
+    this.key = key;
+    this.store = store;
+    const quota = { registrations: new SerialQueue(), countOf: (owner: string | null) => this.countGroups(owner) };
+    const { cluster } = store;
+    // The next owner leads again (W6). A page that led alone and then closed would stop the group.
+    const settings = cluster === undefined ? init.settings : { ...init.settings, keepsVote: true };
+    this.#init = { ...init, settings, key, quota, loadLimit: new LoadLimit(), isShared: cluster !== undefined };
+    this.hibernating = HibernatingNames.create({ clock: init.clock, names: this, store, settings });
+    this.#stopTicking = init.clock.every(tickMs, () => {
+      this.#releaseIdle();
+      if (cluster?.problem === null && !cluster.isPaused && this.#resuming === 'enabled') void this.resume();
+    });
+    this.#stopListening = cluster?.onHeartbeat(() => {
+      const { problem } = cluster;
+      if (problem === null && this.delegates.length === 0) return;
+      const reason = new RaftError('CLOSED', problem ?? 'this process leaves its names to one that has an address');
+      this.#abandonAll(reason);
+    });
+  }
+
+  /**
+   * Opens the registry on a store. A new store takes its key from the backup folder, if that has one.
+   * @throws RaftError INVALID_ARGUMENT if that key file is damaged; STORAGE_FAILED, STORAGE_CORRUPT
+   */
+  static async open(init: NameRegistryInit): Promise<NameRegistry> {
+    const { store, files, settings, restoreFrom = settings.backups?.directory } = init;
+    const newKey = async (): Promise<ServerKey> =>
+      (restoreFrom === undefined ? null : await serverKeyIn(files, restoreFrom)) ?? makeServerKey();
+    let registry: NameRegistry | null = null;
+    try {
+      registry = new NameRegistry(init, await store.serverKey(newKey));
+      if (store.hasPermanentRoot) await registry.use('', () => undefined);
+      return registry;
+    } catch (error) {
+      await (registry ?? store).close();
+      throw error;
+    }
+  }
+
+  /** The names that this process has open. */
+  get servers(): readonly NamedServer[] {
+    return [...this.#names.values()].flatMap((state) => (state.kind === 'open' ? state.server : []));
+  }
+
+  get hasAddress(): boolean {
+    return this.#hasAddress;
+  }
+
+  /** Publishes the address at which the other processes of a shared store reach this one; null if they cannot. */
+  setAddress(address: string | null): void {
+    this.#hasAddress = address !== null;
+    this.store.cluster?.setAddress(address);
+  }
+
+  /**
+   * The processes that claim names in place of this one. Pages cannot reach a name whose owner has no address, so such
+   * a process owns names only while no process with an address runs.
+   */
+  get delegates(): readonly RemoteOwner[] {
+    return this.#hasAddress ? [] : (this.store.cluster?.peers().filter(({ address }) => address !== null) ?? []);
+  }
+
+  /** Returns the server of a name if it is open in this process. Claims nothing. */
+  find(name: string): NamedServer | null {
+    const state = this.#names.get(name);
+    return state?.kind === 'open' ? state.server : null;
+  }
+
+  /** Counts the groups that an owner has registered in all names, or without `owner` all groups. */
+  async countGroups(owner?: string | null): Promise<number> {
+    const index = this.#rootIndex;
+    const ofRoot = owner === undefined ? index?.size : index?.countOf(owner);
+    return (ofRoot ?? 0) + (await this.store.countGroups(owner));
+  }
+
+  /**
+   * Opens a name in this process, and resolves to null; or resolves to the other process that owns it.
+   * @throws RaftError CLOSED during shutdown; any error of opening the name's database
+   */
+  async claim(name: string, options: UseOptions): Promise<RemoteOwner | null> {
+    for (let state = this.#stateOf(name, options); state.kind !== 'open'; state = this.#stateOf(name, options)) {
+      const owner = await state.done;
+      if (owner !== undefined) return owner;
+    }
+    return null;
+  }
+
+  /**
+   * Runs an action with the server of a name, which stays open meanwhile. Claims the name first if necessary.
+   * @throws RaftError STORAGE_IN_USE if another process owns the name; the errors of `claim`
+   */
+  async use<Result>(
+    name: string,
+    action: (server: NamedServer) => Result | Promise<Result>,
+    options: UseOptions = {},
+  ): Promise<Result> {
+    for (;;) {
+      const state = this.#stateOf(name, options);
+      if (state.kind !== 'open') {
+        if ((await state.done) === undefined) continue;
+        throw new RaftError('STORAGE_IN_USE', `another process owns the name "${name}"`);
+      }
+      const release = state.server.hold(undefined, options.isVisit);
+      try {
+        return await action(state.server);
+      } finally {
+        release();
+      }
+    }
+  }
+
+  /** Runs a call in this process. `OwnerRouter.call` also reaches the names of other processes. */
+  call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
+    return this.use(name, (server) => runCall(server, kind, argument), useOptionsOf(kind, argument));
+  }
+
+  /**
+   * Opens the names whose `onOpen` was running when their last owner stopped, so that it can finish its work. On a
+   * shared store, this is repeated every second from then on, unless the heartbeat is paused.
+   */
+  async resume(): Promise<void> {
+    const { clock, log } = this.#init;
+    const isShared = this.store.cluster !== undefined;
+    const report = (name: string, error: unknown): void => {
+      if (this.#isClosing || (isShared && isOutage(error))) return;
+      this.#resumeAt.set(name, clock.now() + resumeAgainMs);
+      log({ name, subject: 'onOpen', problem: `it was not resumed, and runs at the next visit: ${messageOf(error)}` });
+    };
+    this.#resuming = 'running';
+    for (const [name, at] of this.#resumeAt) if (at <= clock.now()) this.#resumeAt.delete(name);
+    const names =
+      this.delegates.length > 0 ? [] : await this.store.activeNames().catch((error: unknown) => report('', error));
+    await forEachName(names?.filter((name) => !this.#resumeAt.has(name)) ?? [], (name) =>
+      this.use(name, (server) => server.activate()).catch((error: unknown) => report(name, error)),
+    );
+    this.#resuming = 'enabled';
+  }
+
+  /** See `WorkSource`. No owner can wake a process without an address, so that one keeps looking for orphaned names. */
+  async hasWork(): Promise<boolean> {
+    if (this.#resuming === 'disabled') return false;
+    return !this.#hasAddress || (await this.store.activeNames()).length > 0;
+  }
+
+  /** Returns the state of a name, and starts to open it if it has none. */
+  #stateOf(name: string, options: UseOptions): NameState {
+    if (this.#isClosing) throw shuttingDown();
+    const known = this.#names.get(name);
+    if (known !== undefined) return known;
+    const state: NameState = { kind: 'opening', done: Promise.resolve().then(() => this.#open(name, options)) };
+    this.#names.set(name, state);
+    return state;
+  }
+
+  async #open(name: string, { isOwnerUnreachable = false, restoreFrom }: UseOptions): Promise<RemoteOwner | undefined> {
+    try {
+      const claim = await (this.hibernating ?? this.store).claim(name, { isOwnerUnreachable });
+      if ('process' in claim) {
+        this.#names.delete(name);
+        return claim;
+      }
+      const server = await NamedServer.open(name, claim, { ...this.#init, ...(restoreFrom && { restoreFrom }) });
+      this.#names.set(name, { kind: 'open', server });
+      const { lost } = claim;
+      const onLost = (): void => {
+        const problem = `this process has lost the name, and has disconnected its pages: ${messageOf(lost.reason)}`;
+        if (this.find(name) === server) problemLog(this.#init.log, name)('claim', problem);
+        this.#abandon(server, lost.reason);
+      };
+      if (name === '' && this.store.hasPermanentRoot) this.#rootIndex = server.core.deps.index;
+      this.hibernating?.opened(server);
+      this.#init.opened?.(server);
+      if (lost.aborted) onLost();
+      else lost.addEventListener('abort', onLost);
+      return undefined;
+    } catch (error) {
+      this.#names.delete(name);
+      throw error;
+    }
+  }
+
+  #releaseIdle(): void {
+    for (const server of this.servers) {
+      server.tick();
+      if (server.isIdle && !(server.name === '' && this.store.hasPermanentRoot)) this.#release(server);
+    }
+  }
+
+  /** Releases a name whose pages stay connected to the runtime. See `NamedServer.hibernate`. */
+  hibernate(server: NamedServer): void {
+    if (this.find(server.name) === server) this.#release(server, 'hibernate');
+  }
+
+  #release(server: NamedServer, how: 'close' | 'hibernate' = 'close'): void {
+    const { name } = server;
+    const report = (error: unknown): void => this.#init.log({ name, subject: 'data', problem: messageOf(error) });
+    this.#closeWith(server, () => server[how]().catch(report));
+  }
+
+  /** A failed release needs no report: the claim is lost, or the outage of the database is in the log. */
+  #abandon(server: NamedServer, reason: unknown): void {
+    if (this.find(server.name) === server) this.#closeWith(server, () => server.abandon(reason).catch(() => undefined));
+  }
+
+  #abandonAll(reason: RaftError): void {
+    for (const server of this.servers) this.#abandon(server, reason);
+    this.hibernating?.abandon();
+  }
+
+  /** Marks a name as closing before `close` runs, because that calls listeners which may look the name up. */
+  #closeWith({ name }: NamedServer, close: () => Promise<void>): void {
+    let closed = (): void => undefined;
+    this.#names.set(name, { kind: 'closing', done: new Promise((resolve) => (closed = () => resolve(undefined))) });
+    void close().finally(() => {
+      this.#names.delete(name);
+      closed();
+    });
+  }
+
+  #settled(kind: 'opening' | 'closing'): Promise<unknown> {
+    return Promise.allSettled([...this.#names.values()].flatMap((state) => (state.kind === kind ? state.done : [])));
+  }
+
+  /** Resolves when `done` has settled, or after `releaseMs`. */
+  #briefly(done: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const stopTimer = this.#init.clock.after(releaseMs, resolve);
+      void done.then(stopTimer).then(resolve);
+    });
+  }
+
+  /**
+   * Prepares for the loss of all connections, while the backend stays open. Leaves the names to other processes if
+   * there are any, and otherwise transfers leadership as at shutdown.
+   * @param isHeld see `HostedGroups.handOver`
+   */
+  async handOver(isHeld: (name: string, group: string) => boolean = () => false): Promise<void> {
+    if (this.delegates.length > 0) this.#abandonAll(shuttingDown());
+    else await Promise.all(this.servers.map(({ name, core }) => core.handOver((group) => isHeld(name, group))));
+  }
+
+  /**
+   * Starts the shutdown: refuses further use, and unloads all groups while their connections are still open. On a
+   * shared store it cuts the connections and releases the names instead, so that other processes take them at once.
+   */
+  async closeGroups(): Promise<void> {
+    this.#isClosing = true;
+    this.#stopTicking();
+    this.#stopListening?.();
+    this.hibernating?.abandon();
+    const isShared = this.store.cluster !== undefined;
+    const close = (server: NamedServer): Promise<void> => {
+      if (isShared) this.#abandon(server, shuttingDown());
+      return server.closeGroups();
+    };
+    const closeAll = (): Promise<unknown> => Promise.allSettled(this.servers.map(close));
+    // Start synchronously, so that `onOpen` gets its signal before its groups are closed.
+    const closed = Promise.all([closeAll(), this.#settled('opening').then(closeAll)]);
+    await (isShared ? this.#briefly(closed) : closed);
+  }
+
+  /** Releases all names and closes the store. */
+  async close(): Promise<void> {
+    await this.closeGroups();
+    for (const server of this.servers) this.#release(server);
+    await this.#briefly(this.#settled('closing'));
+    await this.store.close();
+  }
+}
