@@ -7,7 +7,7 @@ import { integerInRange, object, orInvalid, validateObject, validator } from '..
 import { validateMachine } from '../../../src/machine/machine.ts';
 import { describeCall, describeCommand, describeOutcome, explainMisfit } from './findings.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
-import { isExpected, isProposalOf, placeCalls, type Placement } from './placement.ts';
+import { hasAnswer, isExpected, isProposalOf, placeCalls, type Placement } from './placement.ts';
 import { firstNondeterministic, type Replay, replay, type Step } from './replay.ts';
 
 type AnyHistory = MachineHistory<unknown, unknown, unknown>;
@@ -58,12 +58,12 @@ function judge(history: AnyHistory, replayed: Replay, placement: Placement): [Ma
     const remedy = 'Use `context.time` and `context.random` instead of `Date` and `Math.random`';
     return ['inconclusive', `the reducer is not deterministic for ${describeCommand(unstable.logged)}. ${remedy}`];
   }
-  const { misfit, places } = placement;
+  const { misfit } = placement;
   const violation = repeatedProposal(steps) ?? wrongEntry(steps) ?? (misfit && explainMisfit(misfit, steps, placement));
   if (violation !== undefined) return ['violated', violation];
   const surplus = surplusCommand(history, placement);
   if (surplus !== undefined) return ['inconclusive', surplus];
-  return ['linearizable', `the reducer explains ${places.size} calls`];
+  return ['linearizable', `the reducer explains ${history.calls.filter(hasAnswer).length} answers`];
 }
 
 function repeatedProposal(steps: readonly Step[]): string | undefined {
