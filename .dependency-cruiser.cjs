@@ -98,7 +98,7 @@ const inMember = '^src/features/access-control/member/';
 const presence = featureFiles('presence', 'group-presence', 'peer-values', 'presence-exchange', 'receiver');
 
 /** The feature files that implement a part of `Group`. */
-const inGroup = featureFiles('access-control', 'group-people', 'invite-expiry');
+const inGroup = featureFiles('access-control', 'group-users', 'invite-expiry');
 
 /** The feature files that only derive, encode and verify keys. */
 const keys = ['^src/features/access-control/keys/', featureFiles('server-client', 'server-public-key')];
@@ -110,12 +110,12 @@ const lowerFeatureFiles = [
   {
     kind: 'replicated',
     files: replicated,
-    allowed: [folders('core', 'encoding', 'machine'), '^src/(identity/stored-keys|group/people)\\.ts$'],
+    allowed: [folders('core', 'encoding', 'machine'), '^src/(identity/stored-keys|group/users)\\.ts$'],
   },
   {
     kind: 'member',
     files: inMember,
-    allowed: [folders(...belowMember, 'identity', 'member'), replicated, '^src/group/people\\.ts$'],
+    allowed: [folders(...belowMember, 'identity', 'member'), replicated, '^src/group/users\\.ts$'],
   },
   { kind: 'presence', files: presence, allowed: [folders('core', 'machine', 'transport', 'member', 'group')] },
   { kind: 'group', files: inGroup, allowed: [folders(...base.group, 'group'), replicated] },

@@ -9,7 +9,7 @@ import type { MachineDefinition } from '../src/machine/machine.ts';
 import { Member } from '../src/member/member.ts';
 import { newProposals } from '../src/member/commands/proposals.ts';
 import type { PeopleInit } from '../src/features/access-control/member/signed-commands.ts';
-import { PeopleTable } from '../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../src/features/access-control/table/access-table.ts';
 import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';

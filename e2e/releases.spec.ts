@@ -5,7 +5,7 @@ import { restoreDatabases } from '../test/released/recorded-databases.ts';
 import type { Enter } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
-import { type Line, page as signedLines } from './people.ts';
+import { type Line, page as signedLines } from './access-control.ts';
 
 declare const flotilla: Flotilla;
 declare const options: Options;

@@ -74,7 +74,7 @@ export type { SnapshotPolicy } from './host/snapshots-option.ts';
 export type { TimingOptions } from './member/timing-option.ts';
 export type { CommandOptions, PendingCommand, Proposed } from './group/proposing.ts';
 export type { ReadOptions, ReadResult } from './group/reading.ts';
-export type { EndedInvite, InviteEntry, Invites, Me, NewInviteOptions, Users, UserEntry } from './group/people.ts';
+export type { EndedInvite, InviteEntry, Invites, Me, NewInviteOptions, Users, UserEntry } from './group/users.ts';
 export type { Role, Author } from './machine/author.ts';
 export type { ChangeOptions, MemberEntry, Members, RemoveOptions } from './group/members.ts';
 export type { IceServers } from './transport/webrtc/ice-servers.ts';

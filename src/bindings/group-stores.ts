@@ -1,7 +1,7 @@
 /** The parts of a group that components render, as stores. The React, Vue and Svelte bindings subscribe to these. */
 import { validator, type Validator } from '../arguments.ts';
 import type { Group } from '../group/group.ts';
-import type { InviteEntry, Me, UserEntry } from '../group/people.ts';
+import type { InviteEntry, Me, UserEntry } from '../group/users.ts';
 import type { PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';

@@ -1,5 +1,5 @@
 /** The earlier names of renamed types. */
-import type { UserEntry, Users } from './people.ts';
+import type { UserEntry, Users } from './users.ts';
 import type { InvalidPresence } from './presence.ts';
 
 /** @deprecated Renamed to `InvalidPresence`. */

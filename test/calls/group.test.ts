@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
-import { Browsers, sayings } from '../features/access-control/people.ts';
+import { Browsers, sayings } from '../features/access-control/browsers.ts';
 import { type List, signalingUrl, Tabs } from '../host/tabs.ts';
 import { argumentsLike, callsOf, given, Judge, valuesOf } from './hostile.ts';
 import { ofGroup, ofHost, ofPeople, type Subject } from './subjects.ts';

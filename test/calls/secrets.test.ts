@@ -4,7 +4,7 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
 import * as flotilla from '../../src/index.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
-import { sayings } from '../features/access-control/people.ts';
+import { sayings } from '../features/access-control/browsers.ts';
 import { openPage } from './page.ts';
 
 beforeEach(openPage);

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Host } from '../../src/host/host.ts';
 import { definePresence } from '../../src/group/presence.ts';
-import type { Sayings } from '../features/access-control/people.ts';
+import type { Sayings } from '../features/access-control/browsers.ts';
 import { signalingUrl, list, type List } from '../host/tabs.ts';
 import { asyncDispose, type Call } from './hostile.ts';
 

@@ -11,7 +11,7 @@ import type { GroupId, PersonId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { groupKey } from '../../src/storage/key-value/leveldb-records.ts';
 import { copyBackups } from '../server/backup-copy.ts';
-import { type Said, sayings, type Sayings } from '../features/access-control/people.ts';
+import { type Said, sayings, type Sayings } from '../features/access-control/browsers.ts';
 import { list } from '../host/tabs.ts';
 import { released } from '../released/released-code.ts';
 import { freshDirectory, runToEnd, ServerProcess, visitor } from './server-process.ts';

@@ -2,7 +2,7 @@
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { defineMachine, type RaftError } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
-import { Browsers } from '../features/access-control/people.ts';
+import { Browsers } from '../features/access-control/browsers.ts';
 import { list, Tabs } from '../host/tabs.ts';
 
 const rules = { name: 'count', initial: 0, apply: (n: number, _: null) => ({ state: n + 1, result: null }) };

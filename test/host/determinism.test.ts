@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes, sha256 } from '../../src/identity/crypto.ts';
 import { subtle } from '../../src/identity/subtle.ts';
-import { play } from '../features/access-control/people-life.ts';
+import { play } from '../features/access-control/chaos-scenario.ts';
 import { Tabs } from './tabs.ts';
 
 /** Plays the access-control scenario, and returns the time, receiver and hash of every frame. */

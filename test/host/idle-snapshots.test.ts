@@ -6,7 +6,7 @@ import { decodeInvite } from '../../src/identity/invite.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { CommittedCommand } from '../../src/machine/committed-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { Browsers } from '../features/access-control/people.ts';
+import { Browsers } from '../features/access-control/browsers.ts';
 import { signalingUrl } from './tabs.ts';
 
 type Counter = Group<{ readonly count: number; readonly text: string }, string, number>;

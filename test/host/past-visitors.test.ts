@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { Browsers, sayings } from '../features/access-control/people.ts';
+import { Browsers, sayings } from '../features/access-control/browsers.ts';
 import { list, signalingUrl } from './tabs.ts';
 
 type AnyGroup = Group<unknown, string, number>;

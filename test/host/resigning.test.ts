@@ -5,7 +5,7 @@ import { resignVotes, stopGroups } from '../../src/host/signing-out.ts';
 import { storedLoss } from '../../src/host/stored-loss.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { Browsers, type Sayings, sayings } from '../features/access-control/people.ts';
+import { Browsers, type Sayings, sayings } from '../features/access-control/browsers.ts';
 import { signalingUrl } from './tabs.ts';
 
 const votersOf = ({ members }: Sayings) => members.list.filter(({ kind }) => kind === 'voter').map(({ id }) => id);

@@ -7,7 +7,7 @@ import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { RecordTables } from '../../src/storage/record-tables.ts';
 import { TestBrowser } from './browser.ts';
-import { Browsers, type Sayings } from '../features/access-control/people.ts';
+import { Browsers, type Sayings } from '../features/access-control/browsers.ts';
 import { hostId, keys, list, type List, signalingUrl, Tabs } from './tabs.ts';
 
 /** A database whose writes wait between `block` and the call of its result, as LevelDB's do on a full disk. */

@@ -8,7 +8,7 @@ import { GroupReplica } from '../../src/host/group-replica.ts';
 import type { Host } from '../../src/host/host.ts';
 import { type InviteOptions, joinByInvite } from '../../src/host/public-api.ts';
 import { TestBrowser } from './browser.ts';
-import { Browsers, type Sayings, sayings } from '../features/access-control/people.ts';
+import { Browsers, type Sayings, sayings } from '../features/access-control/browsers.ts';
 import { list, listCalled, type List, signalingUrl, Tabs } from './tabs.ts';
 
 type Options = Partial<InviteOptions<string[], string, number, unknown>>;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { NodeId } from '../../src/core/types.ts';
 import { founding } from '../../src/machine/access-control-start.ts';
 import { encodeOperation } from '../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
 import type { HostId } from '../../src/ids.ts';
 import { encodePayload, proofBytes, sessionId, signedMarker } from '../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';

@@ -6,7 +6,7 @@ import { exportStore, inspectStoreFile } from '../../src/index.ts';
 import { createGroup, importStore, joinGroup } from '../../src/node/index.ts';
 import { createMemoryStore, type KeyValueStore, openDatabase } from '../../src/storage/key-value/index.ts';
 import { createTransport, type CustomTransport } from '../../src/transport/custom/index.ts';
-import { sayings } from '../features/access-control/people.ts';
+import { sayings } from '../features/access-control/browsers.ts';
 import { bytes, LedgerFile, ledgerOn } from '../features/persistent-machine/ledger.ts';
 import { list } from '../host/tabs.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';

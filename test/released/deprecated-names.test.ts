@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import { joinByInvite } from '../../src/host/public-api.ts';
-import { Browsers, sayings } from '../features/access-control/people.ts';
+import { Browsers, sayings } from '../features/access-control/browsers.ts';
 import { deployed, first, version } from '../group/score-machines.ts';
 import { list, Tabs } from '../host/tabs.ts';
 import { mount } from '../server/mounted.ts';

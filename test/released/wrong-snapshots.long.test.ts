@@ -8,7 +8,7 @@ import type { Host } from '../../src/host/host.ts';
 import type { SnapshotPolicy } from '../../src/host/snapshots-option.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
-import { Browsers } from '../features/access-control/people.ts';
+import { Browsers } from '../features/access-control/browsers.ts';
 import { signalingUrl } from '../host/tabs.ts';
 import { unpackModules } from './released-package.ts';
 

@@ -3,7 +3,7 @@
  * device has, or with a higher role from `authorize` than that link or a later request has got.
  */
 import { tableAtLogEndOf, tableOf } from '../../src/features/access-control/member/access-policy.ts';
-import type { PeopleTable } from '../../src/features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
 import type { FeatureContext } from '../../src/host/feature-context.ts';
 import { type HostId, hostOf } from '../../src/ids.ts';
 import type { AuthorizedAccount } from '../../src/server/hosting/connections/page-connections.ts';

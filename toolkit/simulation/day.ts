@@ -5,7 +5,7 @@
  */
 import { seededRandom } from '../../src/core/random.ts';
 import { defaultSessionLimits } from '../../src/machine/sessions.ts';
-import { drawPresence, type Habits } from './people.ts';
+import { drawPresence, type Habits } from './user-habits.ts';
 import { drawPlan, type Plan } from './plan.ts';
 
 export interface DayOptions {

@@ -18,7 +18,7 @@ import type { NetworkOptions } from './cluster/network.ts';
 import type { DiskOptions } from './cluster/sim-group.ts';
 import { allFaultKinds, type FaultKind, faultKinds, isOfPeople } from './faults/fault-kinds.ts';
 import { withMixedTiming } from './mixed-timing.ts';
-import type { PresenceChange } from './people.ts';
+import type { PresenceChange } from './user-habits.ts';
 import type { PlanOptions } from './plan-options.ts';
 
 export interface PlannedFault {

@@ -10,11 +10,11 @@ import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
 import type { HostId, PersonId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
-import { GroupPeople } from './group-people.ts';
+import { GroupPeople } from './group-users.ts';
 import { readOnlyLinkKeys } from './keys/invite-key.ts';
 import { firstInvites } from './invite-links.ts';
-import type { InviteTerms } from '../../group/people.ts';
-import { PeopleAccess } from './people-access.ts';
+import type { InviteTerms } from '../../group/users.ts';
+import { PeopleAccess } from './access-control.ts';
 import { tableOf } from './member/access-policy.ts';
 import { encodeOperation } from './table/operations.ts';
 

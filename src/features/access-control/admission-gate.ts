@@ -29,7 +29,7 @@ import { SignalGate } from '../../transport/mesh/signal-gate.ts';
 import type { Gate, GatedSignal, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
 import type { ChangeSignal } from './change-signal.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 
 export interface AdmissionGateInit {
   readonly group: GroupId;

@@ -15,7 +15,7 @@ import { proposalIn } from '../../machine/command-ids.ts';
 import type { MissedTime } from './member/command-gate.ts';
 import type { Member } from '../../member/member.ts';
 import type { Person } from './table/records.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import type { GroupTimes, TimeAnchor } from '../../storage/group-times.ts';
 import { InviteDeadlines } from './invite-deadlines.ts';
 

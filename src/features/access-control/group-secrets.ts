@@ -9,7 +9,7 @@ import { type GroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
 import { nameOf, newGroupSecret, privateTopicOf, proofOf } from './keys/group-secret.ts';
 import { type HostId, hostOf, type RandomBytes } from '../../ids.ts';
 import type { SecretName } from './table/operations.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import type { Rendezvous, SignalingTopic, PeerLink } from '../../transport/transport.ts';
 import type { AdmissionGateInit } from './admission-gate.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';

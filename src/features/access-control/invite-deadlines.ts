@@ -7,8 +7,8 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { InviteId } from '../../ids.ts';
-import type { Invite } from '../../group/people.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { Invite } from '../../group/users.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import type { GroupTimes } from '../../storage/group-times.ts';
 
 const expired = Number.NEGATIVE_INFINITY;

@@ -6,7 +6,7 @@
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId } from '../../ids.ts';
 import { type Operation, peopleLimits } from './table/operations.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 
 /**
  * Returns the date against which invite expiry is currently checked (P9); null if this device is not in the group. Only

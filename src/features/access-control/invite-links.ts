@@ -10,10 +10,10 @@ import { encodeInvite } from '../../identity/invite.ts';
 import { inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './keys/invite-key.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, HostId, RandomBytes, InviteId } from '../../ids.ts';
-import type { InviteTerms, Invite } from '../../group/people.ts';
+import type { InviteTerms, Invite } from '../../group/users.ts';
 import type { Role } from '../../machine/author.ts';
 import { ranksBelow } from './table/rules.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 
 type CreatedInvite = GroupKeys['made'][number];

@@ -6,7 +6,7 @@ import { isMember, isVoter, votersOf } from '../../core/configuration.ts';
 import type { HostId } from '../../ids.ts';
 import type { Member } from '../../member/member.ts';
 import type { ChangeSignal } from './change-signal.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 /** The part of `ReplicaView` that shows a removal. */

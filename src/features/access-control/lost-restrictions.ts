@@ -8,7 +8,7 @@ import { RaftError } from '../../errors.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import { decodeOperation, encodeOperation, type Operation } from './table/operations.ts';
 import { ranksBelow } from './table/rules.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 
 /**
  * Lists the restrictions in a table that a recovery may lack. Invites never reopen, so all ended ones are listed.

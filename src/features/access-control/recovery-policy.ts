@@ -10,7 +10,7 @@ import type { GroupRecord } from '../../storage/database.ts';
 import { tableAtLogEndOf, tableOf } from './member/access-policy.ts';
 import type { KeyStore } from './key-store.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import { recoveredBy } from './recovered-by.ts';
 import type { ReplicaView } from './replica-view.ts';
 

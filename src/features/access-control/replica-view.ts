@@ -9,7 +9,7 @@ import type { HostId } from '../../ids.ts';
 import { proposeOperation, tableAtLogEndOf, tableOf } from './member/access-policy.ts';
 import { ChangeSignal } from './change-signal.ts';
 import type { Operation } from './table/operations.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import type { Role } from '../../machine/author.ts';
 
 /** The longest wait for committed entries to be applied. In a busy group, some may always be pending. */

@@ -3,7 +3,7 @@ import type { GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, InviteId } from '../../ids.ts';
 import type { InviteKey } from '../../identity/stored-keys.ts';
 import { openTo, roomInvite } from './invite-links.ts';
-import type { Invite } from '../../group/people.ts';
+import type { Invite } from '../../group/users.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 /** The delay before an owner proposes a room's invite again. */

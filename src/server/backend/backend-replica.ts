@@ -19,7 +19,7 @@ import type { FoundGroup } from '../namespaces/backend-calls.ts';
 import { AwaitedRecovery } from './awaited-recovery.ts';
 import { openBackendHost } from './backend-host.ts';
 import { ReplicaDatabase } from './replica-database.ts';
-import type { EndedInvite } from '../../group/people.ts';
+import type { EndedInvite } from '../../group/users.ts';
 import { Erasure } from './erasure.ts';
 import { supplySnapshot } from './snapshot-supply.ts';
 

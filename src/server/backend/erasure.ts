@@ -2,7 +2,7 @@
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { allowingRecovery, type CallOptions } from '../../group/calls.ts';
-import type { EndedInvite } from '../../group/people.ts';
+import type { EndedInvite } from '../../group/users.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import type { PersonId } from '../../ids.ts';
 import type { ErasureProgress } from '../namespaces/erase-call.ts';

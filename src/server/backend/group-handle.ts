@@ -5,9 +5,9 @@
 import { validateFunction } from '../../arguments.ts';
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import { validatePerson } from '../../features/access-control/group-people.ts';
+import { validatePerson } from '../../features/access-control/group-users.ts';
 import { type CallOptions, unlessAborted, validateCallOptions } from '../../group/calls.ts';
-import type { Users } from '../../group/people.ts';
+import type { Users } from '../../group/users.ts';
 import type { Proposed } from '../../group/proposing.ts';
 import type { PersonId } from '../../ids.ts';
 import type { GroupStatus } from '../../group/status.ts';

@@ -1,6 +1,6 @@
 /** The removals and roles that the successor of an expired group starts with (O3). */
 import { encodeOperation, type Operation } from '../../features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../features/access-control/table/access-table.ts';
 
 /** Returns the encoded operations that repeat what `authorize` does not know about the accounts of a table. */
 export function inheritedRights(table: PeopleTable | null): readonly Uint8Array[] {

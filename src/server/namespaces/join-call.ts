@@ -8,7 +8,7 @@ import { RaftError } from '../../errors.ts';
 import { proposeAccounts, tableOf } from '../../features/access-control/member/access-policy.ts';
 import { noInviteKey, readOnlyLinkKeys } from '../../features/access-control/keys/invite-key.ts';
 import { encodeOperation, isPerson, isRole, type Operation } from '../../features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../features/access-control/table/access-table.ts';
 import {
   type JoinAnswer,
   type OpenedJoinRequest,

@@ -6,7 +6,7 @@ import {
   encodeOperation,
   type Operation,
 } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import { CarriedRights } from '../../../src/server/hosting/recovery/carried-rights.ts';
 

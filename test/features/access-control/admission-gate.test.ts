@@ -16,9 +16,9 @@ import { inviteKeys, newInviteKey } from '../../../src/features/access-control/k
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { nameOf, newGroupSecret, proofOf } from '../../../src/features/access-control/keys/group-secret.ts';
 import type { GroupId, HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
-import type { InviteTerms } from '../../../src/group/people.ts';
+import type { InviteTerms } from '../../../src/group/users.ts';
 import { NotAllowed, type SecretName } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import { CountingClock } from '../../../toolkit/testing/counting-clock.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 

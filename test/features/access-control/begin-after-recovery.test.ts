@@ -4,7 +4,7 @@ import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { admitCommands } from '../../../src/features/access-control/member/command-gate.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import type { HostDeps } from '../../../src/host/host.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
@@ -13,7 +13,7 @@ import { encodePayload } from '../../../src/machine/log-command.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { newMemberId } from '../../../src/storage/new-member.ts';
-import { Browsers } from './people.ts';
+import { Browsers } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const apply = (state: number, by: number) => ({ state: state + by, result: null });

@@ -1,6 +1,6 @@
 /** `group.commands()` reports the authenticated author of each command. */
 import { expect, test } from 'vitest';
-import { Browsers, type Sayings } from './people.ts';
+import { Browsers, type Sayings } from './browsers.ts';
 
 test('commands() has the author of each command, with the role at that time', async () => {
   const browsers = new Browsers();

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { Calendar } from '../../../src/features/access-control/calendar.ts';
 import type { GroupTimes } from '../../../src/storage/group-times.ts';
-import { Browsers, sayings } from './people.ts';
+import { Browsers, sayings } from './browsers.ts';
 
 test('lastSeen follows a constantly active user, and the list is unchanged while nobody is active', async () => {
   const browsers = new Browsers();

@@ -1,7 +1,7 @@
 /** What the access-control table keeps of an erased user. */
 import { expect, test } from 'vitest';
 import { encodeOperation, type Operation } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 
 const eve = 'eve@example.org' as PersonId;

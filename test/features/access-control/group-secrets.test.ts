@@ -7,7 +7,7 @@ import { randomBytes } from '../../../src/identity/crypto.ts';
 import type { GroupSecret } from '../../../src/identity/stored-keys.ts';
 import { nameOf, newGroupSecret } from '../../../src/features/access-control/keys/group-secret.ts';
 import { type GroupId, type HostId, memberId, type PersonId } from '../../../src/ids.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { ReadOutcome } from '../../../src/member/reads.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';

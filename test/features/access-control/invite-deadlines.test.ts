@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { InviteDeadlines } from '../../../src/features/access-control/invite-deadlines.ts';
 import { openTo } from '../../../src/features/access-control/invite-links.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 test("only the leader's wall clock can expire an invite before its countdown does", () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { decodeInvite, encodeInvite, inspectInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
-import { Browsers, stopReasonOf, isRunning, type Said, type Sayings, sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Said, type Sayings, sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const open = defineMachine({

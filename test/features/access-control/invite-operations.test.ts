@@ -5,8 +5,8 @@ import { readGroupDate, toGroupDate } from '../../../src/features/access-control
 import { openTo } from '../../../src/features/access-control/invite-links.ts';
 import { addInvite, checkInvite } from '../../../src/features/access-control/table/invite-operations.ts';
 import { peopleLimits } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
-import type { InviteTerms } from '../../../src/group/people.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import type { InviteTerms } from '../../../src/group/users.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 
 const at = { index: 1, time: 1000, wallTime: 2000 };

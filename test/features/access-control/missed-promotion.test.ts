@@ -1,6 +1,6 @@
 /** A member that was offline while a reader was promoted cannot tell that person from a reader who forges a log. */
 import { expect, test } from 'vitest';
-import { Browsers, isRunning, type Sayings } from './people.ts';
+import { Browsers, isRunning, type Sayings } from './browsers.ts';
 
 test('a member that missed the promotion of the leader waits for a browser that it trusts, and says so', async () => {
   const browsers = new Browsers();

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
-import { Browsers } from './people.ts';
+import { Browsers } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const apply = (state: number, by: number) => ({ state: state + by, result: null });

@@ -1,7 +1,7 @@
 /** A browser with the original full link that a recovery has dropped before access control was enabled. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
-import { Browsers } from './people.ts';
+import { Browsers } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const apply = (state: number, by: number) => ({ state: state + by, result: null });

@@ -6,7 +6,7 @@
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
-import type { InviteTerms } from '../../../src/group/people.ts';
+import type { InviteTerms } from '../../../src/group/users.ts';
 import {
   encodeOperation,
   NotAllowed,
@@ -16,8 +16,8 @@ import {
 import type { Role } from '../../../src/machine/author.ts';
 import type { PeopleRules } from '../../../src/features/access-control/table/rules.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
-import { PeopleJudge } from '../../../toolkit/simulation/checkers/people-judge.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { PeopleJudge } from '../../../toolkit/simulation/checkers/access-judge.ts';
 
 export class Wrong extends Error {}
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
-import { Browsers, isRunning, sayings, stopReasonOf } from './people.ts';
+import { Browsers, isRunning, sayings, stopReasonOf } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const fixed = { autopilot: false };

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
-import { Browsers, stopReasonOf, isRunning, type Sayings, sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Sayings, sayings } from './browsers.ts';
 
 const voters = ({ members }: Sayings): number => members.list.filter(({ kind }) => kind === 'voter').length;
 

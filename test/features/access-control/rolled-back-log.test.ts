@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/core/types.ts';
 import { founding } from '../../../src/machine/access-control-start.ts';
 import { authenticateEntry } from '../../../src/features/access-control/member/entry-proofs.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import { SignedCommands } from '../../../src/features/access-control/member/signed-commands.ts';
 import { rightsEntryOffset, rightsRecoveryId } from '../../../src/identity/rights-recovery.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import { peopleLimits } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 
 const device = (number: number): HostId => `device${number}` as HostId;
 const person = (number: number): PersonId => `device${number}` as PersonId;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decode, encode } from '../../../src/encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
-import type { InviteTerms } from '../../../src/group/people.ts';
+import type { InviteTerms } from '../../../src/group/users.ts';
 import {
   decodeOperation,
   encodeOperation,
@@ -13,7 +13,7 @@ import {
 } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 

@@ -3,7 +3,7 @@
  * clock of their own that stands still, so that only an event can wake them.
  */
 import { expect, test, vi } from 'vitest';
-import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
+import { PeopleAccess } from '../../../src/features/access-control/access-control.ts';
 import type { GroupReplica } from '../../../src/host/group-replica.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
@@ -12,7 +12,7 @@ import type { GroupRoom } from '../../../src/identity/group-room.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { CountingClock } from '../../../toolkit/testing/counting-clock.ts';
-import { Browsers, isRunning } from './people.ts';
+import { Browsers, isRunning } from './browsers.ts';
 
 const room: GroupRoom = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(randomBytes(32)), changes: 0 };
 

@@ -198,7 +198,7 @@ test('I6 is broken by a mutant, and a scripted scenario detects that a member st
 
 test('every host mutant has a pinned seed or a scripted test, and every seed has a mutant', () => {
   const otherFiles = [
-    '../access-control/people-chaos.long.test.ts',
+    '../access-control/chaos.long.test.ts',
     '../../server-simulation/tests/simulate-year.long.test.ts',
   ];
   const pinnedElsewhere = otherFiles.flatMap((file) => new PinnedSeeds(new URL(file, import.meta.url)).names);

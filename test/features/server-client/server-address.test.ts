@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
-import { Browsers, sayings } from '../access-control/people.ts';
+import { Browsers, sayings } from '../access-control/browsers.ts';
 import { list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
 
 const [key, otherKey] = ['K', 'L'].map((letter) => letter.repeat(43));

@@ -7,7 +7,7 @@ import { noInviteKey } from '../../../src/features/access-control/keys/invite-ke
 import { makeServerKey, openFromPage } from '../../../src/features/server-client/server-public-key.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
-import { Browsers, isRunning, sayings } from '../access-control/people.ts';
+import { Browsers, isRunning, sayings } from '../access-control/browsers.ts';
 
 /** Starts an HTTP server that accepts every registration, and collects the registered links. */
 async function acceptingServer(): Promise<{ readonly address: string; readonly links: string[] }> {

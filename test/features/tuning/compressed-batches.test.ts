@@ -7,7 +7,7 @@ import type { Group } from '../../../src/group/group.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { decodeFrame, encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
 import { intruder, list, signalingUrl } from '../../host/tabs.ts';
-import { Browsers, sayings } from '../access-control/people.ts';
+import { Browsers, sayings } from '../access-control/browsers.ts';
 
 const compressing = { compression: true, autopilot: false };
 const commands = Array.from({ length: 400 }, (_, i) => `move card ${i} to the column of finished work`.repeat(4));

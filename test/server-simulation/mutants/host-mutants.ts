@@ -7,7 +7,7 @@ import { logComparison } from '../../../src/features/recovery/log-comparison.ts'
 import { GroupRooms } from '../../../src/features/rooms/group-rooms.ts';
 import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
-import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
+import { PeopleAccess } from '../../../src/features/access-control/access-control.ts';
 import { RecoveryPolicy } from '../../../src/features/access-control/recovery-policy.ts';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
 import { rulesViolatedByClones } from '../../../src/member/driver.ts';
@@ -109,7 +109,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
   ],
 ];
 
-/** The host mutants for access-controlled groups, used by `test/features/access-control/people-chaos.long.test.ts`. */
+/** The host mutants for access-controlled groups, used by `test/features/access-control/chaos.long.test.ts`. */
 const rowsOfPeople: typeof rows = [
   [
     'links-let-in',

@@ -157,7 +157,7 @@ hosted.leadSoon();`,
     focus: 'votes',
     edits: [
       {
-        file: 'src/features/access-control/member/people-links.ts',
+        file: 'src/features/access-control/member/role-link-policy.ts',
         right: "if (message.kind === 'Rooms') return false;",
         wrong: 'return false;',
       },
@@ -209,7 +209,7 @@ hosted.leadSoon();`,
     focus: 'clocks',
     edits: [
       {
-        file: 'src/features/access-control/group-people.ts',
+        file: 'src/features/access-control/group-users.ts',
         right: 'toGroupDate(until, groupDate - clock.wallTime())',
         wrong: 'until',
       },
@@ -247,7 +247,7 @@ hosted.leadSoon();`,
         wrong: 'false',
       },
       {
-        file: 'src/features/access-control/member/people-votes.ts',
+        file: 'src/features/access-control/member/role-membership-policy.ts',
         right: 'if (dueAt === null) return [];',
         wrong: 'if (dueAt === null || Date.now() - (this.dueSince ??= Date.now()) < 4000) return [];',
       },

@@ -1,6 +1,6 @@
 /** What users do with roles, invites and links. */
 import { RaftError } from '../../../src/errors.ts';
-import type { EndedInvite } from '../../../src/group/people.ts';
+import type { EndedInvite } from '../../../src/group/users.ts';
 import type { Browser } from '../browser.ts';
 import type { Acknowledgement } from '../model/ledger.ts';
 import { type Link, type ModelRole, ranks } from '../model/rights.ts';

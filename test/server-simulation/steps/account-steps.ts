@@ -1,6 +1,6 @@
 /** What the application's users do, and what its backend does to them. */
 import { RaftError } from '../../../src/errors.ts';
-import type { Users } from '../../../src/group/people.ts';
+import type { Users } from '../../../src/group/users.ts';
 import { acknowledgeInServer, handle } from '../backend-requests.ts';
 import type { AccountChange, AccountRole, Accounts } from '../model/accounts.ts';
 import type { Site } from '../site.ts';

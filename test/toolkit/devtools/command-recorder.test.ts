@@ -5,7 +5,7 @@ import { defineMachine } from '../../../src/machine/reducer.ts';
 import { CommandRecorder } from '../../../toolkit/devtools/command-recorder.ts';
 import type { AnyGroup } from '../../../toolkit/devtools/earlier-commands.ts';
 import { TestBrowser } from '../../host/browser.ts';
-import { Browsers } from '../../features/access-control/people.ts';
+import { Browsers } from '../../features/access-control/browsers.ts';
 import { list, signalingUrl, Tabs, hostId } from '../../host/tabs.ts';
 import { timers } from '../../machine/timers.ts';
 import { guarded } from '../../server/backend/backend-machines.ts';

@@ -1,7 +1,7 @@
 /**
  * Checks access control. S23: a command takes effect only if its device signed it, in a session opened since the device
  * joined, and if its user may write at that log index. S24: no user has a permission that was not granted, or lacks one
- * that was (see `people-judge.ts`).
+ * that was (see `access-judge.ts`).
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
@@ -12,10 +12,10 @@ import { commandStatement, deviceOf, type Operation } from '../../../src/feature
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
 import { type PeopleRules, type Right, standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
-import { simGroup, simKeys } from '../../world/sim-people.ts';
+import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { simGroup, simKeys } from '../../world/sim-access-control.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
-import { type Deed, PeopleJudge } from './people-judge.ts';
+import { type Deed, PeopleJudge } from './access-judge.ts';
 import type { Fail } from './violation.ts';
 
 const publicKeyBytes = 32;

@@ -5,7 +5,7 @@
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { NodeId } from '../../../src/core/types.ts';
-import { accessChangeReason } from '../../../src/features/access-control/member/people-votes.ts';
+import { accessChangeReason } from '../../../src/features/access-control/member/role-membership-policy.ts';
 import { hostOf } from '../../../src/ids.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';

@@ -2,7 +2,7 @@
 import type { Raft } from '../../../src/core/raft.ts';
 import type { Index, NodeId, Snapshot, Term } from '../../../src/core/types.ts';
 import type { Sessions } from '../../../src/machine/sessions.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import { BytesByIndex } from './bytes-by-index.ts';
 
 /** What the checkers can see of a member's process. */

@@ -14,7 +14,7 @@ import { type SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
 import type { MachineStore } from '../../../src/member/member-components.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { IdleTime } from '../../../src/storage/database.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
 import type { LinkProgress } from '../../../src/transport/transport.ts';
@@ -31,7 +31,7 @@ import type { SimNetwork } from './network.ts';
 import { ProcessClock } from '../../world/process-clock.ts';
 import type { SimDisk } from '../../world/sim-disk.ts';
 import { SimMember } from '../../world/sim-member.ts';
-import { simPeople } from '../../world/sim-people.ts';
+import { simPeople } from '../../world/sim-access-control.ts';
 import { type DiskFaults, SimStorage } from '../../world/sim-storage.ts';
 import { delayReady } from './late-ready.ts';
 

@@ -9,7 +9,7 @@ import type { Configuration, NodeId } from '../../../src/core/types.ts';
 import { crashWhen } from './crashes.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext, GroupOperator } from './fault-context.ts';
 import type { FaultKind } from './fault-kinds.ts';
-import { SimulatedPeople } from './people-faults.ts';
+import { SimulatedPeople } from './access-control-faults.ts';
 
 const maintainEveryMs = 500;
 const maxProcesses = 12;

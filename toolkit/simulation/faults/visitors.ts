@@ -6,7 +6,7 @@
 import { isMember } from '../../../src/core/configuration.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
-import type { Presence, PresenceChange } from '../people.ts';
+import type { Presence, PresenceChange } from '../user-habits.ts';
 import type { AnyGroup, AnyProcess } from './fault-context.ts';
 
 /** The retry interval of a join request, in milliseconds. */

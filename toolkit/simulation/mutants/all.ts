@@ -8,7 +8,7 @@ import type { PlanOptions } from '../plan-options.ts';
 import type { Mutant } from './mutant.ts';
 import { mutantsOfCores } from './core-mutants.ts';
 import { mutantsOfMessages } from './message-mutants.ts';
-import { mutantsOfPeople } from './people-mutants.ts';
+import { mutantsOfPeople } from './access-control-mutants.ts';
 import { mutantsOfPolicies } from './policy-mutants.ts';
 import { mutantsOfRules } from './rule-mutants.ts';
 import { mutantsOfSessions } from './session-mutants.ts';

@@ -4,9 +4,9 @@ import type { Member } from '../../../member/member.ts';
 import type { ProposalHandle, ProposalOutcome } from '../../../member/commands/proposal.ts';
 import { appendAccountSwitch, type SwitchKind } from './account-switch.ts';
 import { encodeOperation, type Operation } from '../table/operations.ts';
-import { PeopleLinks } from './people-links.ts';
-import type { PeopleTable } from '../table/people-table.ts';
-import { PeopleVotes } from './people-votes.ts';
+import { PeopleLinks } from './role-link-policy.ts';
+import type { PeopleTable } from '../table/access-table.ts';
+import { PeopleVotes } from './role-membership-policy.ts';
 import { type PeopleInit, SignedCommands } from './signed-commands.ts';
 import { TableOrigins } from './table-origins.ts';
 

@@ -10,7 +10,7 @@ import type { NodeId } from '../../../core/types.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
 import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../../machine/log-command.ts';
 import { decodeOperation, encodeOperation, type Operation } from '../table/operations.ts';
-import type { PeopleTable } from '../table/people-table.ts';
+import type { PeopleTable } from '../table/access-table.ts';
 import type { PeerReports } from '../../../member/peer-reports.ts';
 
 /** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */

@@ -11,7 +11,7 @@ import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../
 import type { Proof } from '../../../machine/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from '../table/operations.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../../identity/rights-recovery.ts';
-import type { PeopleTable } from '../table/people-table.ts';
+import type { PeopleTable } from '../table/access-table.ts';
 
 /** The part of `PeopleInit` that verification needs. */
 export interface ProofContext {

@@ -5,7 +5,7 @@ import { revokeInvites } from './invite-operations.ts';
 import { NotAllowed, type Operation, peopleLimits, type SignIn, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
 import type { AccountRecord, PeopleRecords } from './records.ts';
-import { changePerson, dropDevice, protectBackend, removePerson, setRole } from './person-operations.ts';
+import { changePerson, dropDevice, protectBackend, removePerson, setRole } from './user-operations.ts';
 
 const newAccount: AccountRecord = { role: null, authorizedRole: null, authorizedName: '', removedAt: null };
 

@@ -4,7 +4,7 @@ import type { Author } from '../../../machine/author.ts';
 import type { Moment } from '../../../machine/command-policy.ts';
 import { isAccountId, removeAccount } from './account-operations.ts';
 import type { Operation } from './operations.ts';
-import { protectBackend, removePerson } from './person-operations.ts';
+import { protectBackend, removePerson } from './user-operations.ts';
 import type { PeopleRecords } from './records.ts';
 
 /** Removes the user if necessary, and replaces their id with its hash. Returns the revoked invites. */

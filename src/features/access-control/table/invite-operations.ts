@@ -1,6 +1,6 @@
 /** The changes of invites. `PeopleTable` checks the author's permission first. */
 import type { InviteId } from '../../../ids.ts';
-import type { InviteTerms, Invite } from '../../../group/people.ts';
+import type { InviteTerms, Invite } from '../../../group/users.ts';
 import type { Moment } from '../../../machine/command-policy.ts';
 import { NotAllowed, peopleLimits, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';

@@ -1,5 +1,5 @@
 /**
- * The built-in commands of an access-controlled group, which change the table of users and invites (`people-table.ts`).
+ * The built-in commands of an access-controlled group, which change the table of users and invites (`access-table.ts`).
  * They share the log with the application's commands, and are signed in the same way.
  */
 import { FieldReader } from '../../../encoding/field-reader.ts';
@@ -7,7 +7,7 @@ import { decode, encode } from '../../../encoding/msgpack.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
 import type { Role } from '../../../machine/author.ts';
-import type { InviteTerms } from '../../../group/people.ts';
+import type { InviteTerms } from '../../../group/users.ts';
 import { isInvite } from '../../../identity/stored-keys.ts';
 
 /** The id of a group secret: its hash, in base64url. The log contains only this hash, never the secret (P11). */

@@ -1,6 +1,6 @@
 /**
  * The records of the access-control table (users, devices and invites), and their encoding in snapshots.
- * Only `people-table.ts` and its `*-operations.ts` change them, in the apply loop.
+ * Only `access-table.ts` and its `*-operations.ts` change them, in the apply loop.
  */
 import type { Index } from '../../../core/types.ts';
 import { keyedHash } from '../../../encoding/keyed-hash.ts';
@@ -10,7 +10,7 @@ import type { HostId, InviteId, PersonId } from '../../../ids.ts';
 import { isInvite } from '../../../identity/stored-keys.ts';
 import { isDevice, isName, isPerson, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
-import type { Invite } from '../../../group/people.ts';
+import type { Invite } from '../../../group/users.ts';
 import type { PeopleRules } from './rules.ts';
 
 export interface Person extends Author {

@@ -5,7 +5,7 @@
  */
 import type { Entry, Index } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
-import { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
 import type { AppliedCommand } from '../../../machine/committed-command.ts';

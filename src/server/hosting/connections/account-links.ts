@@ -7,7 +7,7 @@ import type { Index, NodeId } from '../../../core/types.ts';
 import { tableAtLogEndOf, tableOf } from '../../../features/access-control/member/access-policy.ts';
 import { ChangeSignal } from '../../../features/access-control/change-signal.ts';
 import { encodeOperation, peopleLimits } from '../../../features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { GroupFeature } from '../../../host/feature.ts';
 import type { AdmittedLink } from '../../../host/group-links.ts';

@@ -2,7 +2,7 @@
  * A backend's name after its group has expired. A browser can bring that group back (O2), and `open` can create a
  * successor (O3). Registration, sign-in and `open` decide between the two here.
  */
-import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import type { GroupId } from '../../../ids.ts';
 import { CarriedRights } from '../recovery/carried-rights.ts';
 import type { FormerGroup } from '../catalog/former-groups.ts';

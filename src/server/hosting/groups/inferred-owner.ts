@@ -3,7 +3,7 @@
  * server. The evidence is a backup's manifest, or a table of accounts whose backend has this name's host key.
  */
 import { noInviteKey } from '../../../features/access-control/keys/invite-key.ts';
-import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import { deriveTopic } from '../../../identity/derived-keys.ts';
 import type { GroupId, HostId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';

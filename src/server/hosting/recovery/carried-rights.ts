@@ -7,7 +7,7 @@ import type { Index, NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
 import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
-import { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
 import type { Author } from '../../../machine/author.ts';
 import { eraseUser } from '../../../features/access-control/table/erase-operations.ts';

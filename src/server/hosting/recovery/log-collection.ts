@@ -6,7 +6,7 @@ import type { Clock } from '../../../clock.ts';
 import type { NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
-import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import { LogDownload } from './log-download.ts';
 import { decodeOutline } from '../../../features/recovery/log-parts.ts';
 import { copyLogOf } from '../../../features/recovery/running-log.ts';

@@ -1,5 +1,5 @@
 /** Decides whose log a recovery accepts: by the newest known permissions, or by `authorize` (P26). */
-import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
 import type { Role } from '../../../machine/author.ts';
 

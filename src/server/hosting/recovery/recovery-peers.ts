@@ -5,7 +5,7 @@
  */
 import type { NodeId } from '../../../core/types.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
-import type { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import { GroupGenerations } from '../../../features/recovery/group-generations.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../../host/feature.ts';

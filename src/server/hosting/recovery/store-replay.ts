@@ -16,7 +16,7 @@ import { SectionReader, sharedSections } from '../../../machine/snapshot-stream.
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../../features/access-control/member/entry-proofs.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
-import { PeopleTable } from '../../../features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../features/access-control/table/access-table.ts';
 import { storedIn } from '../../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../../storage/database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';

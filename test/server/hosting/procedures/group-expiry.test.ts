@@ -7,7 +7,7 @@ import { diskFiles } from '../../../../src/server/node/disk-files.ts';
 import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
 import type { ServerSettings } from '../../../../src/server/hosting/catalog/server-settings.ts';
 import type { LevelDatabase } from '../../../../src/storage/key-value/leveldb.ts';
-import { sayings } from '../../../features/access-control/people.ts';
+import { sayings } from '../../../features/access-control/browsers.ts';
 import {
   addEmptyGroup,
   addGroup,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { emptyState } from '../../../../src/core/initial-state.ts';
 import { encodeOperation, type Operation } from '../../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../../src/features/access-control/table/access-table.ts';
 import type { HostId, PersonId } from '../../../../src/ids.ts';
 import type { SessionId } from '../../../../src/machine/log-command.ts';
 import { mergeRights, orderForRights } from '../../../../src/server/hosting/recovery/merge-rights.ts';

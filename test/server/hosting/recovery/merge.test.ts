@@ -15,7 +15,7 @@ import { encodeMerge, planMerge } from '../../../../src/server/hosting/recovery/
 import { findReruns } from '../../../../src/server/hosting/recovery/rerun-commands.ts';
 import { noSnapshot } from '../../../../src/storage/new-member.ts';
 import { RaftError } from '../../../../src/errors.ts';
-import { Browsers } from '../../../features/access-control/people.ts';
+import { Browsers } from '../../../features/access-control/browsers.ts';
 import { copyLogOf } from '../../../../src/features/recovery/running-log.ts';
 import { payloadKindOf, replay } from '../../../../src/server/hosting/recovery/store-replay.ts';
 import { duePayload, dueSession, switchPayload, switchSession } from '../../../../src/machine/due-entries.ts';

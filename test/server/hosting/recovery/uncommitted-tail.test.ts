@@ -9,7 +9,7 @@ import { importStore } from '../../../../src/node/index.ts';
 import { nameOfStore } from '../../../../src/server/hosting/backup/backup-folder.ts';
 import { lastIndexOf, payloadKindOf, readStore } from '../../../../src/server/hosting/recovery/store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from '../../../../src/server/hosting/recovery/uncommitted-tail.ts';
-import { PeopleTable } from '../../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../../src/features/access-control/table/access-table.ts';
 import { writeStore } from '../../../../src/cli/store-export.ts';
 import type { LevelDatabase } from '../../../../src/storage/key-value/leveldb.ts';
 import { storeNewMember } from '../../../../src/storage/new-member.ts';

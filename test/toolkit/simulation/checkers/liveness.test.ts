@@ -14,7 +14,7 @@ import {
 import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
 import type { AnyGroup, FaultContext } from '../../../../toolkit/simulation/faults/fault-context.ts';
 import { Operator } from '../../../../toolkit/simulation/faults/operator.ts';
-import { inviteOf } from '../../../../toolkit/simulation/faults/people-faults.ts';
+import { inviteOf } from '../../../../toolkit/simulation/faults/access-control-faults.ts';
 import { drawPlan } from '../../../../toolkit/simulation/plan.ts';
 
 const digest = (state: Registers): string => state.digest;

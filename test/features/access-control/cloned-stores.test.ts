@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { TestBrowser } from '../../host/browser.ts';
-import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 /** Disables the autopilot, so that the voters do not change. */

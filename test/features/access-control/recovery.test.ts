@@ -10,7 +10,7 @@ import { BackupFile } from '../../../src/storage/read-backup.ts';
 import { verifiedStateIn, restoreStore } from '../../../src/storage/restore-backup.ts';
 import { exportGroup } from '../../../src/storage/write-backup.ts';
 import type { OpeningOptions } from '../../../src/host/opening-options.ts';
-import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 async function exported(database: MemoryDatabase, group: GroupId): Promise<BackupFile> {

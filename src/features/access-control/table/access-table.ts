@@ -6,7 +6,7 @@
 import type { Index } from '../../../core/types.ts';
 import { encode } from '../../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
-import type { Invite } from '../../../group/people.ts';
+import type { Invite } from '../../../group/users.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/command-policy.ts';
 import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
 import {
@@ -41,7 +41,7 @@ import {
   removePerson,
   requirePerson,
   setRole,
-} from './person-operations.ts';
+} from './user-operations.ts';
 
 /** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
 const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {

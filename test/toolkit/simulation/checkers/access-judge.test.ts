@@ -1,9 +1,9 @@
 /** Tests the checker of invariant S24. `test/features/access-control/rules.test.ts` shows what it catches. */
 import { expect, test } from 'vitest';
 import { encodeOperation, type Operation } from '../../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../../../src/features/access-control/table/access-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../../src/ids.ts';
-import { PeopleJudge } from '../../../../toolkit/simulation/checkers/people-judge.ts';
+import { PeopleJudge } from '../../../../toolkit/simulation/checkers/access-judge.ts';
 
 const [ann, ben, phone] = ['ann', 'ben', 'phone'] as [HostId, HostId, HostId];
 

@@ -7,7 +7,7 @@ import { isVoter, membersOf, type MemberStep, votersOf } from '../../../core/con
 import type { Raft } from '../../../core/raft.ts';
 import type { Configuration, Index, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
-import type { PeopleTable } from '../table/people-table.ts';
+import type { PeopleTable } from '../table/access-table.ts';
 import type { KnownMember } from '../../../member/membership/voter-policy.ts';
 import type { MembershipPolicy } from '../../../member/member-policy.ts';
 

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
 import type { InviteId } from '../../../src/ids.ts';
-import { Browsers, stopReasonOf, isRunning, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Sayings } from './browsers.ts';
 import { proposeOperation, tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
 const openInvites = ({ invites }: Sayings): readonly InviteId[] =>

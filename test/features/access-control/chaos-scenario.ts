@@ -8,7 +8,7 @@ import { expect } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { releaseCrypto } from '../../seeded-crypto.ts';
-import { Browsers, type FrameObserver, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { Browsers, type FrameObserver, stopReasonOf, isRunning, sayings, type Sayings } from './browsers.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
 /** Virtual milliseconds to wait for a condition before the run fails. */

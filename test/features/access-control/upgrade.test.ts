@@ -7,7 +7,7 @@ import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
-import { Browsers, stopReasonOf, isRunning, type Said, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Said, type Sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const before = defineMachine({

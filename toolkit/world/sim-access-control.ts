@@ -7,7 +7,7 @@ import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type HostId, hostOf, type NodeId } from '../../src/ids.ts';
 import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
 import { type PeopleRules, standardPeopleRules } from '../../src/features/access-control/table/rules.ts';
-import { PeopleTable } from '../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
 
 /** The id of the simulated group, which is included in signed statements. */
 export const simGroup = 'group';

@@ -1,7 +1,7 @@
 /** The commands that a user has pending when it is demoted to reader get an outcome, despite the readers' limits. */
 import { expect, test } from 'vitest';
 import type { RaftError } from '../../../src/errors.ts';
-import { Browsers, type Sayings } from './people.ts';
+import { Browsers, type Sayings } from './browsers.ts';
 
 /** Proposes the commands in a browser that is offline while it is demoted. Returns their error codes. */
 async function outcomesAfterDemotion(commands: readonly string[]): Promise<readonly unknown[]> {

@@ -1,8 +1,8 @@
-/** More seeds of the randomized scenario in `people-life.ts`, including forced recoveries by removed owners. */
+/** More seeds of the randomized scenario in `chaos-scenario.ts`, including forced recoveries by removed owners. */
 import { expect, test } from 'vitest';
 import { peopleMutants } from '../../server-simulation/mutants/host-mutants.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
-import { play, search } from './people-life.ts';
+import { play, search } from './chaos-scenario.ts';
 
 test(
   'P9 P10 P11 P12 P13 P14 in random scenarios, current members converge and outsiders learn nothing',

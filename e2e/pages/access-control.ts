@@ -14,7 +14,7 @@ import {
 } from '../../src/machine/log-command.ts';
 import { type ProposalBatch, ProposalQueue } from '../../src/member/commands/proposal-queue.ts';
 import { deviceOf } from '../../src/features/access-control/table/operations.ts';
-import { game, page } from '../people.ts';
+import { game, page } from '../access-control.ts';
 
 export interface PeoplePage {
   readonly flotilla: typeof flotilla;

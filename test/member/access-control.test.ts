@@ -12,7 +12,7 @@ import {
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { commandStatement, type Operation } from '../../src/features/access-control/table/operations.ts';
 import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
-import { simKeys, simPeople } from '../../toolkit/world/sim-people.ts';
+import { simKeys, simPeople } from '../../toolkit/world/sim-access-control.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';
 import { proposeOperation, tableOf } from '../../src/features/access-control/member/access-policy.ts';

@@ -5,7 +5,7 @@ import { forceNewGeneration } from '../../../src/features/recovery/new-generatio
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
-import { Browsers, isRunning, type Said, type Sayings, stopReasonOf } from './people.ts';
+import { Browsers, isRunning, type Said, type Sayings, stopReasonOf } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const rules = {

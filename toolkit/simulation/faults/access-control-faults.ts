@@ -8,15 +8,15 @@ import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { type HostId, hostOf, type InviteId, type PersonId } from '../../../src/ids.ts';
 import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log-command.ts';
-import type { Invite, InviteTerms } from '../../../src/group/people.ts';
+import type { Invite, InviteTerms } from '../../../src/group/users.ts';
 import {
   commandStatement,
   joinStatement,
   type Operation,
   type SecretName,
 } from '../../../src/features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
-import { oddEnd, simGroup, simKeys } from '../../world/sim-people.ts';
+import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { oddEnd, simGroup, simKeys } from '../../world/sim-access-control.ts';
 import { nextBrowser, stranger } from '../checkers/authors-checker.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext } from './fault-context.ts';
 import type { FaultKind } from './fault-kinds.ts';

@@ -13,7 +13,7 @@ import type { GroupMessage, Propose } from '../../../transport/messages.ts';
 import { RateLimit } from '../../../transport/rate-limit.ts';
 import type { Admission, PeerLink } from '../../../transport/transport.ts';
 import { operationIn } from './command-gate.ts';
-import type { PeopleTable } from '../table/people-table.ts';
+import type { PeopleTable } from '../table/access-table.ts';
 import { forRemovedPeer } from './removed-peers.ts';
 
 /**

@@ -9,7 +9,7 @@ import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import { isPerson, isRole, type Operation, peopleLimits } from './table/operations.ts';
 import type { Role } from '../../machine/author.ts';
 import { ranksBelow } from './table/rules.ts';
-import type { PeopleTable } from './table/people-table.ts';
+import type { PeopleTable } from './table/access-table.ts';
 import { nameIn } from '../../group/presence.ts';
 import { type CallOptions, callValidators, validateCallOptions } from '../../group/calls.ts';
 import { readGroupDate, toGroupDate } from './invite-expiry.ts';
@@ -23,7 +23,7 @@ import type {
   UserEntry,
   InviteTerms,
   Invite,
-} from '../../group/people.ts';
+} from '../../group/users.ts';
 import { Opaque } from '../../group/opaque.ts';
 
 const validateRole = validator('a role: up to 40 characters', (given) => typeof given === 'string' && isRole(given));

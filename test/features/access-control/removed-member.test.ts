@@ -1,6 +1,6 @@
 /** With access control, a member can be removed from the configuration while its browser stays admitted. */
 import { expect, test } from 'vitest';
-import { Browsers, type Sayings, stopReasonOf } from './people.ts';
+import { Browsers, type Sayings, stopReasonOf } from './browsers.ts';
 
 test('M20 a member that has applied its removal and gets no reports stops when a peer refuses it', async () => {
   const browsers = new Browsers();

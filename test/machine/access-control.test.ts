@@ -8,7 +8,7 @@ import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { type Operation, encodeOperation } from '../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../src/features/access-control/table/people-table.ts';
+import { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
 import { callEntry } from './log.ts';
 
 const counter = defineMachine({

@@ -6,8 +6,8 @@ import type { JSHandle } from 'playwright';
 import type { Group, PersonId } from '../src/index.ts';
 import type { ClusterOptions, TabMember } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
-import type { PeoplePage } from './pages/people.ts';
-import { type Game, game, type Line, page } from './people.ts';
+import type { PeoplePage } from './pages/access-control.ts';
+import { type Game, game, type Line, page } from './access-control.ts';
 
 declare const peoplePage: PeoplePage;
 
@@ -18,7 +18,7 @@ type Page = Group<readonly Line[], string, number>;
 
 /** Returns `cluster` options for pages that run the named machine. */
 const at = (name: 'game' | 'page'): Pick<ClusterOptions<never, never, never>, 'url' | 'enter'> => ({
-  url: `${process.env.HARNESS_SITE ?? ''}people.html`,
+  url: `${process.env.HARNESS_SITE ?? ''}access-control.html`,
   enter: (tab, to) =>
     tab.evaluate(
       async ([signaling, invite, machineName]) => {
@@ -122,7 +122,7 @@ test('when an invite is revoked while three users are joining, all members agree
 }) => {
   /** Opens the group on a separate origin for each name, and therefore as a separate user. */
   const enter = async (name: string, invite: string | null): Promise<JSHandle<Page>> => {
-    const address = new URL('people.html', harness);
+    const address = new URL('access-control.html', harness);
     address.hostname = `${name}.${address.hostname}`;
     const tab = await openTab(address.href);
     return tab.evaluateHandle(

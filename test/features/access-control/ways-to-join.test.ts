@@ -9,7 +9,7 @@ import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId, PersonId } from '../../../src/ids.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { signalingUrl } from '../../host/tabs.ts';
-import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './browsers.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
 test('two tabs of a browser join with one invite as one person, and keep that identity when one tab closes', async () => {

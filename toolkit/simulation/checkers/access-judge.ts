@@ -7,10 +7,10 @@ import type { Index } from '../../../src/core/types.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import type { Operation, SecretName } from '../../../src/features/access-control/table/operations.ts';
 import type { Author, Role } from '../../../src/machine/author.ts';
-import type { Invite } from '../../../src/group/people.ts';
+import type { Invite } from '../../../src/group/users.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
 import type { Person } from '../../../src/features/access-control/table/records.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/people-table.ts';
+import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
 
 /** A command in an access-controlled group, with its claimed author (`by`) and its actual signer. */
 export interface Deed {

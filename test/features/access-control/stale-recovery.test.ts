@@ -6,7 +6,7 @@ import type { GroupId } from '../../../src/ids.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { TestBrowser } from '../../host/browser.ts';
-import { Browsers, isRunning, sayings, type Sayings } from './people.ts';
+import { Browsers, isRunning, sayings, type Sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 /** The tabs of a browser share their database. A Node process does not. */

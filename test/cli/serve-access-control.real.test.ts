@@ -3,7 +3,7 @@
  * while all pages are closed.
  */
 import { expect, test } from 'vitest';
-import { sayings } from '../features/access-control/people.ts';
+import { sayings } from '../features/access-control/browsers.ts';
 import { freshDirectory, ServerProcess, visitor } from './server-process.ts';
 
 test('a hosting server joins with the role server, and admits a new visitor while all pages are closed', async () => {
