@@ -10,7 +10,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
-import { beforeDeadline } from './deadline.ts';
+import { beforeDeadline, waitUntil } from './deadline.ts';
 import { type ExecutableOptions, findExecutable } from './executable.ts';
 
 export interface BrowserOptions extends ExecutableOptions {
@@ -39,6 +39,9 @@ const baseArguments = [
   '--password-store=basic',
   '--use-mock-keychain',
 ];
+
+/** The timeout for saving a trace, in milliseconds. It is long, because a truncated part ruins the whole trace. */
+const traceTimeoutMs = 120_000;
 
 /** A running Chromium. */
 interface Chromium {
@@ -141,7 +144,7 @@ export class TestBrowser {
    * Playwright save its part of the test's trace first.
    */
   disconnect(): Promise<void> {
-    return this.context.close();
+    return waitUntil('Playwright has saved the trace', this.context.close(), traceTimeoutMs);
   }
 }
 
@@ -214,8 +217,9 @@ export class BrowserProfile {
   async kill(): Promise<void> {
     this.#wasKilled = true;
     // Disconnects first, because the trace is lost with the connection.
-    const disconnected = this.#connection?.then((browser) => browser.disconnect()).catch(() => undefined);
-    if (disconnected !== undefined) await beforeDeadline(disconnected, resetTimeoutMs, () => undefined);
+    const connecting = Promise.resolve(this.#connection).catch(() => null);
+    const connection = await beforeDeadline(connecting, resetTimeoutMs, () => null);
+    await connection?.disconnect().catch(() => undefined);
     if (this.#chromium !== null && isRunning(this.#chromium)) {
       const { process: running } = this.#chromium;
       const exited = once(running, 'exit');

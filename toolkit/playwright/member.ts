@@ -190,6 +190,8 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   }
 
   async #openPage(): Promise<void> {
+    // A test that has timed out keeps running, and would launch a browser that nobody closes.
+    if (this.#hasEnded) throw new RaftError('CLOSED', 'the test has ended');
     const browser = await this.#responds(`the browser of ${this.name} has started`, this.#init.browser());
     await this.#responds(`the window of ${this.name} has opened`, this.#openWindow(browser));
     const { page } = this;

@@ -58,7 +58,6 @@ function isLimitedToOrigin(credentials: BrowserContextOptions['httpCredentials']
 export async function configureContext(context: BrowserContext, options: BrowserContextOptions): Promise<void> {
   const { extraHTTPHeaders, httpCredentials, permissions, geolocation, serviceWorkers } = options;
   if (extraHTTPHeaders) await context.setExtraHTTPHeaders(extraHTTPHeaders);
-  // oxlint-disable-next-line typescript/no-deprecated -- its replacement is to create a context
   if (httpCredentials) await context.setHTTPCredentials(httpCredentials);
   if (permissions) await context.grantPermissions(permissions);
   if (geolocation) await context.setGeolocation(geolocation);
@@ -68,9 +67,7 @@ export async function configureContext(context: BrowserContext, options: Browser
 /** Runs in the page. */
 function blockServiceWorkers(): void {
   if (!('serviceWorker' in navigator)) return;
-  const register = (): Promise<void> =>
-    Promise.resolve(console.warn('`serviceWorkers: block` prevents a registration'));
-  Object.assign(navigator.serviceWorker, { register });
+  Object.assign(navigator.serviceWorker, { register: () => Promise.resolve() });
 }
 
 /** Applies the options that concern one page, before it loads the application. They end with the session. */

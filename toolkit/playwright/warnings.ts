@@ -8,6 +8,7 @@ import type { TestInfo } from 'playwright/test';
 export function warn(testInfo: TestInfo, description: string): void {
   if (testInfo.annotations.some((annotation) => annotation.description === description)) return;
   testInfo.annotations.push({ type: 'warning', description });
+  // oxlint-disable-next-line no-console -- reporters show a test's output, but most omit its annotations
   if (isFirstInRun(testInfo, description)) console.warn(`flotilla/playwright: ${description}`);
 }
 
