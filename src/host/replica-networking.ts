@@ -8,7 +8,7 @@ import { haveSameHost } from '../ids.ts';
 import type { Database } from '../storage/database.ts';
 import type { GroupMessage, MemberMessage, Report } from '../transport/messages.ts';
 import type { PeerLink, RefusalNotice, Admission } from '../transport/transport.ts';
-import { minorWith } from '../transport/wire-minors.ts';
+import { supports } from '../transport/wire-minors.ts';
 import {
   LinkGuard,
   type NetworkedReplica,
@@ -147,7 +147,7 @@ export class ReplicaNetworking {
   #recordReport(peer: AdmittedLink, report: Report): void {
     const { lastSeen, isLeadingPage } = this.#replica;
     // I2: applied entries are on disk (R21), but an earlier release vouches only for its persisted commit index.
-    const vouchesForLog = (peer.link.minor ?? Infinity) >= minorWith.pacedReports;
+    const vouchesForLog = supports(peer.link, 'pacedReports');
     lastSeen.reported(peer, Math.max(report.savedCommit, vouchesForLog ? report.applied : 0));
     if (report.isInMemory) lastSeen.reportedInMemory(peer.admission.member);
     if (isLeadingPage) lastSeen.saveSoon(peer, report);

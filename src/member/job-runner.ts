@@ -8,7 +8,6 @@ import { isMember, membersOf } from '../core/configuration.ts';
 import type { NodeId, Term } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import type { JobOffer, RunJobs } from '../transport/messages.ts';
-import { minorWith } from '../transport/wire-minors.ts';
 import type { Applier } from './applier.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import { haveSameFields } from './report-pace.ts';
@@ -102,8 +101,8 @@ export class JobRunner {
     const { peers, raft } = this.#init;
     const { configuration } = raft;
     const isWriter = (member: NodeId): boolean => !configuration.readers.includes(member) && !peers.isAlwaysOn(member);
-    if (!peers.supportsJobs(peer) || peers.isOutdated(peer)) return false;
-    if (peers.minorOf(peer) < minorWith.jobOffers) return isMember(configuration, peer) && isWriter(peer);
+    if (!peers.supports(peer, 'jobs') || peers.isOutdated(peer)) return false;
+    if (!peers.supports(peer, 'jobOffers')) return isMember(configuration, peer) && isWriter(peer);
     if (this.#offerOf(peer)?.hasJobs !== true) return false;
     // This includes the secondary tabs of a browser, but not a backend, which has the host key of its server.
     return membersOf(configuration).some((member) => haveSameHost(member, peer) && isWriter(member));
@@ -143,7 +142,7 @@ export class JobRunner {
     if (raft.contact === null) return;
     const { leader: to, term } = raft.contact;
     const link = peers.linkTo(to);
-    if (link === null || peers.minorOf(to) < minorWith.jobOffers) return;
+    if (link === null || !peers.supports(to, 'jobOffers')) return;
     const hasJobs = this.#canRun;
     if (!hasJobs) this.#returned = this.#received;
     const returnedTurn = this.#returned?.term === term ? this.#returned.turn : 0;

@@ -11,7 +11,7 @@ import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
-import { minorWith, newestMinor } from '../transport/wire-minors.ts';
+import { type Capability, supports, wireMinor } from '../transport/wire-minors.ts';
 import { defaultVoterPolicy, withoutMinVoters } from './member-options.ts';
 import {
   haveSameFields,
@@ -151,7 +151,7 @@ export class PeerReports {
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
-  connected(peer: NodeId, machineVersion: number, minor: number = newestMinor): void {
+  connected(peer: NodeId, machineVersion: number, minor: number = wireMinor): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
@@ -248,7 +248,7 @@ export class PeerReports {
   }
 
   get #hasOlderPeers(): boolean {
-    for (const { minor } of this.#linked.values()) if (minor < minorWith.slowHeartbeats) return true;
+    for (const peer of this.#linked.values()) if (!supports(peer, 'slowHeartbeats')) return true;
     return false;
   }
 
@@ -407,13 +407,13 @@ export class PeerReports {
   /** Returns how soon this member and `peer` learn of each other's indexes. */
   paceWith(peer: NodeId): ReportPace {
     const { id, raft } = this.#init;
-    const isEarlierRelease = this.minorOf(peer) < minorWith.pacedReports;
+    const isEarlierRelease = !this.supports(peer, 'pacedReports');
     return isEarlierRelease && raft.slowPeriod === null ? 'every-change' : paceBetween(raft, id, peer);
   }
 
   /** Whether a connected replica runs a release before 0.5, which expects the commit index to be stored soon. */
   get hasUnpacedPeers(): boolean {
-    for (const { minor } of this.#linked.values()) if (minor < minorWith.pacedReports) return true;
+    for (const peer of this.#linked.values()) if (!supports(peer, 'pacedReports')) return true;
     return false;
   }
 
@@ -445,14 +445,16 @@ export class PeerReports {
     return isLogOnly(this.machineVersionOf(id));
   }
 
-  /** Returns the minor version of the wire format of `id`; 0 if it is not connected. */
-  minorOf(id: NodeId): number {
-    return this.#linked.get(id)?.minor ?? 0;
+  /** Returns whether `id` is connected and its release has `capability`. */
+  supports(id: NodeId, capability: Capability): boolean {
+    const peer = this.#linked.get(id);
+    return peer !== undefined && supports(peer, capability);
   }
 
-  /** Returns whether `id` is connected and supports the `RunJobs` message. */
-  supportsJobs(id: NodeId): boolean {
-    return this.minorOf(id) > 0;
+  /** Returns whether `id` is connected and its release lacks `capability`. Like `supports`, false if it is offline. */
+  lacks(id: NodeId, capability: Capability): boolean {
+    const peer = this.#linked.get(id);
+    return peer !== undefined && !supports(peer, capability);
   }
 
   /**
@@ -495,8 +497,7 @@ export class PeerReports {
   #computeMajorityVersion(configuration: Configuration): number {
     if (configuration.voters.length === 0) return 0;
     const versionOf = (id: NodeId): number => {
-      const predatesAccessControl =
-        this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWith.accessControl) < minorWith.accessControl;
+      const predatesAccessControl = this.isAlwaysOn(id) && this.lacks(id, 'accessControl');
       return predatesAccessControl ? this.#init.newestWithoutAccessControl : (this.machineVersionOf(id) ?? 0);
     };
     const { voters, outgoing, learners, readers } = configuration;

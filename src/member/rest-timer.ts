@@ -5,7 +5,6 @@
  */
 import { isVoter } from '../core/configuration.ts';
 import type { NodeId } from '../core/types.ts';
-import { minorWith } from '../transport/wire-minors.ts';
 import type { PeerDeps } from './peer-reports.ts';
 
 export interface RestTimerInit extends PeerDeps {
@@ -36,7 +35,7 @@ export class RestTimer {
 
   #consents(id: NodeId): boolean {
     const { peers } = this.#init;
-    return peers.minorOf(id) >= minorWith.ownTiming && !this.#objecting.has(peers.linkTo(id) ?? this);
+    return peers.supports(id, 'ownTiming') && !this.#objecting.has(peers.linkTo(id) ?? this);
   }
 
   /** Handles `OwnTiming`. */
@@ -56,7 +55,7 @@ export class RestTimer {
   #object(to: NodeId): void {
     const { id: from, peers, transport } = this.#init;
     const link = peers.linkTo(to);
-    if (link === null || this.#told.has(link) || peers.minorOf(to) < minorWith.ownTiming) return;
+    if (link === null || this.#told.has(link) || !peers.supports(to, 'ownTiming')) return;
     if (transport.send(to, { kind: 'OwnTiming', from, to }, 'control')) this.#told.add(link);
   }
 }

@@ -5,7 +5,6 @@
 import type { Clock } from '../clock.ts';
 import type { NodeId, Term } from '../core/types.ts';
 import type { GroupTime } from '../transport/messages.ts';
-import { minorWith } from '../transport/wire-minors.ts';
 import type { GroupClock } from './group-clock.ts';
 import { type CarriedTime, elapsedAt, type LeaderReading, type LeaderTime } from './leader-time.ts';
 import type { MembershipPolicy } from './member-policy.ts';
@@ -163,7 +162,7 @@ export class TimeEstimate {
 
   #ask(to: NodeId, term: Term): void {
     const { id: from, clock, peers, transport, machine } = this.#init;
-    if (peers.minorOf(to) < minorWith.groupTime) {
+    if (!peers.supports(to, 'groupTime')) {
       this.#offsetMs = undefined;
       return;
     }
@@ -182,7 +181,7 @@ export class TimeEstimate {
     const isLeader = raft.role === 'leader';
     this.#sentAt = peers.changes;
     for (const to of isLeader ? peers.linked : []) {
-      if (!this.#listeners.has(to) && peers.minorOf(to) >= minorWith.groupTime) this.#listeners.set(to, null);
+      if (!this.#listeners.has(to) && peers.supports(to, 'groupTime')) this.#listeners.set(to, null);
     }
     for (const [to, last] of this.#listeners) {
       const link = peers.linkTo(to);

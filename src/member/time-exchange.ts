@@ -7,7 +7,6 @@ import type { Clock } from '../clock.ts';
 import { isVoter } from '../core/configuration.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import type { MeasuredTime } from '../transport/messages.ts';
-import { minorWith } from '../transport/wire-minors.ts';
 import { type CarriedTime, elapsedAt, type LeaderTime, type TimeReading } from './leader-time.ts';
 import type { MembershipPolicy } from './member-policy.ts';
 import type { PeerDeps } from './peer-reports.ts';
@@ -96,7 +95,7 @@ export class TimeExchange {
 
   #send(to: NodeId, own: Measurement): void {
     const { id: from, peers, transport } = this.#init;
-    if (peers.minorOf(to) < minorWith.measuredTime) return;
+    if (!peers.supports(to, 'measuredTime')) return;
     transport.send(to, { kind: 'MeasuredTime', from, to, ...own }, 'control');
   }
 }

@@ -1,5 +1,12 @@
+/** What each minor version of the wire format has. No other file compares minor versions. */
+
+/** The minor wire version, incremented for new fields and kinds that older code can ignore. Sent in the handshake. */
+export const wireMinor = 8;
+
 /** The first minor version of the wire format that has each capability. A peer sends its own in the handshake. */
 export const minorWith = {
+  /** Knows the `RunJobs` message. */
+  jobs: 1,
   accessControl: 3,
   /** Applies the log entry that carries permissions into a new generation after a restore or recovery (P18). */
   carriedPermissions: 4,
@@ -47,5 +54,20 @@ export const minorWith = {
   ownTiming: 8,
 } as const;
 
-/** The first minor version that has all of these capabilities. */
-export const newestMinor: number = Math.max(...Object.values(minorWith));
+export type Capability = keyof typeof minorWith;
+
+/** A link, or another record of what a peer announced in its handshake. */
+interface Versioned {
+  /** Absent if the peer runs this release, as on a link without a handshake. */
+  readonly minor?: number | undefined;
+}
+
+/** Returns whether the peer's release has `capability`. A peer without a version runs this release, which has all. */
+export function supports({ minor = wireMinor }: Versioned, capability: Capability): boolean {
+  return minor >= minorWith[capability];
+}
+
+/** Returns whether a peer with this version can send kinds of messages that this release does not know. */
+export function isNewerMinor(minor: number): boolean {
+  return minor > wireMinor;
+}

@@ -9,7 +9,7 @@ import type { AdmittedLink } from '../../host/group-links.ts';
 import { haveSameHost } from '../../ids.ts';
 import type { LogPart } from '../../transport/messages.ts';
 import type { PeerLink } from '../../transport/transport.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
+import { supports } from '../../transport/wire-minors.ts';
 import { decodeOutline, endOf, type LogPosition } from './log-parts.ts';
 
 const responseMs = 10_000;
@@ -30,7 +30,7 @@ export class PeerLogs {
     const { networked, visible } = this.#context.replicas;
     const { links, access } = networked.connections;
     const peers = [...links]
-      .filter(({ link }) => (link.minor ?? Infinity) >= minorWith.wholeLogs)
+      .filter(({ link }) => supports(link, 'wholeLogs'))
       .filter(
         ({ admission }) => access.kindOf(admission) === 'full' && !haveSameHost(admission.member, networked.member.id),
       );

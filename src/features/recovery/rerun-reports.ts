@@ -12,7 +12,7 @@ import { type GroupId, haveSameHost } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import { Backoff } from '../../retry.ts';
 import { maxLostIds } from '../../transport/messages.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
+import { supports } from '../../transport/wire-minors.ts';
 
 const firstRetryMs = 2000;
 const longestRetryMs = 60_000;
@@ -60,7 +60,7 @@ export class RerunReports implements GroupFeature {
 
   /** Returns false in a backend, which has the server's host key and no durable record. */
   #isServer({ link, admission }: AdmittedLink): boolean {
-    const isCapable = (link.minor ?? Infinity) >= minorWith.rerunReports;
+    const isCapable = supports(link, 'rerunReports');
     return isCapable && isLogOnly(admission.machineVersion) && !haveSameHost(admission.member, this.#context.tab);
   }
 

@@ -19,7 +19,7 @@ import type {
   SignalingState,
   TokenOptions,
 } from '../../transport/transport.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
+import { supports } from '../../transport/wire-minors.ts';
 
 export interface RoomDiscoveryInit {
   readonly key: RoomKey;
@@ -245,9 +245,7 @@ export class RoomDiscovery {
 
   #sendOffer(link: PeerLink, offer: RoomOffer | null): void {
     const hasRival =
-      offer !== null &&
-      (link.minor ?? Infinity) >= minorWith.roomRivals &&
-      this.offers.some(({ group }) => group !== offer.group);
+      offer !== null && supports(link, 'roomRivals') && this.offers.some(({ group }) => group !== offer.group);
     link.offer(this.#init.key.id, hasRival ? { ...offer, hasRival } : offer);
   }
 

@@ -7,7 +7,7 @@
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
+import { supports } from '../../transport/wire-minors.ts';
 
 export function trackServerWatermark(context: FeatureContext): GroupFeature {
   return {
@@ -26,12 +26,12 @@ export function trackServerWatermark(context: FeatureContext): GroupFeature {
       for (const peer of connections.links) {
         const { link, admission } = peer;
         // An older server starts an incarnation at its persisted commit index.
-        const isOlder = (link.minor ?? minorWith.slowHeartbeats) < minorWith.slowHeartbeats;
+        const isOlder = !supports(link, 'slowHeartbeats');
         if (!isLogOnly(admission.machineVersion) || isOlder) continue;
         // After a failover, the link to the previous process can outlive it. Its incarnation has stored nothing since.
         if (connections.links.isOutdated(link, admission)) continue;
         const { raft } = member.components;
-        const persistsFirst = (link.minor ?? minorWith.persistsFirst) >= minorWith.persistsFirst;
+        const persistsFirst = supports(link, 'persistsFirst');
         const match = raft.progressOf(admission.member)?.match ?? 0;
         if (admission.member === leader) {
           lastSeen.reported(peer, stored, persistsFirst && raft.leader === leader ? term : null);

@@ -13,7 +13,6 @@ import type { SessionId } from '../../machine/log-command.ts';
 import type { MachineDefinition } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { nothingDue } from '../../machine/schedule.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import type { Applier } from '../applier.ts';
 import type { TimeEstimate } from '../time-estimate.ts';
 import type { AttachedPolicy, CommandSigning } from '../member-policy.ts';
@@ -195,7 +194,7 @@ export class DueRequests implements DueStatus {
 
   #findObstacle(): DueStatus['obstacle'] {
     const { raft, peers, machine, signing } = this.#init;
-    const isReleased = (id: NodeId): boolean => peers.linkTo(id) !== null && peers.minorOf(id) < minorWith.dueCommands;
+    const isReleased = (id: NodeId): boolean => peers.linkTo(id) !== null && !peers.supports(id, 'dueCommands');
     if (raft.contact !== null && isReleased(raft.contact.leader)) return 'earlier-release';
     if (machine.isDueEnabled) return null;
     // A released log-only member would not halt at the switch, but take it for an upgrade.

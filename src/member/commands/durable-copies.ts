@@ -8,7 +8,6 @@
 import { membersOf } from '../../core/configuration.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import type { Copies } from '../../transport/messages.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 
@@ -107,7 +106,7 @@ export class DurableCopies {
     const { configuration } = raft;
     const stored = new Map<string, Index>();
     for (const id of membersOf(configuration)) {
-      const report = id === own ? peers.ownReport : peers.minorOf(id) >= minorWith.accessControl && peers.reportOf(id);
+      const report = id === own ? peers.ownReport : peers.supports(id, 'accessControl') && peers.reportOf(id);
       if (!report || report.isInMemory || configuration.readers.includes(id)) continue;
       const [host = id] = id.split('.', 1);
       stored.set(host, Math.max(stored.get(host) ?? 0, raft.progressOf(id)?.match ?? 0));

@@ -64,7 +64,7 @@ export interface ForwardingInit<Result> {
   readonly proposals: Proposals<Result>;
   readonly versions: Pick<CommandVersions, 'prepare' | 'tick'>;
   readonly due: Pick<DueRequests, 'send'>;
-  readonly peers: Pick<PeerReports, 'machineVersionOf' | 'linkTo' | 'minorOf'>;
+  readonly peers: Pick<PeerReports, 'machineVersionOf' | 'linkTo' | 'supports'>;
   /** Returns false while a new member waits for the leader's first report, which has the group's machine version. */
   readonly isVersionKnown: () => boolean;
   /** See `MemberInit.isProvisional`. */

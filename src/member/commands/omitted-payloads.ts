@@ -11,7 +11,6 @@ import { crc32c } from '../../encoding/crc32c.ts';
 import { decodeHeader, proofBytes, type SessionId } from '../../machine/log-command.ts';
 import type { MemberMessage, Propose } from '../../transport/messages.ts';
 import type { Lane, Transport } from '../../transport/transport.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import type { PeerReports } from '../peer-reports.ts';
 
 /** Smaller payloads are never omitted, because they take little time on any link. */
@@ -25,7 +24,7 @@ const keyOf = (session: SessionId, sequence: number): string => `${session} ${se
 
 export interface OmittedPayloadsInit {
   readonly transport: Transport;
-  readonly peers: Pick<PeerReports, 'linkTo' | 'minorOf'>;
+  readonly peers: Pick<PeerReports, 'linkTo' | 'supports'>;
   readonly machine: { lastOf(session: SessionId): number };
 }
 
@@ -52,7 +51,7 @@ export class OmittedPayloads {
   accepted({ from, session, sequence, payloads }: Propose): void {
     const { peers } = this.#init;
     const link = peers.linkTo(from);
-    if (link === null || peers.minorOf(from) < minorWith.slowLinks) return;
+    if (link === null || !peers.supports(from, 'slowLinks')) return;
     payloads.forEach(({ byteLength }, i) => {
       if (byteLength < minOmittedBytes) return;
       const keys = this.#uploaded.get(link) ?? new Set();

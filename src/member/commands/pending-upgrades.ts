@@ -6,7 +6,6 @@ import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { decodePayload, isUpgrade, type SessionId, versionOf } from '../../machine/log-command.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import type { MembershipRequests } from '../membership/membership-requests.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
@@ -18,7 +17,7 @@ export interface UpgradingMember {
   readonly raft: Pick<Raft, 'commit' | 'leader' | 'configuration'> & { readonly baselineTicks: number };
   readonly definition: { readonly version: number };
   readonly machine: { readonly stateError: RaftError | null };
-  readonly peers: Pick<PeerReports, 'linked' | 'minorOf' | 'isAlwaysOn' | 'machineVersionOf'>;
+  readonly peers: Pick<PeerReports, 'linked' | 'supports' | 'isAlwaysOn' | 'machineVersionOf'>;
   readonly membership: () => MembershipRequests;
 }
 
@@ -127,7 +126,7 @@ function isLeaderReady(upgrade: Uint8Array, member: UpgradingMember, currentWait
  */
 function leaderForUpgrade(version: number, { raft, peers }: UpgradingMember): NodeId | null {
   const { leader, configuration } = raft;
-  const hasGuard = (id: NodeId): boolean => !peers.linked.includes(id) || peers.minorOf(id) >= minorWith.versionGuard;
+  const hasGuard = (id: NodeId): boolean => !peers.linked.includes(id) || peers.supports(id, 'versionGuard');
   if (leader === null || hasGuard(leader) || peers.isAlwaysOn(leader)) return null;
   return configuration.voters.find((id) => hasGuard(id) && (peers.machineVersionOf(id) ?? 0) >= version) ?? null;
 }

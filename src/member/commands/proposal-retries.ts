@@ -8,7 +8,6 @@
 import type { NodeId, Term } from '../../core/types.ts';
 import type { ProposeRefused } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import { isDeliveringUpTo } from '../deliveries.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
@@ -26,7 +25,7 @@ export interface ProposalRetriesInit {
   readonly id: NodeId;
   readonly raft: { readonly baselineTicks: number };
   readonly transport: Transport;
-  readonly peers: Pick<PeerReports, 'linkTo' | 'minorOf'>;
+  readonly peers: Pick<PeerReports, 'linkTo' | 'supports'>;
   readonly proposals: { readonly inFlight: InFlight };
 }
 
@@ -73,7 +72,7 @@ export class ProposalRetries {
     const { inFlight } = proposals;
     const before = this.#route;
     const link = peers.linkTo(to);
-    const isAnswered = peers.minorOf(leader) >= minorWith.slowLinks;
+    const isAnswered = peers.supports(leader, 'slowLinks');
     const isSameLeader = to === before?.to && term === before.term;
     if (!isSameLeader || link !== before.link) {
       this.#route = { to, link, term };

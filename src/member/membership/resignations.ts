@@ -6,7 +6,6 @@
 import type { Clock } from '../../clock.ts';
 import { isVoter } from '../../core/configuration.ts';
 import type { NodeId } from '../../core/types.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 
 const validMs = 10_000;
@@ -29,7 +28,7 @@ export class Resignations {
     const { id: from, peers, transport } = this.#init;
     this.receive(from);
     for (const to of peers.linked) {
-      if (peers.minorOf(to) >= minorWith.resignations) transport.send(to, { kind: 'Resign', from, to }, 'control');
+      if (peers.supports(to, 'resignations')) transport.send(to, { kind: 'Resign', from, to }, 'control');
     }
   }
 

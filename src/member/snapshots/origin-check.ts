@@ -18,7 +18,6 @@ import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { readSnapshotHeader } from '../../machine/snapshot-header.ts';
 import { SectionReader } from '../../machine/snapshot-stream.ts';
 import type { Origin, StateOrigin } from '../../transport/messages.ts';
-import { minorWith } from '../../transport/wire-minors.ts';
 import type { Applier } from '../applier.ts';
 import { replayLog } from '../commands/history-replay.ts';
 import type { CommandSigning, OriginPolicy } from '../member-policy.ts';
@@ -176,7 +175,7 @@ export class OriginCheck {
   /** Returns false if the origin must be sent again. */
   #send(to: NodeId, origin: Origin): boolean {
     const { id: from, transport, peers } = this.#init;
-    if (peers.minorOf(to) < minorWith.stateOrigins) return true;
+    if (!peers.supports(to, 'stateOrigins')) return true;
     return transport.send(to, { kind: 'StateOrigin', from, to, ...origin }, 'control');
   }
 

@@ -14,7 +14,7 @@ import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import { carriesRights, isMerge } from '../../identity/rights-recovery.ts';
 import type { Admission, GroupEntry, PeerLink } from '../transport.ts';
-import { minorWith } from '../wire-minors.ts';
+import { supports } from '../wire-minors.ts';
 import type { LinkMessage } from '../wire/link-messages.ts';
 
 export interface GroupAdmissionsInit {
@@ -114,11 +114,12 @@ export class GroupAdmissions {
     if (sharing.ours !== 'out') return;
     sharing.ours = 'asked';
     const { machineVersion = 0, generation = [] } = entry;
-    const { session, minor } = this.#authenticated;
+    const { session } = this.#authenticated;
     const scope = { session, host: self };
     // Hosts that predate access control cannot decode the proof of who forced a recovery, so omit it.
-    const compatibleGeneration =
-      minor < minorWith.accessControl ? generation.map(({ proof: _proof, ...recovery }) => recovery) : generation;
+    const compatibleGeneration = supports(this.#authenticated, 'accessControl')
+      ? generation
+      : generation.map(({ proof: _proof, ...recovery }) => recovery);
     const { member, tab = member } = entry;
     const claimed = claimAdmission(entry.credentials, scope, owner, { member, tab }).then((claim) => {
       const point = entry.watermark?.() ?? null;
@@ -170,10 +171,8 @@ export class GroupAdmissions {
     this.#checks.set(claim.group, checked);
   }
 
-  async #check(
-    claim: Extract<LinkMessage, { kind: 'Enter' }>,
-    { host, session, minor }: AuthenticatedPeer,
-  ): Promise<void> {
+  async #check(claim: Extract<LinkMessage, { kind: 'Enter' }>, peer: AuthenticatedPeer): Promise<void> {
+    const { host, session } = peer;
     const { entry: entryOf, refuse, isOpen, send } = this.#init;
     const { group, right, member, tab, machineVersion, generation, point } = claim;
     const entry = entryOf(group);
@@ -190,7 +189,7 @@ export class GroupAdmissions {
       await request;
       const known = entry.accessOf?.(browser);
       if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
-      const isLegacyServer = minor < minorWith.accessControl && isLogOnly(machineVersion);
+      const isLegacyServer = !supports(peer, 'accessControl') && isLogOnly(machineVersion);
       // An old log-only server accepts any machine, but would not enforce access control.
       if (known !== undefined && isLegacyServer) {
         throw new RefusalError(
@@ -202,7 +201,7 @@ export class GroupAdmissions {
       if (relationOf(entry.generation ?? [], generation) !== 'same') {
         await this.#proveAccess(group);
         const rejectsRecovery =
-          (await entry.onOtherGeneration?.(generation, kind, host)) === true && minor >= minorWith.accessControl;
+          (await entry.onOtherGeneration?.(generation, kind, host)) === true && supports(peer, 'accessControl');
         if (rejectsRecovery)
           throw new RefusalError(
             'recovered-twice',
@@ -214,9 +213,9 @@ export class GroupAdmissions {
         );
       }
       // Older code would skip the entries that carry permissions (P18) or unsigned commands (I11), and diverge.
-      const skipsRights = minor < minorWith.carriedPermissions && generation.some(({ id }) => carriesRights(id));
+      const skipsRights = !supports(peer, 'carriedPermissions') && generation.some(({ id }) => carriesRights(id));
       const skipsMerge =
-        minor < minorWith.wholeLogs && entry.generation?.some(({ id, proof }) => isMerge(id) && proof !== undefined);
+        !supports(peer, 'wholeLogs') && entry.generation?.some(({ id, proof }) => isMerge(id) && proof !== undefined);
       if (skipsRights || skipsMerge === true) {
         throw new RefusalError(
           'version',

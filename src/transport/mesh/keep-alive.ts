@@ -9,7 +9,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Lane, LinkEnd, LinkProgress } from '../link.ts';
 import { RateLimit } from '../rate-limit.ts';
-import { minorWith } from '../wire-minors.ts';
+import { supports } from '../wire-minors.ts';
 
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silenceTimeoutMs = 5000;
@@ -121,7 +121,7 @@ export class KeepAlive {
 
   /** Adapts to the remote host's minor version, and returns the argument for `Link.setPeer`. */
   adaptTo(minor: number): (() => void) | null {
-    this.#needsFrames = minor < minorWith.progress;
+    this.#needsFrames = !supports({ minor }, 'progress');
     if (!this.#needsFrames) return null;
     const { clock, ping } = this.#init;
     const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, clock.now());

@@ -33,6 +33,7 @@ import type {
   RefusalNotice,
   RoomOffer,
 } from '../transport.ts';
+import { wireMinor } from '../wire-minors.ts';
 import {
   decodeFrameOf,
   decodeLinkFrame,
@@ -40,7 +41,6 @@ import {
   encodeLinkFrame,
   isLinkFrame,
   wireMajor,
-  wireMinor,
 } from '../wire/frame-codec.ts';
 import type { LinkMessage, SharedMessage } from '../wire/link-messages.ts';
 import { LinkInbox } from './link-inbox.ts';

@@ -15,6 +15,7 @@ import { type GroupId, groupIdBytes, isGroupId } from '../../ids.ts';
 import { maxFrameBytes } from '../link.ts';
 import type { GroupMessage } from '../messages.ts';
 import type { GroupFrame } from '../transport.ts';
+import { isNewerMinor } from '../wire-minors.ts';
 import type { Form } from './field-types.ts';
 import { groupFrames, linkFrames } from './frame-formats.ts';
 import type { LinkMessage } from './link-messages.ts';
@@ -23,9 +24,6 @@ import type { LinkMessage } from './link-messages.ts';
  * The major wire version, incremented for incompatible changes. Hosts with different major versions refuse each other.
  */
 export const wireMajor = 1;
-
-/** The minor wire version, incremented for new fields and kinds that older code can ignore. Sent in the handshake. */
-export const wireMinor = 8;
 
 /** Thrown for a frame whose message kind is unknown, for example because a later minor version added it. */
 export class UnknownKind extends RangeError {
@@ -129,7 +127,7 @@ export function decodeFrameOf(minor: number, frame: Uint8Array): GroupFrame | nu
   try {
     return decodeFrame(frame);
   } catch (error) {
-    if (error instanceof UnknownKind && minor > wireMinor) return null;
+    if (error instanceof UnknownKind && isNewerMinor(minor)) return null;
     throw error;
   }
 }

@@ -8,7 +8,8 @@ import type { Group } from '../../../src/group/group.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { decodePlain, encodeBounded } from '../../../src/machine/plain-data.ts';
 import { definePresence, type Presence, type PresenceDefinition, type Present } from '../../../src/group/presence.ts';
-import { decodeFrame, encodeFrame, wireMajor, wireMinor } from '../../../src/transport/wire/frame-codec.ts';
+import { wireMinor } from '../../../src/transport/wire-minors.ts';
+import { decodeFrame, encodeFrame, wireMajor } from '../../../src/transport/wire/frame-codec.ts';
 import { signalingUrl, intruder, list, Tabs } from '../../host/tabs.ts';
 
 const cursor = z.object({ name: z.string(), x: z.number().optional() });

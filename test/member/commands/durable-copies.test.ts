@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { DurableCopies, type DurableCopiesInit } from '../../../src/member/commands/durable-copies.ts';
 import type { Copies } from '../../../src/transport/messages.ts';
-import { minorWith } from '../../../src/transport/wire-minors.ts';
+import { type Capability, minorWith, supports } from '../../../src/transport/wire-minors.ts';
 import { ledBy, node } from '../../core/cluster.ts';
 
 const leader = node('a.1');
@@ -29,7 +29,7 @@ function start(id = leader, second = follower) {
   const peers = {
     linked: [other],
     linkTo: (to: string) => (to === other ? world.link : undefined),
-    minorOf: () => world.minor,
+    supports: (_id: unknown, capability: Capability) => supports(world, capability),
     reportOf: () => world.report,
     get ownReport() {
       return world.ownReport;

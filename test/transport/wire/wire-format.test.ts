@@ -5,6 +5,7 @@ import { type Credentials, deriveCredentials, fullAccess } from '../../../src/id
 import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
 import { newInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
+import { wireMinor } from '../../../src/transport/wire-minors.ts';
 import {
   decodeFrame,
   decodeLinkFrame,
@@ -12,7 +13,6 @@ import {
   encodeLinkFrame,
   isLinkFrame,
   wireMajor,
-  wireMinor,
 } from '../../../src/transport/wire/frame-codec.ts';
 import { fragments, Reassembler } from '../../../src/transport/wire/fragments.ts';
 import { newSigner } from '../mesh/peers.ts';

@@ -15,7 +15,7 @@ import type { GroupReplica } from '../../../host/group-replica.ts';
 import { type HostId, hostOf, type PersonId } from '../../../ids.ts';
 import type { MemberMessage } from '../../../transport/messages.ts';
 import type { AdmissionDenial, PeerLink } from '../../../transport/transport.ts';
-import { minorWith } from '../../../transport/wire-minors.ts';
+import { supports } from '../../../transport/wire-minors.ts';
 import type { RecoveryPeers } from '../recovery/recovery-peers.ts';
 import type { PageConnection, PageConnections } from './page-connections.ts';
 
@@ -72,8 +72,8 @@ const unconfirmed: AdmissionDenial = {
   detail: "the server cannot confirm this browser's user right now",
 };
 
-const otherUser = ({ minor = Infinity }: PeerLink): AdmissionDenial => ({
-  reason: minor >= minorWith.boundLinks ? 'other-user' : 'no-secret',
+const otherUser = (link: PeerLink): AdmissionDenial => ({
+  reason: supports(link, 'boundLinks') ? 'other-user' : 'no-secret',
   detail: 'this browser belongs to an account, and `authorize` has not returned that user',
 });
 

@@ -17,7 +17,7 @@ import { type HostId, hostOf } from '../../../ids.ts';
 import type { CommittedState } from '../../../storage/cross-tab-database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type { LogPart, MemberMessage } from '../../../transport/messages.ts';
-import { minorWith } from '../../../transport/wire-minors.ts';
+import { supports } from '../../../transport/wire-minors.ts';
 import type { ServerSettings } from '../catalog/server-settings.ts';
 import { CommittedPull } from './committed-pull.ts';
 import { type Authorization, type RecoveryAccess, recoveryAccess } from './recovery-access.ts';
@@ -73,7 +73,7 @@ interface Source {
   linkedAt: number;
 }
 
-const sendsWholeLog = ({ link }: AdmittedLink): boolean => (link.minor ?? Infinity) >= minorWith.wholeLogs;
+const sendsWholeLog = ({ link }: AdmittedLink): boolean => supports(link, 'wholeLogs');
 
 /**
  * Copies the snapshot of the server's log. The collected logs share it, and the running member may compact it away.
