@@ -96,7 +96,7 @@ async function expectRefused(page: Page, outcome = 'open'): Promise<void> {
 }
 
 for (const build of ['library', 'released-c185246a']) {
-  test(`L1 the next user never acts as the previous one in ${build} @long`, async ({
+  test(`G1 the next user never acts as the previous one in ${build} @long`, async ({
     context,
     page,
     harness,
@@ -130,7 +130,7 @@ for (const build of ['library', 'released-c185246a']) {
     expect(await notes()).toEqual(['ann: first']);
   });
 
-  test(`L2 L3 outboxes wait for the user and the role in ${build} @long`, async ({
+  test(`G2 G3 outboxes wait for the user and the role in ${build} @long`, async ({
     context,
     page,
     harness,

@@ -1,40 +1,26 @@
 /**
  * `npm run rules`: prints the tests of each rule in docs/internals/rules.md. A test belongs to the rules that its title
  * begins with; a known bug of another project is tested where a title names one of its threads. Fails when a rule has
- * no test.
+ * no test, or shares its id with another rule or with an invariant of the simulator.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
+import { findDuplicates, readInvariantIds, readRules, type Rule } from './rules/rule-ids.ts';
 import { commandLine, flagOption } from './shared/command-line.ts';
 
 const help = `Usage: npm run rules -- [--check]
 
-Prints each rule of docs/internals/rules.md with its tests. Fails when a rule has none, or when a test names a rule that is not there.
+Prints each rule of docs/internals/rules.md with its tests. Fails when a rule has none, when a test names a rule that is not there,
+or when an id is defined twice, also as an invariant in docs/internals/simulation.md.
 
   --check  prints only what is wrong`;
 
 const { check: isCheck } = commandLine(help, { check: flagOption });
 
-interface Rule {
-  readonly id: string;
-  readonly text: string;
-  /** Issue threads of other projects, for a known bug. */
-  readonly threads: readonly string[];
-}
-
 interface Test {
   readonly file: string;
   readonly title: string;
   readonly ids: ReadonlySet<string>;
-}
-
-function readRules(): Rule[] {
-  const rows = readFileSync('docs/internals/rules.md', 'utf8').matchAll(/^\| ([A-Z]\d+) +\| (.*?) +\|$/gm);
-  return [...rows].map(([, id = '', text = '']) => ({
-    id,
-    text,
-    threads: text.match(/[\w./-]+#\d+|openraft \w{8}/g) ?? [],
-  }));
 }
 
 function testFiles(): string[] {
@@ -126,9 +112,10 @@ function mentions(title: string, thread: string): boolean {
 // `head` closes the pipe when it has seen enough.
 process.stdout.on('error', () => process.exit());
 
-const rules = readRules();
+const rules = readRules(readFileSync('docs/internals/rules.md', 'utf8'));
+const invariantIds = readInvariantIds(readFileSync('docs/internals/simulation.md', 'utf8'));
 const tests = testFiles().flatMap(testsIn);
-const problems: string[] = [];
+const problems = findDuplicates(rules, invariantIds);
 for (const rule of rules) {
   const found = tests.filter(isTestOf(rule));
   if (found.length === 0) problems.push(`${rule.id} has no test: ${rule.text}`);

@@ -107,7 +107,7 @@ export class Totals {
     return this.#faults.get(kind)?.get(role) ?? 0;
   }
 
-  /** Kinds of faults and situations that never occurred, although there were enough seeds (X2). */
+  /** Kinds of faults and situations that never occurred, although there were enough seeds. */
   get unfired(): readonly (FaultKind | Probe)[] {
     if (this.#withFaults < seedsForCoverage) return [];
     const kinds = allFaultKinds.filter((kind) => !this.#faults.has(kind));

@@ -62,7 +62,7 @@ export function acknowledge(replica: RaftState, leader: Leader, progress: Progre
     // R16: resume pipelined replication even if the response only confirms the known match index.
     if (hasAdvanced || progress.match === index) progress.becomeReplicate();
   } else if (progress.state === 'snapshot' && hasAdvanced && progress.match >= log.startIndex) {
-    // S2: end the snapshot transfer as soon as replication can continue from our log, even below the snapshot's index.
+    // K2: end the snapshot transfer as soon as replication can continue from our log, even below the snapshot's index.
     progress.becomeReplicate();
   }
   progress.dirty = true;

@@ -8,7 +8,7 @@ import { entryBytes, type Index, type NodeId, type Snapshot } from './types.ts';
  * Schedules a snapshot that the driver has stored to become the newest with the next write. Returns false, and discards
  * it, if it is ahead of the applied index, is not newer than the current snapshot, or would evict one that is being
  * sent.
- * @param unreadable a snapshot that one with the same index may replace (S11)
+ * @param unreadable a snapshot that one with the same index may replace (K11)
  */
 export function snapshotTaken(replica: RaftState, snapshot: Snapshot, unreadable: Snapshot | null = null): boolean {
   const newest = newestSnapshot(replica);
@@ -21,7 +21,7 @@ export function snapshotTaken(replica: RaftState, snapshot: Snapshot, unreadable
 }
 
 /**
- * Returns whether this replica is sending a snapshot older than `newest`. Storage retains only two (S9), so a third
+ * Returns whether this replica is sending a snapshot older than `newest`. Storage retains only two (K9), so a third
  * would evict it, and a slow transfer might never finish.
  */
 export function isSendingOlderSnapshot(replica: RaftState, newest: Snapshot): boolean {
@@ -34,7 +34,7 @@ function receiversOf({ role, subscribers }: RaftState): [NodeId, Progress | Subs
 
 /**
  * Returns the newest snapshot, including one that is not durable yet. A snapshot just received from the leader may be
- * ahead of the one that the driver was taking (S9).
+ * ahead of the one that the driver was taking (K9).
  */
 export function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: RaftState): Snapshot | null {
   return snapshotToWrite ?? pendingWrites.findLast(({ write }) => write.snapshot !== null)?.write.snapshot ?? snapshot;
@@ -42,7 +42,7 @@ export function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: Raf
 
 /**
  * Discards entries that the newest durable snapshot covers, up to `index` at most. Retains the entries that replicas
- * will need after their snapshot transfer, and a trailing window if `keepsTail` is true (S8). Returns the index of the
+ * will need after their snapshot transfer, and a trailing window if `keepsTail` is true (K8). Returns the index of the
  * last compacted entry.
  */
 export function compact(replica: RaftState, index: Index, keepsTail: boolean): Index {

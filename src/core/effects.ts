@@ -28,7 +28,7 @@ export interface Write {
   /** The term, vote and commit index to persist; null if the stored hard state needs no update. */
   readonly hardState: HardState | null;
   /**
-   * A snapshot, taken locally or received, that becomes the latest one (S6, S9). If it is ahead of the machine, the
+   * A snapshot, taken locally or received, that becomes the latest one (K6, K9). If it is ahead of the machine, the
    * driver restores the machine from it once the write is durable, and then calls `applied` with its index.
    */
   readonly snapshot: Snapshot | null;

@@ -15,7 +15,7 @@ const refillTicks = 2000;
 
 /**
  * Limits the bytes of entries and snapshots sent to one replica without its log advancing, however it responds (R23).
- * The windows (R14, S7) only limit data in flight, so a replica whose acknowledgements go back and forth could
+ * The windows (R14, K7) only limit data in flight, so a replica whose acknowledgements go back and forth could
  * otherwise cause unlimited retransmission. The budget covers lost messages, and refills with progress and with time.
  */
 export class SendBudget {

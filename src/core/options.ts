@@ -67,7 +67,7 @@ export interface RaftOptions {
   readonly maxCommittedBytes: number;
   /**
    * The number of entries covered by a snapshot that compaction retains, within `trailingBytes`, so that slightly
-   * lagging followers need no snapshot (S8).
+   * lagging followers need no snapshot (K8).
    */
   readonly trailingEntries: number;
   /** The maximum size, in bytes, of the entries that `trailingEntries` retains. */

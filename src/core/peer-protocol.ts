@@ -86,7 +86,7 @@ export const peerProtocol: PeerProtocol = {
     if (replica.role.name === 'leader') reportUnreachable(replica, replica.role, id);
   },
   reportSnapshot: (replica, id, outcome) => {
-    // Stop resuming a snapshot that cannot be read, or a subscriber would ask for it forever (S7).
+    // Stop resuming a snapshot that cannot be read, or a subscriber would ask for it forever (K7).
     if (outcome === 'failed' && receiverOf(replica, id)?.transfer?.snapshot === replica.previousSnapshot)
       replica.previousSnapshot = null;
     if (replica.role.name === 'leader') reportSnapshot(replica.role, id, outcome);

@@ -3,7 +3,7 @@
  *
  * - `probe`: the member's log position is unknown, so the leader sends one append at a time (R13).
  * - `replicate`: the leader pipelines appends without waiting for responses.
- * - `snapshot`: the member needs compacted entries, and gets no appends until the snapshot transfer ends (S1).
+ * - `snapshot`: the member needs compacted entries, and gets no appends until the snapshot transfer ends (K1).
  *
  * `match < next` always holds, and `match` never decreases under one leader (R10).
  */
@@ -44,7 +44,10 @@ export class Progress {
   recentlyActive: boolean;
   /** The ticks since the member last responded (E23). */
   silentTicks = 0;
-  /** The ticks for which the link has been delivering the entry at `awaited`. Counted only for rule W7. */
+  /**
+   * The ticks for which the link has been delivering the entry at `awaited`. Counted only by a server with one other
+   * voter, which commits alone after an election timeout of that (W7).
+   */
   backlogTicks = 0;
   awaited: Index = 0;
   /** True if the member's link has closed and it has not responded since. */

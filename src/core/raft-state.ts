@@ -115,7 +115,7 @@ export class RaftState {
   durableHardState: HardState;
   /** The newest durable snapshot; null if there is none. */
   snapshot: Snapshot | null;
-  /** The snapshot that `snapshot` has replaced, which storage still retains (S9); null if unknown or unreadable. */
+  /** The snapshot that `snapshot` has replaced, which storage still retains (K9); null if unknown or unreadable. */
   previousSnapshot: Snapshot | null = null;
   incoming: IncomingSnapshot | null = null;
   /** Received snapshot chunks, which the next `Ready` passes to the driver to persist. */
@@ -348,7 +348,7 @@ export class RaftState {
   }
 
   /**
-   * Installs a snapshot, replacing the log and the configuration together (S6, M8), and schedules it for the next
+   * Installs a snapshot, replacing the log and the configuration together (K6, M8), and schedules it for the next
    * write.
    */
   restore(snapshot: Snapshot): void {

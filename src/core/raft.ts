@@ -384,7 +384,7 @@ export class Raft {
 
   /**
    * Reports the end of a snapshot transfer: the driver failed to read the snapshot, or delivered it by other means
-   * (S1). Not needed for a transfer through `partRead`, which the member acknowledges itself.
+   * (K1). Not needed for a transfer through `partRead`, which the member acknowledges itself.
    */
   reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void {
     this.#run((replica) => this.#peers.reportSnapshot(replica, id, outcome));
@@ -409,7 +409,7 @@ export class Raft {
   }
 
   /**
-   * Returns the index, term and configuration for a snapshot of the currently applied state (S5). Returns null while an
+   * Returns the index, term and configuration for a snapshot of the currently applied state (K5). Returns null while an
    * installed snapshot is waiting to be applied, because the configuration is then ahead of the machine.
    */
   snapshotPoint(): LogStart | null {
@@ -423,9 +423,9 @@ export class Raft {
    * Reports that the driver has stored a snapshot taken at a `snapshotPoint`. The next write makes it the latest
    * snapshot, atomically with a commit index that covers it (D10). Once that write is durable, `compact` can drop the
    * entries it covers.
-   * @param unreadable the value of `Raft.snapshot`, if the driver cannot read it. The same index then suffices (S11).
+   * @param unreadable the value of `Raft.snapshot`, if the driver cannot read it. The same index then suffices (K11).
    * @returns false if the snapshot is discarded: it is not newer than the latest one, is ahead of the applied index, or
-   *   would evict an older one that is still being sent (S9)
+   *   would evict an older one that is still being sent (K9)
    */
   snapshotTaken(snapshot: Snapshot, unreadable: Snapshot | null = null): boolean {
     return this.#run((replica) => snapshotTaken(replica, snapshot, unreadable));
@@ -433,7 +433,7 @@ export class Raft {
 
   /**
    * Compacts the log: drops the entries covered by the latest snapshot, except for a trailing window and those needed
-   * by members that are receiving a snapshot (S8).
+   * by members that are receiving a snapshot (K8).
    * @param index the highest index that may be dropped
    * @returns the index of the last compacted entry
    */
@@ -532,7 +532,7 @@ export class Raft {
     return this.#replica.snapshot;
   }
 
-  /** The second-newest snapshot, which storage still retains (S9); null after a restart, or if it is unreadable. */
+  /** The second-newest snapshot, which storage still retains (K9); null after a restart, or if it is unreadable. */
   get previousSnapshot(): Snapshot | null {
     return this.#replica.previousSnapshot;
   }

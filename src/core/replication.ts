@@ -208,7 +208,7 @@ export function handleInstallSnapshotResponse(replica: RaftState, message: Insta
   if (progress === undefined) return;
   progress.markActive();
   const { transfer } = progress;
-  // S7: ignore a stale response about any snapshot other than the one being sent.
+  // K7: ignore a stale response about any snapshot other than the one being sent.
   const { snapshotIndex, snapshotId, offset } = message;
   // Once the member has a chunk of a newer snapshot, it ignores our chunks of an older one, so never resume that.
   if (snapshotIndex >= progress.sentSnapshotIndex) progress.held = { id: snapshotId, offset };
@@ -254,7 +254,7 @@ export function reportUnsent(leader: Leader, message: AppendEntries | InstallSna
 }
 
 /**
- * Ends a snapshot transfer that the driver completed by other means or failed to read (S1). The member returns to
+ * Ends a snapshot transfer that the driver completed by other means or failed to read (K1). The member returns to
  * probing after its next heartbeat response.
  */
 export function reportSnapshot(leader: Leader, id: NodeId, outcome: 'finished' | 'failed'): void {

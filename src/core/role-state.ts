@@ -91,7 +91,7 @@ export interface SnapshotReceiver {
   readonly budget: SendBudget;
   /** The snapshot transfer in progress; null if there is none. */
   readonly transfer: SnapshotProgress | null;
-  /** The latest transfer, for as long as the log retains the entries that the receiver needs after it (S8). */
+  /** The latest transfer, for as long as the log retains the entries that the receiver needs after it (K8). */
   lastTransfer: SnapshotProgress | null;
   /** How much of which snapshot the receiver has last reported to hold; null if it has reported none. */
   held: Fetch['held'];
@@ -143,7 +143,7 @@ export interface Subscriber extends SnapshotReceiver {
   isHeldBack: boolean;
 }
 
-/** A snapshot that is being received in chunks (S7). */
+/** A snapshot that is being received in chunks (K7). */
 export interface IncomingSnapshot {
   /**
    * The snapshot's metadata. The identity of this object distinguishes this attempt from earlier attempts to receive

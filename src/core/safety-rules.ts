@@ -324,7 +324,7 @@ export const standardRules = {
   },
 
   /**
-   * S1. Returns whether the leader may send a snapshot to a member. The member must have responded recently
+   * K1. Returns whether the leader may send a snapshot to a member. The member must have responded recently
    * (`recentlyActive`) and need compacted entries: `prevTerm`, the term of the entry before its next index, is
    * undefined. [etcd-io/raft]
    */
@@ -333,7 +333,7 @@ export const standardRules = {
   },
 
   /**
-   * S3. Returns whether a received snapshot is ahead of this replica's `commit` index. If not, it is ignored, because
+   * K3. Returns whether a received snapshot is ahead of this replica's `commit` index. If not, it is ignored, because
    * it could roll the state back. [etcd-io/raft `restore`]
    */
   isSnapshotNews(of: { readonly snapshotIndex: Index; readonly commit: Index }): boolean {
@@ -341,7 +341,7 @@ export const standardRules = {
   },
 
   /**
-   * S3. Returns whether this log contains a received snapshot's last entry. `ownTerm` is the log's term at the
+   * K3. Returns whether this log contains a received snapshot's last entry. `ownTerm` is the log's term at the
    * snapshot's index (undefined if absent). If so, the log is retained and the snapshot is not installed. [paper,
    * section 7]
    */
@@ -350,7 +350,7 @@ export const standardRules = {
   },
 
   /**
-   * S8. Returns whether the log may be compacted up to `index`: those entries must be `applied`, and covered by the
+   * K8. Returns whether the log may be compacted up to `index`: those entries must be `applied`, and covered by the
    * snapshot at `snapshotIndex`. [hashicorp/raft]
    */
   mayCompact(of: { readonly index: Index; readonly applied: Index; readonly snapshotIndex: Index }): boolean {

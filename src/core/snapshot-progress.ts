@@ -4,7 +4,7 @@
  * the receiver accepts only the next one.
  *
  * Each response gives the offset to continue from. It can jump ahead if the receiver got the beginning from another
- * sender (S7), or back if the receiver lost data. Only bytes that the receiver never had before count as progress, so
+ * sender (K7), or back if the receiver lost data. Only bytes that the receiver never had before count as progress, so
  * responses that go back and forth cannot keep a transfer alive.
  */
 import type { Snapshot } from './types.ts';

@@ -1,7 +1,7 @@
 /**
  * The receiving side of snapshot transfers (paper, section 7). Chunks come from the leader or the sync source, and the
  * driver persists them in order. Once all are durable, the snapshot atomically replaces the log and the configuration
- * (S6).
+ * (K6).
  */
 import { commitTo } from './commitment.ts';
 import { fetchNextPart, checkNotLeading, endOutdatedCandidacy } from './pull-replication.ts';
@@ -20,7 +20,7 @@ export function handleCommittedSnapshot(replica: RaftState, message: CommittedSn
 
 /**
  * Reports an interrupted transfer to a leader whose append this log cannot accept. The report precedes the rejection,
- * so that the leader can resume the transfer without resending the stored chunks (S7).
+ * so that the leader can resume the transfer without resending the stored chunks (K7).
  */
 export function reportIncoming(replica: RaftState, { prevIndex, prevTerm }: AppendEntries): void {
   const { incoming, log } = replica;
@@ -47,7 +47,7 @@ export function handleInstallSnapshot(replica: RaftState, part: InstallSnapshot 
 }
 
 /**
- * Returns whether the snapshot need not be installed (S3): it is at or below the commit index, or our log contains its
+ * Returns whether the snapshot need not be installed (K3): it is at or below the commit index, or our log contains its
  * last entry. In the second case, also commits up to that entry. Drops an incoming snapshot that has become obsolete.
  */
 function isRedundant(replica: RaftState, { index, term }: Snapshot): boolean {
@@ -61,7 +61,7 @@ function isRedundant(replica: RaftState, { index, term }: Snapshot): boolean {
 }
 
 /**
- * Reports our commit index to the leader or sync source, which ends its snapshot transfer (S2). Acknowledging that
+ * Reports our commit index to the leader or sync source, which ends its snapshot transfer (K2). Acknowledging that
  * index is safe because committed entries match every leader's log.
  */
 function respondWithCommit(replica: RaftState): void {
@@ -73,7 +73,7 @@ function respondWithCommit(replica: RaftState): void {
 
 /**
  * Returns the incoming transfer for `snapshot`, replacing any transfer of a different snapshot. Returns null for an
- * older snapshot from the same sender in the same term, whose chunks are stale (S7). An older snapshot from another
+ * older snapshot from the same sender in the same term, whose chunks are stale (K7). An older snapshot from another
  * sender is accepted, because no sender may be left to complete the current one.
  */
 function incomingFor(replica: RaftState, from: NodeId, snapshot: Snapshot): IncomingSnapshot | null {
@@ -100,7 +100,7 @@ function dropIncoming(replica: RaftState): void {
 
 /**
  * Returns whether two snapshots have identical bytes, so that a transfer can resume with chunks from another sender
- * (S7).
+ * (K7).
  */
 function isSame(one: Snapshot, other: Snapshot): boolean {
   return one.index === other.index && one.term === other.term && one.id === other.id && one.bytes === other.bytes;

@@ -12,7 +12,7 @@ import type { Index, NodeId, Snapshot } from './types.ts';
 
 const noData = new Uint8Array(0);
 
-/** Starts sending a snapshot to a member, if it needs a compacted entry and has responded recently (S1). */
+/** Starts sending a snapshot to a member, if it needs a compacted entry and has responded recently (K1). */
 export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress): void {
   const { log, rules, snapshot } = replica;
   const { recentlyActive } = progress;
@@ -24,7 +24,7 @@ export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress
 }
 
 /**
- * Creates a transfer that continues where the receiver's last one was interrupted (S7), and otherwise sends `newest`
+ * Creates a transfer that continues where the receiver's last one was interrupted (K7), and otherwise sends `newest`
  * from its beginning. The second-newest snapshot is resumed only while the log has the entries after it.
  */
 export function newTransfer(replica: RaftState, receiver: SnapshotReceiver, newest: Snapshot): SnapshotProgress {
@@ -45,7 +45,7 @@ export function newTransfer(replica: RaftState, receiver: SnapshotReceiver, newe
 }
 
 /**
- * Asks the driver to read as many chunks as the window (S7) and the send budget (R23) allow. An empty chunk is sent
+ * Asks the driver to read as many chunks as the window (K7) and the send budget (R23) allow. An empty chunk is sent
  * directly.
  */
 export function requestParts(replica: RaftState, { transfer, budget }: SnapshotReceiver, to: NodeId): void {
@@ -122,7 +122,7 @@ export function hasFailed(replica: RaftState, transfer: SnapshotProgress): boole
 const earnedGrowthFactor = 32;
 
 /**
- * Returns whether a newer snapshot exists, and the log has grown too much to retain it for this transfer (S8). The log
+ * Returns whether a newer snapshot exists, and the log has grown too much to retain it for this transfer (K8). The log
  * may grow by the size of the snapshot or `maxInflightBytes`, plus an allowance in proportion to the transfer's
  * progress. A slow receiver thus finishes while others write, but a stalled one cannot block compaction.
  */

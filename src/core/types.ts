@@ -78,14 +78,14 @@ export interface LogStart {
 }
 
 /**
- * Describes a snapshot: the machine's state and the configuration as of the same applied entry (S5). The bytes are in
+ * Describes a snapshot: the machine's state and the configuration as of the same applied entry (K5). The bytes are in
  * storage.
  */
 export interface Snapshot {
   readonly index: Index;
   readonly term: Term;
   readonly configuration: Configuration;
-  /** Identifies the content: equal ids imply equal bytes, so another member can resume a transfer (S7). */
+  /** Identifies the content: equal ids imply equal bytes, so another member can resume a transfer (K7). */
   readonly id: string;
   readonly bytes: number;
   /** The CRC-32C of the bytes. Verified by the driver, not by the core. */

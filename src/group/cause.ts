@@ -91,6 +91,6 @@ export interface Connectivity {
   readonly isOffline?: boolean | undefined;
   /** Whether the server that hosts the group responds, but has not admitted this host. */
   readonly awaitsServer?: boolean;
-  /** Whether this host has commands that the leading server accepts only once it has a link to this host (L3). */
+  /** Whether this host has commands that the leading server accepts only once it has a link to this host (G3). */
   readonly needsServerLink?: boolean;
 }

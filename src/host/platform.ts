@@ -91,7 +91,7 @@ export interface Platform {
   readonly isGuest?: boolean;
   /**
    * Returns whether this host must become an owner when another member enables access control. True on a server for a
-   * group that its backend has created. That backend also decides which machine version may run (U3).
+   * group that its backend has created. That backend also decides which machine version may run (U4).
    * @internal
    */
   readonly isOwner?: (() => boolean) | undefined;

@@ -33,7 +33,7 @@ export const validateSnapshotPolicy: Validator = callOptions<SnapshotPolicy>({
   threshold: integerInRange(1),
   intervalMs: integerInRange(100),
   trailingEntries: integerInRange(0),
-  // A member may still be receiving the second-newest snapshot (S9).
+  // A member may still be receiving the second-newest snapshot (K9).
   retain: integerInRange(2, 32),
 });
 

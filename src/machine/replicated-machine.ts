@@ -1,7 +1,7 @@
 /**
  * Applies log entries to a state machine: decodes each command, and runs it if it is the next in its session. The
  * sessions, the group time and the machine version are replicated state too. They are snapshotted at the same index as
- * the application state (S5), and the log alone determines when a session expires (C3).
+ * the application state (K5), and the log alone determines when a session expires (C3).
  */
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';

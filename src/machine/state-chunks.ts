@@ -1,7 +1,7 @@
 /**
  * Serializes a plain-data state into small snapshot sections, and reads it back. Each section is quick to process, so a
  * page can yield to the event loop between sections, however large the state is. States are immutable, so all sections
- * reflect the same applied index (S5).
+ * reflect the same applied index (K5).
  *
  * A section is an array of a code followed by values. A large array, object or table is written as an opening section,
  * sections with its items, and a closing section. Large items are nested in the same way.

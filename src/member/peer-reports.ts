@@ -300,7 +300,7 @@ export class PeerReports {
   }
 
   /**
-   * The newest machine version of this server's backend, if that owns the group; otherwise 0 (U3). The voters' versions
+   * The newest machine version of this server's backend, if that owns the group; otherwise 0 (U4). The voters' versions
    * do not matter then: a halted voter still votes and stores the log, and the server can lead under any version.
    */
   get #ownersVersion(): number {

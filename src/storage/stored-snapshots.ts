@@ -1,5 +1,5 @@
 /**
- * Stores snapshots as records; part of `StoredState`. At least the newest two snapshots are retained (rule S9),
+ * Stores snapshots as records; part of `StoredState`. At least the newest two snapshots are retained (rule K9),
  * and others may be in the process of being staged. Staging is tracked only in memory, so the first commit after a
  * restart deletes the chunks of all snapshots that are not retained.
  *

@@ -273,7 +273,7 @@ export interface Origin {
   readonly id: string | null;
 }
 
-/** Reports the origin of the sender's state, or of a state that shows the receiver's to be wrong (S15). */
+/** Reports the origin of the sender's state, or of a state that shows the receiver's to be wrong (K15). */
 export interface StateOrigin extends Route, Origin {
   readonly kind: 'StateOrigin';
 }

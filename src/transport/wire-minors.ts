@@ -26,7 +26,7 @@ export const minorWith = {
   jobOffers: 7,
   /** Subscribes to presence that a server relays (U1). */
   presenceRelay: 7,
-  /** Knows the refusal `other-user` (L1). */
+  /** Knows the refusal `other-user` (G1). */
   boundLinks: 7,
   /** As a log-only leader, persists an entry before it sends it (I8). */
   persistsFirst: 7,
@@ -40,7 +40,7 @@ export const minorWith = {
   roomRivals: 7,
   /** As a server, responds to a `RerunRequest` (I13). */
   rerunReports: 8,
-  /** Knows the `StateOrigin` message (S15). */
+  /** Knows the `StateOrigin` message (K15). */
   stateOrigins: 8,
   /** Knows the `Resign` message (V10). */
   resignations: 8,

@@ -149,7 +149,7 @@ class Disk {
   state: PersistentState;
   /** Pending write batches and snapshot chunks, oldest first. */
   readonly tasks: DiskTask[] = [];
-  /** The two most recent snapshots, newest last (S9: the previous snapshot is retained). */
+  /** The two most recent snapshots, newest last (K9: the previous snapshot is retained). */
   readonly #kept: { readonly key: string; readonly data: Uint8Array }[] = [];
   readonly #staged: Map<string, Uint8Array> = new Map();
 

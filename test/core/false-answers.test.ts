@@ -124,7 +124,7 @@ describe('a member that reports false snapshot progress', () => {
 
   const startIndex = (): number => scene.cluster.member('a').status.startIndex;
 
-  test('S8 cannot block log compaction by alternating between two offsets', () => {
+  test('K8 cannot block log compaction by alternating between two offsets', () => {
     const before = startIndex();
     for (let i = 0; i < 40; i++) {
       scene.grow(1);
@@ -135,7 +135,7 @@ describe('a member that reports false snapshot progress', () => {
     expect(startIndex()).toBeGreaterThan(before + 20);
   });
 
-  test('S8 cannot block log compaction by acknowledging one byte at a time, once the log outgrows the snapshot', () => {
+  test('K8 cannot block log compaction by acknowledging one byte at a time, once the log outgrows the snapshot', () => {
     const bytes = scene.cluster.member('a').raft.snapshot?.bytes ?? 0;
     const before = startIndex();
     let grownBy = 0;

@@ -216,7 +216,7 @@ describe('a member that lags behind a membership change', () => {
     expect(b.disk.state.hardState.commit).toBeGreaterThanOrEqual(2);
   });
 
-  test('M8 S6 openraft#1808 adopts the configuration of a snapshot, and retains it after a restart', () => {
+  test('M8 K6 openraft#1808 adopts the configuration of a snapshot, and retains it after a restart', () => {
     const founding = emptyState(['a', 'b', 'c'].map(node));
     const configuration = { ...founding.start.configuration, version: 9, voters: ['a', 'x', 'y'].map(node) };
     const snapshot: Snapshot = { index: 10, term: 2, configuration, id: 's', bytes: 0, checksum: 0 };

@@ -1,4 +1,4 @@
-/** Entries and snapshot chunks are not sent again while their first copy is in flight: rules R24 and S7. */
+/** Entries and snapshot chunks are not sent again while their first copy is in flight: rules R24 and K7. */
 import { describe, expect, test } from 'vitest';
 import { unknownActivity } from '../../src/core/link-activity.ts';
 import type { Message } from '../../src/core/types.ts';
@@ -81,7 +81,7 @@ describe('a source whose term is not durable yet', () => {
     expect(fetchRepeatedly(cluster).filter(carriesLarge)).toMatchObject([{ question: 20 }]);
   });
 
-  test('S7 sends each snapshot chunk once', () => {
+  test('K7 sends each snapshot chunk once', () => {
     const cluster = ledBy('a', { options: { trailingEntries: 0 } });
     cluster.replicate('a', large);
     cluster.compact('b');
@@ -89,7 +89,7 @@ describe('a source whose term is not durable yet', () => {
   });
 });
 
-test('S7 a duplicate chunk does not make the leader resend the chunks that the receiver is still writing', () => {
+test('K7 a duplicate chunk does not make the leader resend the chunks that the receiver is still writing', () => {
   const cluster = ledBy('a', { options: { trailingEntries: 0, snapshotPartBytes: 100, snapshotWindowBytes: 400 } });
   cluster.isolate('c');
   cluster.replicate('a', large);

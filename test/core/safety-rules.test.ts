@@ -199,7 +199,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'S3 installing a stale snapshot moves the commit index backwards',
+    'K3 installing a stale snapshot moves the commit index backwards',
     { isSnapshotNews: () => true },
     'commit went back from 4 to 2',
     (start) => {

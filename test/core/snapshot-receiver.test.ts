@@ -70,7 +70,7 @@ const answerOfC = {
 } as const;
 
 describe('a snapshot', () => {
-  test('S1 is sent only to members that need a compacted entry', () => {
+  test('K1 is sent only to members that need a compacted entry', () => {
     const cluster = behind();
     cluster.tick(4);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
@@ -81,14 +81,14 @@ describe('a snapshot', () => {
     expect(new Set(receivers)).toEqual(new Set(['c']));
   });
 
-  test('S1 is not sent while the log still has the entries that the follower needs', () => {
+  test('K1 is not sent while the log still has the entries that the follower needs', () => {
     const cluster = behind({ options: { trailingEntries: 100 } });
     cluster.tick(4);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
     expect(cluster.trace.filter(({ name }) => name === 'SendInstallSnapshot')).toEqual([]);
   });
 
-  test('S1 is not sent to an unreachable member', () => {
+  test('K1 is not sent to an unreachable member', () => {
     const cluster = ledBy('a', { options: tight });
     cluster.isolate('c');
     cluster.tick(21, 'a', 'b');
@@ -101,7 +101,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(['x', 'y']);
   });
 
-  test('S1 in transfer pauses appends to its receiver only', () => {
+  test('K1 in transfer pauses appends to its receiver only', () => {
     const cluster = sending();
     expect(progress(cluster, 'c')).toMatchObject({ state: 'snapshot', pendingSnapshot: 9, paused: true });
     cluster.propose('a', 'later');
@@ -113,7 +113,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S1 transfer without progress times out, and restarts when the receiver reconnects (etcd#10225)', () => {
+  test('K1 transfer without progress times out, and restarts when the receiver reconnects (etcd#10225)', () => {
     const cluster = sending({ options: { snapshotTimeoutTicks: 12 } });
     cluster.take();
     cluster.isolate('c');
@@ -129,7 +129,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S1 reported as failed is replaced by the newest snapshot', () => {
+  test('K1 reported as failed is replaced by the newest snapshot', () => {
     const cluster = sending();
     cluster.take();
     const { raft } = cluster.member('a');
@@ -142,7 +142,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').status.startIndex).toBe(10);
   });
 
-  test('S1 reported as finished makes the leader probe from the entry after it', () => {
+  test('K1 reported as finished makes the leader probe from the entry after it', () => {
     const cluster = sending();
     cluster.take();
     cluster.member('a').raft.reportSnapshot(node('c'), 'finished');
@@ -155,7 +155,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S2 transfer ends when the receiver acknowledges an entry still in the log, even below the snapshot index', () => {
+  test('K2 transfer ends when the receiver acknowledges an entry still in the log, even below the snapshot index', () => {
     const cluster = sending({ options: { trailingEntries: 4 } });
     expect(progress(cluster, 'c')).toMatchObject({ state: 'snapshot', pendingSnapshot: 9 });
     const { raft } = cluster.member('a');
@@ -173,7 +173,7 @@ describe('a snapshot', () => {
     expect(progress(cluster, 'c')?.state).toBe('snapshot');
   });
 
-  test('S3 at or below the commit index is ignored, and answered with that index', () => {
+  test('K3 at or below the commit index is ignored, and answered with that index', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:z', term: 2, commit: 2 } } });
     cluster.deliver(part(foreignSnapshot({ index: 2 }), 0, 10_000));
     const b = cluster.member('b');
@@ -182,7 +182,7 @@ describe('a snapshot', () => {
     expect(cluster.wire).toMatchObject([{ kind: 'AppendEntriesResponse', index: 2, conflict: null }]);
   });
 
-  test('S3 whose last entry is already in the log only advances the commit index', () => {
+  test('K3 whose last entry is already in the log only advances the commit index', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:z', term: 2, commit: 0 } } });
     cluster.deliver(part(foreignSnapshot({ index: 2 }), 0, 10_000));
     const b = cluster.member('b');
@@ -192,7 +192,7 @@ describe('a snapshot', () => {
     expect(cluster.wire).toMatchObject([{ kind: 'AppendEntriesResponse', index: 2, conflict: null }]);
   });
 
-  test('S3 that conflicts with the log replaces the whole log (openraft#559, #753)', () => {
+  test('K3 that conflicts with the log replaces the whole log (openraft#559, #753)', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:p 1:q 1:r', term: 2, commit: 1 } } });
     const snapshot = foreignSnapshot({ index: 4, term: 2 });
     cluster.deliver(part(snapshot, 0, 10_000));
@@ -205,7 +205,7 @@ describe('a snapshot', () => {
     expect(b.status).toMatchObject({ startIndex: 4, commit: 4, applied: 4 });
   });
 
-  test.each(['pre-candidate', 'candidate'] as const)('S4 makes a %s a follower of its sender', (role) => {
+  test.each(['pre-candidate', 'candidate'] as const)('K4 makes a %s a follower of its sender', (role) => {
     const cluster = new Cluster({ options: { preVote: role === 'pre-candidate' } });
     const b = cluster.member('b');
     b.raft.campaign();
@@ -216,7 +216,7 @@ describe('a snapshot', () => {
     expect(b.status).toMatchObject({ role: 'follower', leader: 'a' });
   });
 
-  test('S5 carries the configuration as of its last entry (matrixone#23281)', () => {
+  test('K5 carries the configuration as of its last entry (matrixone#23281)', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c', 'd'], options: tight, configuration: three });
     cluster.member('a').raft.proposeMembership([{ kind: 'add-voter', id: node('d') }]);
     cluster.isolate('d');
@@ -231,7 +231,7 @@ describe('a snapshot', () => {
     expect(d.status.configuration).toEqual(snapshot.configuration);
   });
 
-  test('S5 carries a complete joint configuration, which the receiver can later leave', () => {
+  test('K5 carries a complete joint configuration, which the receiver can later leave', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c', 'd', 'e'], options: tight, configuration: three });
     cluster.isolate('d');
     cluster.member('a').raft.proposeMembership(
@@ -260,7 +260,7 @@ describe('a snapshot', () => {
     expect(d.status.configuration).toMatchObject({ voters: ['a', 'b', 'd', 'e'], outgoing: [], learners: ['c'] });
   });
 
-  test('S6 M8 replaces the configuration of the receiver, also after a restart (openraft#1808)', () => {
+  test('K6 M8 replaces the configuration of the receiver, also after a restart (openraft#1808)', () => {
     // `b` has a configuration that the group never committed: `d` and `e` are voters, and `a` and `c` are not.
     const cluster = new Cluster({ configuration: { voters: ['b', 'd', 'e'].map(node) } });
     const b = cluster.member('b');
@@ -273,7 +273,7 @@ describe('a snapshot', () => {
     expect(new Set(cluster.take(ofKind('RequestPreVote')).map((message) => message.to))).toEqual(new Set(['a', 'c']));
   });
 
-  test('S6 is acknowledged and applied only after it is durable', () => {
+  test('K6 is acknowledged and applied only after it is durable', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 2, commit: 1 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -296,7 +296,7 @@ describe('a snapshot', () => {
     expect(b.commands).toHaveLength(4);
   });
 
-  test('S6 lost in a crash before it was durable is sent again', () => {
+  test('K6 lost in a crash before it was durable is sent again', () => {
     const cluster = sending();
     const c = cluster.withSlowDisk('c');
     cluster.settle();
@@ -313,7 +313,7 @@ describe('a snapshot', () => {
     expect(c.commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S6 D6 is not considered durable when an earlier write completes', () => {
+  test('K6 D6 is not considered durable when an earlier write completes', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 2, commit: 1 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -337,7 +337,7 @@ describe('a snapshot', () => {
     expect(cluster.wire).not.toContainEqual(expect.objectContaining({ kind: 'AppendEntriesResponse', index: 4 }));
   });
 
-  test('S6 is discarded if the log catches up while its chunks are being staged', () => {
+  test('K6 is discarded if the log catches up while its chunks are being staged', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 2, commit: 1 } } });
     const b = cluster.withSlowDisk('b');
     cluster.deliver(part(foreignSnapshot({ index: 3 }), 0, 10_000));
@@ -351,7 +351,7 @@ describe('a snapshot', () => {
     expect(b.status).toMatchObject({ startIndex: 0, snapshotIndex: 0, commit: 4, applied: 4 });
   });
 
-  test('S6 once installed lets later appends succeed, and stale appends are answered with the commit index', () => {
+  test('K6 once installed lets later appends succeed, and stale appends are answered with the commit index', () => {
     const cluster = new Cluster();
     const b = cluster.member('b');
     cluster.deliver(part(foreignSnapshot({ index: 4 }), 0, 10_000));
@@ -394,7 +394,7 @@ describe('snapshot chunks', () => {
   const offsets = (cluster: Cluster): unknown[] =>
     cluster.take(ofKind('InstallSnapshotResponse')).map((message) => 'offset' in message && message.offset);
 
-  test('S7 may be reordered or duplicated: only the next chunk is stored, and the response gives the next offset', () => {
+  test('K7 may be reordered or duplicated: only the next chunk is stored, and the response gives the next offset', () => {
     const cluster = new Cluster();
     const size = Math.ceil(snapshot.bytes / 3);
     cluster.deliver(part(snapshot, size, size));
@@ -417,21 +417,21 @@ describe('snapshot chunks', () => {
     expect(raft.receivedShare).toBe(0);
   });
 
-  test('S7 that exceed the snapshot size are discarded', () => {
+  test('K7 that exceed the snapshot size are discarded', () => {
     const cluster = new Cluster();
     cluster.deliver({ ...part(snapshot, 0, 10), data: new Uint8Array(snapshot.bytes + 1) });
     expect(offsets(cluster)).toEqual([0]);
     expect(cluster.member('b').status.startIndex).toBe(0);
   });
 
-  test('S7 with a stale term are ignored', () => {
+  test('K7 with a stale term are ignored', () => {
     const cluster = new Cluster({ disks: { b: { term: 3 } } });
     cluster.deliver(part(snapshot, 0, 10_000));
     expect(cluster.wire).toMatchObject([{ kind: 'HeartbeatResponse', term: 3 }]);
     expect(cluster.member('b').status).toMatchObject({ startIndex: 0, leader: null });
   });
 
-  test('S7 from a new leader resume the transfer of the same snapshot', () => {
+  test('K7 from a new leader resume the transfer of the same snapshot', () => {
     const cluster = new Cluster();
     const half = Math.ceil(snapshot.bytes / 2);
     cluster.deliver(part(snapshot, 0, half));
@@ -442,7 +442,7 @@ describe('snapshot chunks', () => {
     expect(cluster.member('b').commands).toHaveLength(6);
   });
 
-  test('S7 with another snapshot id restart the transfer at offset 0', () => {
+  test('K7 with another snapshot id restart the transfer at offset 0', () => {
     const cluster = new Cluster();
     const other = { ...snapshot, id: 'other' };
     cluster.deliver(part(snapshot, 0, 50));
@@ -453,7 +453,7 @@ describe('snapshot chunks', () => {
     expect(cluster.member('b').disk.state.snapshot).toMatchObject({ id: 'other' });
   });
 
-  test('S7 of an older snapshot from the same leader are ignored', () => {
+  test('K7 of an older snapshot from the same leader are ignored', () => {
     const cluster = new Cluster();
     cluster.deliver(part(snapshot, 0, 50));
     cluster.take();
@@ -463,7 +463,7 @@ describe('snapshot chunks', () => {
     expect(cluster.member('b').status.startIndex).toBe(6);
   });
 
-  test('S7 of an older snapshot are accepted from a new leader', () => {
+  test('K7 of an older snapshot are accepted from a new leader', () => {
     const cluster = new Cluster();
     cluster.deliver(part(snapshot, 0, 50));
     cluster.take();
@@ -471,7 +471,7 @@ describe('snapshot chunks', () => {
     expect(cluster.member('b').status.startIndex).toBe(3);
   });
 
-  test('S7 reported as corrupt are requested again, and later reports about the corrupt chunks are ignored', () => {
+  test('K7 reported as corrupt are requested again, and later reports about the corrupt chunks are ignored', () => {
     const cluster = new Cluster();
     const { raft } = cluster.member('b');
     cluster.deliver(sent('a>b', 'Heartbeat', 2));
@@ -492,7 +492,7 @@ describe('snapshot chunks', () => {
     expect(raft.status().commit).toBe(6);
   });
 
-  test('S7 still queued for staging are dropped when an earlier chunk is reported as corrupt', () => {
+  test('K7 still queued for staging are dropped when an earlier chunk is reported as corrupt', () => {
     const { raft } = new Cluster().member('b');
     raft.step(part(snapshot, 0, 50));
     const [first] = raft.ready()?.snapshotParts ?? [];
@@ -502,7 +502,7 @@ describe('snapshot chunks', () => {
     expect(raft.ready()?.snapshotParts).toEqual([]);
   });
 
-  test('S7 that finish staging after the receiver became leader are not acknowledged', () => {
+  test('K7 that finish staging after the receiver became leader are not acknowledged', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 2 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -514,7 +514,7 @@ describe('snapshot chunks', () => {
     expect(b.raft.ready()).toBeNull();
   });
 
-  test('S7 are pipelined up to `snapshotWindowBytes`, and at least one is always sent', () => {
+  test('K7 are pipelined up to `snapshotWindowBytes`, and at least one is always sent', () => {
     const cluster = sending();
     expect(cluster.take(isPart)).toMatchObject([{ offset: 0 }, { offset: 100 }, { offset: 200 }]);
     const { raft } = cluster.member('a');
@@ -532,7 +532,7 @@ describe('snapshot chunks', () => {
     expect(narrow.take(isPart)).toHaveLength(1);
   });
 
-  test('S7 are sent in order even if their reads complete out of order', () => {
+  test('K7 are sent in order even if their reads complete out of order', () => {
     const cluster = sending();
     const { raft } = cluster.member('a');
     const parts = cluster.take(isPart).filter(isPart);
@@ -552,7 +552,7 @@ describe('snapshot chunks', () => {
     expect(raft.ready()?.messages.filter(isPart)).toMatchObject([{ offset: 0 }, { offset: 100 }, { offset: 200 }]);
   });
 
-  test('S7 R13 that the transport refused are resent after the next response from the receiver', () => {
+  test('K7 R13 that the transport refused are resent after the next response from the receiver', () => {
     const cluster = sending();
     const { raft } = cluster.member('a');
     const [, second] = cluster.take(isPart).filter(isPart);
@@ -583,14 +583,14 @@ describe('snapshot chunks', () => {
     expect(cluster.take(isPart)).toMatchObject([{ offset: 400 }]);
   });
 
-  test('S7 that are lost are sent again after a few heartbeats', () => {
+  test('K7 that are lost are sent again after a few heartbeats', () => {
     const cluster = sending();
     cluster.take(isPart);
     cluster.tick(12);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S7 whose read completes after the transfer was aborted are not sent', () => {
+  test('K7 whose read completes after the transfer was aborted are not sent', () => {
     const cluster = sending({ options: { snapshotPartBytes: 100 } });
     const { raft } = cluster.member('a');
     const [sent] = cluster.take(isPart).filter(isPart);
@@ -601,7 +601,7 @@ describe('snapshot chunks', () => {
     expect(cluster.wire.filter(isPart)).toEqual([]);
   });
 
-  test('S7 of an empty snapshot are a single empty message, which installs it', () => {
+  test('K7 of an empty snapshot are a single empty message, which installs it', () => {
     const cluster = new Cluster();
     const empty = { ...foreignSnapshot({ index: 3 }), bytes: 0, data: new Uint8Array(0) };
     cluster.deliver(part(empty, 0, 0));
@@ -617,7 +617,7 @@ describe('compaction', () => {
     return cluster;
   };
 
-  test('S8 goes no further than a durable snapshot', () => {
+  test('K8 goes no further than a durable snapshot', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     expect(a.raft.compact()).toBe(0);
@@ -632,7 +632,7 @@ describe('compaction', () => {
     expect(a.raft.compact()).toBe(10);
   });
 
-  test('S8 goes no further than the requested index', () => {
+  test('K8 goes no further than the requested index', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     a.takeSnapshot();
@@ -644,7 +644,7 @@ describe('compaction', () => {
     expect(a.disk.state.entries.map(({ index }) => index)).toEqual([5, 6, 7, 8, 9, 10]);
   });
 
-  test('S8 retains `trailingEntries` entries, or fewer if `trailingBytes` is reached first', () => {
+  test('K8 retains `trailingEntries` entries, or fewer if `trailingBytes` is reached first', () => {
     const cluster = withLog({ trailingEntries: 4 });
     cluster.compact('a');
     expect(cluster.member('a').status.startIndex).toBe(6);
@@ -659,7 +659,7 @@ describe('compaction', () => {
     expect(none.member('a').status.startIndex).toBe(10);
   });
 
-  test('S8 retains the entries after a snapshot that is being transferred (dgraph#2707)', () => {
+  test('K8 retains the entries after a snapshot that is being transferred (dgraph#2707)', () => {
     const cluster = sending();
     cluster.take();
     for (let i = 0; i < 5; i++) {
@@ -668,7 +668,7 @@ describe('compaction', () => {
       cluster.deliver(...cluster.take((message) => message.to !== node('c')));
       cluster.deliver(...cluster.take((message) => message.from === node('b')));
       cluster.compact('a', `newer${i}`);
-      // S9: only two snapshots are retained, so a third, which would evict the one in transfer, is not stored.
+      // K9: only two snapshots are retained, so a third, which would evict the one in transfer, is not stored.
       expect(cluster.member('a').status).toMatchObject({ startIndex: 9, snapshotIndex: 10 });
       cluster.take(to('c'));
     }
@@ -680,7 +680,7 @@ describe('compaction', () => {
     expect(cluster.member('a').status.startIndex).toBe(14);
   });
 
-  test('S8 retains the term of the last compacted entry, so that replication continues without a snapshot (R1)', () => {
+  test('K8 retains the term of the last compacted entry, so that replication continues without a snapshot (R1)', () => {
     const cluster = ledBy('a', { options: tight });
     cluster.replicate('a', 'x', 'y');
     for (const name of ['a', 'b', 'c']) cluster.compact(name);
@@ -691,7 +691,7 @@ describe('compaction', () => {
     expect(cluster.trace.filter(({ name }) => name === 'SendInstallSnapshot')).toEqual([]);
   });
 
-  test('S8 followed by a restart restores the state from the snapshot and the remaining log', () => {
+  test('K8 followed by a restart restores the state from the snapshot and the remaining log', () => {
     const cluster = withLog({ trailingEntries: 2 });
     const a = cluster.member('a');
     cluster.compact('a');
@@ -705,7 +705,7 @@ describe('compaction', () => {
     expect(a.commands).toEqual(commands);
   });
 
-  test('S8 during a pending write loses no entry', () => {
+  test('K8 during a pending write loses no entry', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     a.takeSnapshot();
@@ -727,7 +727,7 @@ describe('compaction', () => {
     expect(a.log).toBe('1:y 1:z');
   });
 
-  test('S9 uses the previous snapshot until the write of the new snapshot is durable', () => {
+  test('K9 uses the previous snapshot until the write of the new snapshot is durable', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     cluster.compact('a', 'first');
@@ -751,7 +751,7 @@ describe('compaction', () => {
     expect(a.disk.state.snapshot?.id).toBe('third');
   });
 
-  test('S9 does not replace a received snapshot with an older local snapshot that finishes later', () => {
+  test('K9 does not replace a received snapshot with an older local snapshot that finishes later', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 2, commit: 2 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -771,14 +771,14 @@ describe('compaction', () => {
     expect(b.status).toMatchObject({ startIndex: 4, snapshotIndex: 4 });
   });
 
-  test('S5 ignores a snapshot beyond the applied index', () => {
+  test('K5 ignores a snapshot beyond the applied index', () => {
     const cluster = withLog();
     const { raft, snapshotPoint } = cluster.member('a');
     raft.snapshotTaken({ ...snapshotPoint, index: 11, id: 'early', bytes: 0, checksum: 0 });
     expect(raft.ready()).toBeNull();
   });
 
-  test('S5 cannot start a snapshot while a received snapshot waits to be applied', () => {
+  test('K5 cannot start a snapshot while a received snapshot waits to be applied', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 2, commit: 2 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -801,7 +801,7 @@ describe('on random schedules', () => {
   let compactions = 0;
 
   test.each(seeds)(
-    'S3 S6 S8 all members apply the same entries despite compaction, message loss and crashes (seed %i)',
+    'K3 K6 K8 all members apply the same entries despite compaction, message loss and crashes (seed %i)',
     (seed) => {
       const random = seededRandom(seed, 7);
       const chance = (percent: number): boolean => random.below(100) < percent;
@@ -878,7 +878,7 @@ describe('on random schedules', () => {
     },
   );
 
-  test('S3 enough snapshots were installed and logs compacted for the check to be meaningful', () => {
+  test('K3 enough snapshots were installed and logs compacted for the check to be meaningful', () => {
     expect(installed).toBeGreaterThan(seeds.length);
     expect(compactions).toBeGreaterThan(seeds.length * 10);
   });

@@ -1,4 +1,4 @@
-/** Resuming the second-newest snapshot (S7, S9) must not keep a replica from receiving the newest one. */
+/** Resuming the second-newest snapshot (K7, K9) must not keep a replica from receiving the newest one. */
 import { expect, test, vi } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
 import { type Cluster, ledBy, node, ofKind } from './cluster.ts';
@@ -32,7 +32,7 @@ function tickWithout(cluster: Cluster, ticks: number, matches: (message: Message
 const incomingAt = (cluster: Cluster, name: string): string | undefined =>
   cluster.member(name).raft.incomingSnapshot?.snapshot.id;
 
-test('S7 a late response does not make the leader resume a snapshot that the member has dropped for a newer one', () => {
+test('K7 a late response does not make the leader resume a snapshot that the member has dropped for a newer one', () => {
   const cluster = behind();
   const isResponse = ofKind('InstallSnapshotResponse');
   const late = tickWithout(cluster, 3, isResponse);
@@ -51,7 +51,7 @@ test('S7 a late response does not make the leader resume a snapshot that the mem
   expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
 });
 
-test('S7 a subscriber receives the newest snapshot if the one that it holds a part of has become unreadable', () => {
+test('K7 a subscriber receives the newest snapshot if the one that it holds a part of has become unreadable', () => {
   const cluster = behind();
   const observer = cluster.join('o');
   observer.raft.fetchFrom(node('a'), true);

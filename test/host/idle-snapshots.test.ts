@@ -51,7 +51,7 @@ async function history(group: Counter, count: number, from = 1): Promise<Committ
 const snapshotsOf = (group: Counter): number => group.metrics().counters.snapshotsTaken;
 
 describe.each([false, true])('a group that was idle (signed commands: %s)', (isSigned) => {
-  test('S10 opens without applying or verifying its commands again', async () => {
+  test('K10 opens without applying or verifying its commands again', async () => {
     const { group, write, pause, open, calls } = await start(isSigned);
     await write(group, 200);
     await pause();
@@ -64,7 +64,7 @@ describe.each([false, true])('a group that was idle (signed commands: %s)', (isS
     verify.mockRestore();
   });
 
-  test('S10 yields the same commands, results and authors after it is opened again', async () => {
+  test('K10 yields the same commands, results and authors after it is opened again', async () => {
     const { browsers, group, write, pause, open } = await start(isSigned);
     await write(group, 70);
     await browsers.outcome(group.propose('bad').catch(() => undefined));
@@ -83,7 +83,7 @@ describe.each([false, true])('a group that was idle (signed commands: %s)', (isS
   });
 });
 
-test('S10 a returning member and a new member still catch up from entries', async () => {
+test('K10 a returning member and a new member still catch up from entries', async () => {
   const { browsers, group, write, pause, open } = await start(false);
   const second = await open(1);
   await open(2);
@@ -98,7 +98,7 @@ test('S10 a returning member and a new member still catch up from entries', asyn
   }
 });
 
-test('S10 a few commands cause no snapshot, and neither do many small commands on a large state', async () => {
+test('K10 a few commands cause no snapshot, and neither do many small commands on a large state', async () => {
   const { browsers, group, write, pause } = await start(false);
   await browsers.outcome(group.propose('x'.repeat(500_000)));
   await pause();

@@ -142,7 +142,7 @@ describe('a byte machine', () => {
     ]);
   });
 
-  test('S5 streams a point-in-time snapshot while it applies further commands, and can be restored from it', () => {
+  test('K5 streams a point-in-time snapshot while it applies further commands, and can be restored from it', () => {
     const machine = new ReplicatedMachine(tape(1));
     machine.apply(commandEntry(tape(1), bytes(1, 150_000), { index: 1 }));
     const parts = splitIntoChunks(machine.snapshot(), 60 * 1024);

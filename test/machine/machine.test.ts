@@ -163,7 +163,7 @@ describe('a snapshot', () => {
     return reader.sections;
   };
 
-  test.each([1, 3, 7, 64, 100_000])('S5 C3 in chunks of %i bytes restores state, sessions and time', (partBytes) => {
+  test.each([1, 3, 7, 64, 100_000])('K5 C3 in chunks of %i bytes restores state, sessions and time', (partBytes) => {
     const machine = new ReplicatedMachine(counter);
     const other = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }, { wallTime: 5000 }));

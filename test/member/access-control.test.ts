@@ -95,7 +95,7 @@ describe('access control', () => {
     expect([...group.agree()].sort()).toEqual(['A: 0', 'B: 1', 'B: 3', 'C: 2']);
   });
 
-  test('S8 a small state is snapshotted early, so that a restart verifies fewer signatures', () => {
+  test('K8 a small state is snapshotted early, so that a restart verifies fewer signatures', () => {
     const group = new Talk(['A.1', 'B.1', 'C.1'], { snapshots: { entries: 100, bytes: 1e6 } });
     group.begin();
     group.settled(Array.from({ length: 30 }, (_, i) => group.propose('A.1', `${i}`)));
@@ -218,7 +218,7 @@ describe('access control', () => {
     expect([group.member('A.1').optimistic, group.member('B.1').optimistic]).toEqual([['A: x'], []]);
   });
 
-  test('S5 people and roles are restored from a snapshot after a restart', () => {
+  test('K5 people and roles are restored from a snapshot after a restart', () => {
     const group = new Talk(['A.1', 'B.1', 'C.1'], { snapshots: { entries: 10, bytes: 1_000_000 } });
     group.begin();
     group.does('A.1', { kind: 'role', person: person('C'), role: 'judge' });

@@ -63,7 +63,7 @@ test('a log-only member can be the leader, and each command is applied once and 
 });
 
 test.each(['a', 'm'])(
-  'S8 a log-only member compacts its log with snapshots copied from other members (leader: %s)',
+  'K8 a log-only member compacts its log with snapshots copied from other members (leader: %s)',
   (leader) => {
     const group = groupOf(['a', 'b', 'm'], ['m'], everyTen);
     lead(group, leader);
@@ -75,7 +75,7 @@ test.each(['a', 'm'])(
   },
 );
 
-test('S8 a log-only member asks another member to take a snapshot when none exists', () => {
+test('K8 a log-only member asks another member to take a snapshot when none exists', () => {
   const group = groupOf(['a', 'm'], ['m'], { ...everyTen, snapshots: { entries: 1e9, bytes: 1e9 } });
   proposeAll(group, 'a', 30);
   expect(group.process('a').disk.state?.snapshot ?? null).toBeNull();
@@ -86,7 +86,7 @@ test('S8 a log-only member asks another member to take a snapshot when none exis
   group.clock.until(() => startOf(group, 'm') > 20, 'a shorter log');
 });
 
-test('S1 a lagging member catches up from the copied snapshot of a restarted log-only leader', () => {
+test('K1 a lagging member catches up from the copied snapshot of a restarted log-only leader', () => {
   const group = groupOf(['a', 'b', 'm'], ['m'], everyTen);
   group.isolate('b');
   group.clock.until(() => group.leader !== 'b', 'another leader');

@@ -57,7 +57,7 @@ async function damagedLeader(wrap = (store: KeyValueStore) => store) {
 test.each([
   ['STORAGE_CORRUPT', undefined],
   ['STORAGE_FAILED', (store: KeyValueStore) => encryptedStore(store, 'a passphrase')],
-])('S11 a persistent machine logs %s, and replaces the snapshot that a newcomer needs', async (code, wrap) => {
+])('K11 a persistent machine logs %s, and replaces the snapshot that a newcomer needs', async (code, wrap) => {
   const { group, errors, database } = await damagedLeader(wrap);
   const machine = ledgerOn(new LedgerFile());
   const newcomer = await closing(joinGroup({ ...(await on(newDisk())), machine, invite: group.invite }));
@@ -66,14 +66,14 @@ test.each([
   expect(await database.inspect()).toMatchObject([{ problems: [] }]);
 });
 
-test('S11 a member replaces the snapshot on which an export has failed', async () => {
+test('K11 a member replaces the snapshot on which an export has failed', async () => {
   const { group, database } = await damagedLeader();
   await expect(exportStore(database, group.id)).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
   await expect.poll(() => database.inspect(), polling).toMatchObject([{ problems: [] }]);
   expect((await inspectStoreFile(await exportStore(database, group.id))).problems).toEqual([]);
 });
 
-test('S11 a server reports a damaged snapshot in its log and at /readyz, until a page has supplied another', async () => {
+test('K11 a server reports a damaged snapshot in its log and at /readyz, until a page has supplied another', async () => {
   const events: unknown[] = [];
   const note = ({ event }: { readonly event?: unknown }): void => void events.push(event);
   const first = await mount({ logger: { debug: note, info: note, warn: note, error: note } });

@@ -41,7 +41,7 @@ test.each([
   ['follows', listAt(2)],
   ['leads', listAt(2)],
   ['lacks access control', guardedAt2],
-])('U3 a backend upgrades while a released voter %s, and the group continues', async (behaviour, machine) => {
+])('U4 a backend upgrades while a released voter %s, and the group continues', async (behaviour, machine) => {
   const server = await mount();
   const { invite } = await server.flotilla.open({ name: 'board', machine: list });
   const old = await joinAsReleased(invite, released.defineMachine(definition));
@@ -62,7 +62,7 @@ test.each([
   expect(await page.propose('b', { timeoutMs: polling.timeout })).toBe(2);
 });
 
-test("U3 a backend does not overrule the voters of a page's group", async () => {
+test("U4 a backend does not overrule the voters of a page's group", async () => {
   const { flotilla } = await mount();
   const page = await createInPage(flotilla.address('board'));
   await page.propose('a');

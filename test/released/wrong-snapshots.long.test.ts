@@ -1,4 +1,4 @@
-/** S15: pages in which 0.4.0 has run a machine without `previous`, and has stored a snapshot of the wrong state. */
+/** K15: pages in which 0.4.0 has run a machine without `previous`, and has stored a snapshot of the wrong state. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
@@ -94,7 +94,7 @@ class Team extends Browsers {
 describe.each([
   ['without `previous`', withoutPrevious],
   ['with `previous` again', withPrevious],
-])('S15 after an update of Flotilla, %s', (_, machine) => {
+])('K15 after an update of Flotilla, %s', (_, machine) => {
   test.each([leader, follower])('page %d replays its complete log, without any peer', async (number) => {
     const team = await new Team().start();
     await team.spoil(number, 1000);
@@ -126,7 +126,7 @@ describe.each([
   });
 });
 
-test('S15 a page that lags refuses the wrong snapshot of its leader, and both report it', async () => {
+test('K15 a page that lags refuses the wrong snapshot of its leader, and both report it', async () => {
   const team = await new Team().start();
   await team.spoil(leader, 0);
   const editor = await team.reload(follower);
@@ -136,7 +136,7 @@ test('S15 a page that lags refuses the wrong snapshot of its leader, and both re
   expect((await team.reload(follower)).state).toEqual(['milk']);
 });
 
-test('S15 a wrong state without a right one stays halted, and reaches no newcomer', async () => {
+test('K15 a wrong state without a right one stays halted, and reaches no newcomer', async () => {
   const team = await new Team().start();
   await team.spoil(leader, 7);
   const owner = await team.reload(leader);
@@ -147,7 +147,7 @@ test('S15 a wrong state without a right one stays halted, and reaches no newcome
   expect(server.status().member.applied).toBe(0);
 });
 
-test('S15 one right voter repairs the two others', async () => {
+test('K15 one right voter repairs the two others', async () => {
   const team = await new Team().start();
   const owner = await team.reload(leader);
   const others = [await team.reload(follower), await team.reload(2)];
@@ -163,7 +163,7 @@ test('S15 one right voter repairs the two others', async () => {
   await team.untilRight(...pages, await team.reload(2));
 });
 
-test('S15 a snapshot in which no command has taken effect halts a page that has no peer and no log', async () => {
+test('K15 a snapshot in which no command has taken effect halts a page that has no peer and no log', async () => {
   const team = await new Team().start();
   await team.spoil(follower, 0);
   const editor = await team.reload(follower);

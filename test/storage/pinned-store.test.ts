@@ -57,7 +57,7 @@ describe.each<[string, () => Promise<RecordDatabase>]>([
   ['IndexedDB', () => IndexedDbDatabase.open(`pinned-${++names}`)],
   ['LevelDB', openLevel],
   ['a custom store', openCustom],
-])('S12 an export from %s', (_name, open) => {
+])('K12 an export from %s', (_name, open) => {
   test.each([false, true])('retains its snapshot until it ends (the member restarts: %s)', async (restarts) => {
     const database = await open();
     const store = await fillSample(database);
@@ -108,7 +108,7 @@ test('an import refuses a file whose newest snapshot is unreadable', async () =>
 test.each([
   ['this tab', [{ index: 8 }]],
   ['another tab', [{ index: 9 }, { index: 10 }]],
-])('S12 `exportStore` succeeds while a member in %s takes snapshots', async (where, snapshots) => {
+])('K12 `exportStore` succeeds while a member in %s takes snapshots', async (where, snapshots) => {
   const name = `pinned-${++names}`;
   const database = await IndexedDbDatabase.open(name);
   if (where === 'another tab') database.readers = new SnapshotReaders();

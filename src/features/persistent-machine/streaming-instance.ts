@@ -158,7 +158,7 @@ export class StreamingInstance<State, Result> implements MachineInstance<State, 
     for (let next = first; next.done !== true; next = sections.next()) {
       if (!isBytes(next.value)) throw new TypeError('each section of a snapshot must be a Uint8Array');
       yield next.value;
-      // A restore has ended this stream. The core discards the truncated snapshot, which is older than that one (S9).
+      // A restore has ended this stream. The core discards the truncated snapshot, which is older than that one (K9).
       if (this.#reading !== sections) return;
     }
     this.#reading = null;

@@ -1,4 +1,7 @@
-/** Recognizes fetched entries of another history before a replica handles them, and stops with a violation of R3. */
+/**
+ * Recognizes fetched entries of another history before a replica handles them. The replica would stop, because a
+ * conflict with a committed entry is fatal (R3).
+ */
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { MemberMessage } from '../../transport/messages.ts';
 

@@ -1,4 +1,4 @@
-/** A page's side of the binding of its server link to the result of `authorize` (L5). The server enforces it. */
+/** A page's side of the binding of its server link to the result of `authorize` (G5). The server enforces it. */
 import type { OwnerStatus } from '../../group/group-init.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';

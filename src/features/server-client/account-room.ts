@@ -293,7 +293,7 @@ class AccountRoom {
 
   /**
    * Checks the account whenever the page reconnects, so that a changed role arrives and another user is noticed.
-   * A server that binds links does both itself (L1, L2), and needs the request only if it has lost data (P26).
+   * A server that binds links does both itself (G1, G2), and needs the request only if it has lost data (P26).
    * @param isChecked whether the server has just confirmed the account, so that the first connection needs no check
    */
   #watch(group: AnyGroup, user: PersonId, isChecked: boolean): AnyGroup {

@@ -1,7 +1,7 @@
 /**
  * Applies a complete log again, to a temporary machine. This rebuilds the command history that a member skipped at
  * startup by loading its stored snapshot, when the application iterates over it, because results are not stored. It
- * also repairs a wrong snapshot (S15).
+ * also repairs a wrong snapshot (K15).
  */
 import type { Entry } from '../../core/types.ts';
 import type { RaftError } from '../../errors.ts';

@@ -308,10 +308,10 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   better: 'promoted: replaces a less stable voter',
   'always-on': 'promoted: keeps the group available without a page',
   left: 'demoted: its page was closed',
-  // The simulator's check of rule V4 recognizes this reason by the word "away".
+  // The simulator checks that a voter that receives a snapshot is not demoted as offline (V4), by the word "away".
   vanished: 'demoted: away for too long',
   surplus: 'demoted: the group needs fewer voters',
-  // Likewise for V10 and "signing out".
+  // It allows a demotion under any policy (V10) by the words "signing out".
   resigned: 'demoted: it is signing out',
   'less-stable': 'demoted: a more stable member is online',
   'at-minimum': 'an offline voter keeps its vote because of `minVoters`',

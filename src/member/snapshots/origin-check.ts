@@ -1,5 +1,5 @@
 /**
- * Finds and replaces a state that has missed the start of access control (S15). Up to 0.4.0, code that lacked the
+ * Finds and replaces a state that has missed the start of access control (K15). Up to 0.4.0, code that lacked the
  * group's machine version ignored that entry and every signed command, could accept a later start, and wrote snapshots
  * of the result. Digests (C7) cannot tell which of two states is that one, but their origins can.
  *

@@ -1,6 +1,6 @@
 /**
  * Copies snapshots between members. A log-only member has no state from which to take a snapshot, and without snapshots
- * its log could never be compacted (S8). It therefore pulls another member's newest snapshot and stores it as its own.
+ * its log could never be compacted (K8). It therefore pulls another member's newest snapshot and stores it as its own.
  * This is outside consensus: the snapshot only covers entries that this member already has and has applied.
  *
  * Each request is answered with one chunk, so the requester controls the rate. A member whose state has diverged copies
@@ -128,7 +128,7 @@ export class SnapshotCopier {
     return this.#after > 0 && this.#after >= this.#init.damage.coveredIndex;
   }
 
-  /** Whether another member is still copying a snapshot older than the newest, which a further one would evict (S9). */
+  /** Whether another member is still copying a snapshot older than the newest, which a further one would evict (K9). */
   get isServingOldSnapshot(): boolean {
     const { raft, chunkBytes } = this.#init;
     return [...this.#served.values()].some(

@@ -1,5 +1,5 @@
 /**
- * Tracks whether a member's newest snapshot is unreadable, and has `Snapshots` replace it (S11). An error code cannot
+ * Tracks whether a member's newest snapshot is unreadable, and has `Snapshots` replace it (K11). An error code cannot
  * tell damage from an outage: an encrypting store, for example, throws for both. A read that has failed is therefore
  * repeated until it succeeds or the snapshot is replaced, and each further failure requests a replacement.
  */
@@ -24,7 +24,7 @@ interface Suspicion extends SnapshotRange {
   /** The tick of the first failed read. */
   readonly since: number;
   isPermanent: boolean;
-  /** Whether the snapshot is readable, but holds a wrong state (S15). */
+  /** Whether the snapshot is readable, but holds a wrong state (K15). */
   readonly isWrong?: true;
   /** Null until the read has failed again. */
   error: RaftError | null;
@@ -76,7 +76,7 @@ export class SnapshotDamage {
     this.checkIfDue();
   }
 
-  /** Treats the newest snapshot as corrupt, because it holds a wrong state (S15). */
+  /** Treats the newest snapshot as corrupt, because it holds a wrong state (K15). */
   reject(error: RaftError): void {
     const { snapshot, ticks } = this.#init.raft;
     if (snapshot === null) return;

@@ -99,7 +99,7 @@ export class SnapshotLoader {
 
   /**
    * Stops the member, unless it is log-only and has read the sections that it needs. Those precede the application's
-   * state, and the store has verified them. The member then starts, and replaces the snapshot with a peer's (S11).
+   * state, and the store has verified them. The member then starts, and replaces the snapshot with a peer's (K11).
    */
   #readFailed(restoring: Restoring, length: number, error: RaftError): void {
     const { snapshot, offset, sections } = restoring;

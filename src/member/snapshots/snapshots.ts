@@ -97,7 +97,7 @@ export class Snapshots {
   #commands = 0;
   /** The core's tick at which the last entry was applied. */
   #appliedAt = 0;
-  /** Whether the last snapshot was discarded because it would have evicted one that is being sent (S9). */
+  /** Whether the last snapshot was discarded because it would have evicted one that is being sent (K9). */
   #isRetakeDue = false;
   /** The core's tick at which the last snapshot was started or restored. */
   #takenAt = 0;
@@ -323,7 +323,7 @@ export class Snapshots {
     storage.stage({ snapshot: { index: position.index, id }, offset, data }, (error) => {
       this.#stopIfFailed(offset, error);
       this.#init.react(() => {
-        // S9: a failure loses nothing, because the previous snapshot and the log after it are retained.
+        // K9: a failure loses nothing, because the previous snapshot and the log after it are retained.
         if (this.#taking !== taking) return;
         taking.error = error;
         if (error === null) this.#stageNext(taking);
@@ -346,7 +346,7 @@ export class Snapshots {
     if (this.#divergence?.restores === true && this.#divergence.copied === snapshot.index) this.restore(snapshot, true);
   }
 
-  /** Stages a received chunk. If that fails, the core requests the snapshot again: it is only installed whole (S6). */
+  /** Stages a received chunk. If that fails, the core requests the snapshot again: it is only installed whole (K6). */
   stageChunk(part: StagedPart): void {
     const { raft, storage, react, originCheck } = this.#init;
     if (originCheck()?.accepts(part.snapshot, part.offset, part.data) === false) return;

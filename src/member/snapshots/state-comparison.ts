@@ -133,7 +133,7 @@ export class StateComparison {
     return this.#waiting.retries > 0 && this.#mayBecomeGroupState;
   }
 
-  /** Whether no member supplies the group's state, and this replica's own is not known to be wrong (S15). */
+  /** Whether no member supplies the group's state, and this replica's own is not known to be wrong (K15). */
   get #mayBecomeGroupState(): boolean {
     const { snapshots, originCheck } = this.#init;
     return snapshots.copies.isAwaited && originCheck?.isWrong !== true;

@@ -1,5 +1,5 @@
 /**
- * Sends a backend's state to a server that needs a snapshot (S14). The server copies one from a page chunk by chunk,
+ * Sends a backend's state to a server that needs a snapshot (K14). The server copies one from a page chunk by chunk,
  * at the speed of its storage, but the replica of a Worker ends with its request.
  */
 import { toBase64Url } from '../../encoding/base64url.ts';

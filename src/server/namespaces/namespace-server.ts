@@ -261,7 +261,7 @@ export class NamedServer {
 
   /** Whether nothing has used the name for `closeAfterMs`, and all its groups are unloaded. */
   get isIdle(): boolean {
-    // L4: the next owner would not know of the `disconnect`.
+    // G4: the next owner would not know of the `disconnect`.
     if (this.core.deps.connections.hasRecentDisconnects) return false;
     return this.#hook?.isActive !== true && this.core.groups.length === 0 && this.#isUnused;
   }

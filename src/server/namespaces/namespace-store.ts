@@ -77,7 +77,10 @@ export interface Cluster {
   readonly problem: string | null;
   /** Whether the heartbeat is paused, because all processes are idle. A claim resumes it. */
   readonly isPaused: boolean;
-  /** Enables rules H10 and H11, which need requests to other processes. Call it once, before the first claim. */
+  /**
+   * Lets the store ask other processes to wake (H10), or to confirm that its lease has expired (H11). Call it once,
+   * before the first claim.
+   */
   join(member: ClusterMember): void;
   /** Resumes the heartbeats of all processes, after which `peers` is current. */
   wake(): Promise<void>;

@@ -245,7 +245,7 @@ describe('a membership change', () => {
   });
 });
 
-describe('S5 a membership change whose requester catches up from a snapshot', () => {
+describe('K5 a membership change whose requester catches up from a snapshot', () => {
   const options = {
     raft: { ...defaultMemberOptions.raft, trailingEntries: 2 },
     snapshots: { entries: 10, bytes: 1e9 },

@@ -88,14 +88,14 @@ describe.each(['learner', 'observer'] as const)('a new %s', (kind) => {
     return group;
   }
 
-  test.each([32, 128, 2000])('S7 receives each chunk once at %i kbit/s', (rate) => {
+  test.each([32, 128, 2000])('K7 receives each chunk once at %i kbit/s', (rate) => {
     const group = joining(rate);
     const { bytes } = group.process('a').disk.state?.snapshot ?? {};
     until(group, () => hasState(group), 'the state');
     expect(sentTo(group, 'g')).toEqual({ bytes, ids: 1 });
   });
 
-  test('S8 needs one snapshot, and then catches up from entries, while the group compacts its log', () => {
+  test('K8 needs one snapshot, and then catches up from entries, while the group compacts its log', () => {
     const group = joining(256);
     const stop = keepWriting(group);
     until(group, () => group.member('g').state.count > group.member('a').state.count - 5, 'catching up');
@@ -106,7 +106,7 @@ describe.each(['learner', 'observer'] as const)('a new %s', (kind) => {
     expect(group.process('a').disk.state?.entries.length).toBeLessThan(45);
   });
 
-  test.each([0, 30_000])('S7 resumes on a new link after %i ms', (ms) => {
+  test.each([0, 30_000])('K7 resumes on a new link after %i ms', (ms) => {
     const group = joining(512);
     until(group, () => received(group) > stateBytes / 2, 'half of the snapshot');
     const before = received(group);
@@ -116,7 +116,7 @@ describe.each(['learner', 'observer'] as const)('a new %s', (kind) => {
     expect(sentTo(group, 'g').bytes).toBeLessThan(stateBytes - before + chunkBytes);
   });
 
-  test('S7 resumes if another link, which has sent fewer bytes, takes over', () => {
+  test('K7 resumes if another link, which has sent fewer bytes, takes over', () => {
     const group = joining(512);
     until(group, () => received(group) > stateBytes - 2 * chunkBytes, 'most of the snapshot');
     // The sender has queued the last chunk and handled all responses, so it sends nothing over the other link.
@@ -126,7 +126,7 @@ describe.each(['learner', 'observer'] as const)('a new %s', (kind) => {
   });
 });
 
-test('S9 a snapshot that is discarded because it would evict one being sent is taken again after the transfer', () => {
+test('K9 a snapshot that is discarded because it would evict one being sent is taken again after the transfer', () => {
   const group = filled();
   const stored = (): number => group.process('a').disk.state?.snapshot?.index ?? 0;
   group.join('g');
@@ -148,7 +148,7 @@ test('S9 a snapshot that is discarded because it would evict one being sent is t
   expect(sentTo(group, 'g').ids).toBe(1);
 });
 
-test('S7 a learner resumes a snapshot that a newer one has replaced, if the log has the entries after it', () => {
+test('K7 a learner resumes a snapshot that a newer one has replaced, if the log has the entries after it', () => {
   const group: Group = new World(texts, ['a'], { ...options, raft: { ...options.raft, trailingEntries: 10 } });
   group.elect();
   for (let i = 0; i < 20; i++) group.propose('a', 'x'.repeat(stateBytes / 20));
@@ -166,7 +166,7 @@ test('S7 a learner resumes a snapshot that a newer one has replaced, if the log 
   expect(sentTo(group, 'g').ids).toBe(1);
 });
 
-test('S7 an observer that becomes a learner continues its transfer', () => {
+test('K7 an observer that becomes a learner continues its transfer', () => {
   const group = filled();
   group.join('g');
   group.limit('a', 'g', kilobits(512));
@@ -176,7 +176,7 @@ test('S7 an observer that becomes a learner continues its transfer', () => {
   expect(sentTo(group, 'g').bytes).toBeLessThan(stateBytes + 2 * chunkBytes);
 });
 
-test('S7 a new leader with the same snapshot sends only the rest of it', () => {
+test('K7 a new leader with the same snapshot sends only the rest of it', () => {
   const group = filled();
   group.join('b');
   group.member('a').proposeMembership([{ kind: 'add-learner', id: 'b' as NodeId }]);
@@ -196,7 +196,7 @@ test('S7 a new leader with the same snapshot sends only the rest of it', () => {
   expect(sentTo(group, 'g').bytes).toBeLessThan(stateBytes - before + chunkBytes);
 });
 
-test('S8 a learner gets the state although the log grows faster than its link', () => {
+test('K8 a learner gets the state although the log grows faster than its link', () => {
   const group = filled();
   const bulk = (): unknown => group.propose('a', 'y'.repeat(20_000));
   group.join('g');
@@ -209,7 +209,7 @@ test('S8 a learner gets the state although the log grows faster than its link', 
   expect(sentTo(group, 'g').ids).toBe(1);
 });
 
-test('S8 a learner that falls behind after its snapshot gets a newer one, if that is smaller than the entries', () => {
+test('K8 a learner that falls behind after its snapshot gets a newer one, if that is smaller than the entries', () => {
   const group: Group = new World(texts, ['a'], options);
   const write = (): void => {
     for (let i = 0; i < 40; i++) group.propose('a', 1);
@@ -228,7 +228,7 @@ test('S8 a learner that falls behind after its snapshot gets a newer one, if tha
   expect(sentTo(group, 'g').ids).toBeGreaterThan(1);
 });
 
-test('S8 a learner that has downloaded most of the log gets the rest of it, and not a new snapshot', () => {
+test('K8 a learner that has downloaded most of the log gets the rest of it, and not a new snapshot', () => {
   const group: Group = new World(texts, ['a'], { ...options, snapshots: { entries: 1e9, bytes: 1e9 } });
   group.elect();
   for (let i = 0; i < 20; i++) group.propose('a', 'x'.repeat(stateBytes / 20));

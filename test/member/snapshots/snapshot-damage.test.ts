@@ -46,7 +46,7 @@ function setUp(isLogOnly: boolean, isHeldBack = (): boolean => false) {
   return { world, raft, damaged, disk, error, addAndSnapshot, untilCaughtUp };
 }
 
-test.each([false, true])('S11 an idle leader replaces its snapshot at the same index (log-only: %s)', (isLogOnly) => {
+test.each([false, true])('K11 an idle leader replaces its snapshot at the same index (log-only: %s)', (isLogOnly) => {
   const { world, raft, damaged, error, untilCaughtUp } = setUp(isLogOnly);
   world.heal();
   world.clock.until(() => error()?.code === 'STORAGE_FAILED', 'the report');
@@ -56,7 +56,7 @@ test.each([false, true])('S11 an idle leader replaces its snapshot at the same i
   expect(raft.snapshot?.index).toBe(damaged.index);
 });
 
-test('S11 a member replaces a snapshot that it cannot copy to a peer', () => {
+test('K11 a member replaces a snapshot that it cannot copy to a peer', () => {
   const { world, raft, damaged } = setUp(false);
   const { driver, snapshots, raft: peer } = world.member('b').components;
   world.clock.until(() => {
@@ -66,7 +66,7 @@ test('S11 a member replaces a snapshot that it cannot copy to a peer', () => {
   expect(raft.snapshot).not.toBe(damaged);
 });
 
-test('S11 the report ends without a replacement when the snapshot is readable again', () => {
+test('K11 the report ends without a replacement when the snapshot is readable again', () => {
   const { world, raft, damaged, disk, error, untilCaughtUp } = setUp(true);
   world.loses = ({ kind }) => kind === 'CopySnapshot';
   world.heal();
@@ -77,7 +77,7 @@ test('S11 the report ends without a replacement when the snapshot is readable ag
   expect(raft.snapshot).toBe(damaged);
 });
 
-test('S11 limits the rate of replacements on a disk that damages every snapshot', () => {
+test('K11 limits the rate of replacements on a disk that damages every snapshot', () => {
   const { world, raft, disk } = setUp(false);
   const seen = new Set<Snapshot>();
   const since = raft.ticks;
@@ -87,7 +87,7 @@ test('S11 limits the rate of replacements on a disk that damages every snapshot'
   expect(raft.ticks - since).toBeGreaterThanOrEqual(80);
 });
 
-test('S11 a lagging change feed keeps its snapshot through a brief outage of the store', () => {
+test('K11 a lagging change feed keeps its snapshot through a brief outage of the store', () => {
   let isLagging = false;
   const { world, raft, damaged, disk, error, addAndSnapshot, untilCaughtUp } = setUp(true, () => isLagging);
   isLagging = true;
@@ -104,7 +104,7 @@ test('S11 a lagging change feed keeps its snapshot through a brief outage of the
 test.each([
   ['STORAGE_CORRUPT', 200],
   ['STORAGE_FAILED', 800],
-] as const)('S11 a lagging feed retains its log, but lasting %s is repaired in %i ticks', (code, ticks) => {
+] as const)('K11 a lagging feed retains its log, but lasting %s is repaired in %i ticks', (code, ticks) => {
   let isLagging = false;
   const { world, raft, damaged, disk, addAndSnapshot, untilCaughtUp } = setUp(true, () => isLagging);
   const since = raft.ticks;

@@ -33,7 +33,7 @@ const startOf = <State, Command, Result>(group: World<State, Command, Result>, n
   group.process(name).disk.state?.start.index ?? 0;
 
 describe('a member', () => {
-  test('S8 takes a snapshot after the configured number of entries, and retains trailing entries', () => {
+  test('K8 takes a snapshot after the configured number of entries, and retains trailing entries', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     proposeAll(group, leader, 50);
@@ -45,7 +45,7 @@ describe('a member', () => {
     }
   });
 
-  test('S8 takes a snapshot after the configured number of bytes, or the size of the last snapshot if that is larger', () => {
+  test('K8 takes a snapshot after the configured number of bytes, or the size of the last snapshot if that is larger', () => {
     const group = new World(list, ['a', 'b', 'c'], {
       snapshots: { entries: 1e9, bytes: 10_000 },
       raft: { electionTicks: 20, trailingEntries: 0 },
@@ -80,7 +80,7 @@ describe('a member', () => {
     expect(group.member(follower).state).toEqual(group.member(leader).state);
   });
 
-  test('S3 S6 that lags behind the compacted log receives a snapshot, and continues from it', () => {
+  test('K3 K6 that lags behind the compacted log receives a snapshot, and continues from it', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const [behind = ''] = group.followers();
@@ -122,7 +122,7 @@ describe('a member', () => {
     expect(group.member(behind).status().download).toBeNull();
   });
 
-  test('S5 takes no snapshot of its own while a received snapshot is being persisted', () => {
+  test('K5 takes no snapshot of its own while a received snapshot is being persisted', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const [behind = ''] = group.followers();

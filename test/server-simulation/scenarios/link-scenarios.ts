@@ -69,8 +69,8 @@ const openSecondTab = withEditor(async (stage, { accounts, page }) => {
 
 /** By name. */
 export const linkScenarios: Readonly<Record<string, Scenario>> = {
-  "L1 the next user's secondary tab is refused, and the previous user's tab stops": openSecondTab,
-  'L2 L4 a demotion applies after `disconnect`, before the next command': demoteAndDisconnect,
-  'L3 a refused user cannot write through another page': writeThroughPeer,
-  'L4 a demotion applies when the authorization expires': demoteAndExpire,
+  "G1 the next user's secondary tab is refused, and the previous user's tab stops": openSecondTab,
+  'G2 G4 a demotion applies after `disconnect`, before the next command': demoteAndDisconnect,
+  'G3 a refused user cannot write through another page': writeThroughPeer,
+  'G4 a demotion applies when the authorization expires': demoteAndExpire,
 };

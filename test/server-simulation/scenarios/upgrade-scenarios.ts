@@ -40,7 +40,7 @@ function upgradeWhileOldTab(behaviour: 'follows' | 'leads' | 'is frozen'): Scena
 
 /** By name. */
 export const upgradeScenarios: Readonly<Record<string, Scenario>> = {
-  'U3 a backend upgrades while an old tab votes': upgradeWhileOldTab('follows'),
-  'U3 a backend upgrades while an old tab leads': upgradeWhileOldTab('leads'),
-  'U3 a backend upgrades while an old tab is frozen': upgradeWhileOldTab('is frozen'),
+  'U4 a backend upgrades while an old tab votes': upgradeWhileOldTab('follows'),
+  'U4 a backend upgrades while an old tab leads': upgradeWhileOldTab('leads'),
+  'U4 a backend upgrades while an old tab is frozen': upgradeWhileOldTab('is frozen'),
 };

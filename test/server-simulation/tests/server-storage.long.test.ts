@@ -43,7 +43,7 @@ test.each([
   },
 );
 
-test.each([{}, { processes: 2 }])('S13 hosts a changing state of 70 percent of the limit: %o', slow, (plan) =>
+test.each([{}, { processes: 2 }])('K13 hosts a changing state of 70 percent of the limit: %o', slow, (plan) =>
   play({ script: 'churn', plan: { ...small, ...plan } }),
 );
 
@@ -52,18 +52,18 @@ test.each<Partial<StorageRun>>([
   { plan: small, hasAccessControl: true },
   { plan: { ...small, processes: 2 } },
   { plan: { maxGroupBytes: 2e6 } },
-])('S13 warns, stops storing a growing state, and resumes when it shrinks: %j', slow, (run) =>
+])('K13 warns, stops storing a growing state, and resumes when it shrinks: %j', slow, (run) =>
   play({ ...run, script: 'shrink' }),
 );
 
-test('S13 hands a group over whose pages supply no snapshot', slow, () => play({ script: 'noSnapshots', plan: small }));
+test('K13 hands a group over whose pages supply no snapshot', slow, () => play({ script: 'noSnapshots', plan: small }));
 
 test.each([{}, { processes: 2 }, { hibernateAfterMs: 200 }])(
-  'S14 short requests alone keep the log short: %o',
+  'K14 short requests alone keep the log short: %o',
   slow,
   (plan) => play({ script: 'workers', plan: { ...plan, compaction: { entries: 10, trailingEntries: 2 } } }),
 );
 
-test('S13 S14 short requests alone compact a group near the limit', slow, () =>
+test('K13 K14 short requests alone compact a group near the limit', slow, () =>
   play({ script: 'workersAtLimit', plan: small, hasAccessControl: true }),
 );

@@ -100,7 +100,7 @@ test.each(Object.keys(feedScenarios))('%s', slow, (scenario) =>
 );
 
 // These seeds have accounts on a directory, on several processes, and with hibernation.
-test.each(Object.keys(linkScenarios))('L1 L2 L3 L4 bound links: %s', slow, (scenario) =>
+test.each(Object.keys(linkScenarios))('G1 G2 G3 G4 bound links: %s', slow, (scenario) =>
   expectNoViolation(scenario, [4_100_000_001, 4_280_000_025, 4_250_000_000, 4_270_000_000]),
 );
 

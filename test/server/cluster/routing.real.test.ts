@@ -76,7 +76,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect([owns(owner), owns(other)]).toEqual([true, false]);
   });
 
-  test('L1 L4 the owner binds a forwarded connection, and any process can end it', async () => {
+  test('G1 G4 the owner binds a forwarded connection, and any process can end it', async () => {
     const deployment = await Deployment.open(database());
     await (await deployment.start(withAccounts)).flotilla.open(board);
     const { flotilla } = await deployment.start(withAccounts);

@@ -189,7 +189,7 @@ test('stores the largest commands, and a snapshot above the size limit of a valu
     host.close();
     return snapshotsInstalled;
   };
-  // A newcomer that downloads the log meanwhile would slow the copy of the snapshot down, and delay compaction (S8).
+  // A newcomer that downloads the log meanwhile would slow the copy of the snapshot down, and delay compaction (K8).
   await expect.poll(() => workerd.act('logged')).toContain('info storage.snapshot-taken');
   expect(await snapshotsOfNewcomer()).toBe(1);
   await workerd.kill();

@@ -196,7 +196,7 @@ test('Z4 a command gets through although the socket has died silently during hib
   expect(await ofAnn.propose('second')).toBe(2);
 });
 
-test('L1 L4 `disconnect` and the expiry reach a page while the object hibernates', async () => {
+test('G1 G4 `disconnect` and the expiry reach a page while the object hibernates', async () => {
   const workerd = await Workerd.start({ entry: 'test/server/edge/accounts-worker.ts' });
   const call = async (path: string): Promise<void> => expect(await (await fetch(workerd.at(path))).text()).toBe('done');
   await call('/create');

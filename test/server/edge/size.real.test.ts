@@ -5,13 +5,13 @@ import { Workerd } from './workerd.ts';
 
 const entry = 'test/server/edge/size-worker.ts';
 
-test('S14 compacts a group that only Workers write to', async () => {
+test('K14 compacts a group that only Workers write to', async () => {
   const workerd = await Workerd.start({ entry });
   for (let i = 0; i < 14; i++) expect(await workerd.act('write')).toBeLessThan(10);
   expect(workerd.log).not.toContain('stores up to');
 });
 
-test('S13 limits the groups of a name together', async () => {
+test('K13 limits the groups of a name together', async () => {
   const workerd = await Workerd.start({ entry });
   const address = await workerd.address('/g/board');
   for (const group of [await createHosted(address), await createHosted(address)]) {

@@ -44,13 +44,13 @@ async function withAnn(options: ServerOptions = {}) {
 const isRefused = (page: Notes): Promise<void> =>
   expect.poll(() => page.status().cause, polling).toEqual({ kind: 'server-refused', reason: 'unauthorized' });
 
-test.each(['reader:bob', 'anonymous'])("L1 L5 %s cannot open another user's stored group", async (token) => {
+test.each(['reader:bob', 'anonymous'])("G1 G5 %s cannot open another user's stored group", async (token) => {
   const { open } = await afterAnn('current');
   await expect(open(token)).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
   expect(await (await open('owner:ann')).propose('back')).toBe(2);
 });
 
-test.each(['reader:bob', 'anonymous'])("L1 a released page of %s gets nothing on Ann's device", async (token) => {
+test.each(['reader:bob', 'anonymous'])("G1 a released page of %s gets nothing on Ann's device", async (token) => {
   const { backend, open } = await afterAnn('released');
   const page = await open(token);
   page.propose('as Ann').catch(() => undefined);
@@ -59,7 +59,7 @@ test.each(['reader:bob', 'anonymous'])("L1 a released page of %s gets nothing on
   expect([page.state.length, backend.state.length]).toEqual([0, 1]);
 });
 
-test.each(['current', 'released'] as const)('L2 a demotion precedes the first command of a %s page', async (build) => {
+test.each(['current', 'released'] as const)('G2 a demotion precedes the first command of a %s page', async (build) => {
   const { backend, open } = await afterAnn(build);
   const page = await open('reader:ann');
   await expect(page.propose('demoted')).rejects.toMatchObject({ outcome: 'not-done' });
@@ -67,7 +67,7 @@ test.each(['current', 'released'] as const)('L2 a demotion precedes the first co
   expect([page.me?.role, backend.state.length]).toEqual(['reader', 1]);
 });
 
-test('L2 a new link on an older connection does not undo a demotion', async () => {
+test('G2 a new link on an older connection does not undo a demotion', async () => {
   const { server, backend, authorize, page } = await withAnn();
   authorize.mockReturnValue({ user: 'ann', role: 'reader' });
   (await signIn(server, 'ann')).close();
@@ -79,7 +79,7 @@ test('L2 a new link on an older connection does not undo a demotion', async () =
   expect(page.me?.role).toBe('reader');
 });
 
-test('L2 a demoted page that has the only vote can link, so that the group applies its role', async () => {
+test('G2 a demoted page that has the only vote can link, so that the group applies its role', async () => {
   const { server, backend, authorize, page } = await withAnn();
   await backend.members.promote(page.memberId);
   authorize.mockReturnValue({ user: 'ann', role: 'reader' });
@@ -90,7 +90,7 @@ test('L2 a demoted page that has the only vote can link, so that the group appli
 test.each([
   ['on the signaling socket', {}],
   ['with its own socket', { limits: { maxMessageBytes: 16_000 } }],
-])('L4 `disconnect` ends a link %s, and does not remove the user', async (_, options) => {
+])('G4 `disconnect` ends a link %s, and does not remove the user', async (_, options) => {
   const { server, backend, authorize, page } = await withAnn(options);
   authorize.mockReturnValue(false);
   await server.flotilla.disconnect({ ...ofAnn, user: 'bob' });
@@ -107,7 +107,7 @@ test.each([
   await stopsWith(page, 'NOT_ALLOWED');
 });
 
-test('L4 `disconnect` also ends a connection that is being authorized', async () => {
+test('G4 `disconnect` also ends a connection that is being authorized', async () => {
   const { server, authorize, page } = await withAnn();
   await expect.poll(() => page.status().server?.isHosted, polling).toBe(true);
   authorize.mockImplementation(async ({ method }) => {
@@ -122,7 +122,7 @@ test('L4 `disconnect` also ends a connection that is being authorized', async ()
   await expect(server.flotilla.disconnect({ ...ofAnn, user: '' })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
 });
 
-test('L4 a connection ends at `authorizedUntil`, and an expired result refuses the page', async () => {
+test('G4 a connection ends at `authorizedUntil`, and an expired result refuses the page', async () => {
   const { server, authorize, page } = await withAnn();
   authorize.mockImplementation(() => ({ user: 'ann', role: 'owner', authorizedUntil: Date.now() + 1500 }));
   await server.flotilla.disconnect(ofAnn);

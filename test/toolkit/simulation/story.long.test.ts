@@ -9,7 +9,7 @@ import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 
 const seeds = new PinnedSeeds(import.meta.url);
 
-test('a detected violation is shrunk and explained in at most 50 lines (X5)', mutantTest, async () => {
+test('a detected violation is shrunk and explained in at most 50 lines', mutantTest, async () => {
   const mutant = { name: 'two-votes', breaks: '', bug: '', rules: { mayVoteInTerm: () => true } };
   const run = (plan: Plan): Violation | null => runPlan(plan, { mutant }).violation;
   const planOf = (seed: number): Plan => drawPlan(seed, { chaosMs: 8_000, clients: 2 });

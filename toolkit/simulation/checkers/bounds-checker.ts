@@ -156,7 +156,7 @@ export class BoundsChecker {
 
   /**
    * Checks log compaction: once a snapshot is durable, the log retains only a limited tail of the entries that it
-   * covers, except while a snapshot is being sent, or its receiver is catching up from it (S8).
+   * covers, except while a snapshot is being sent, or its receiver is catching up from it (rule K8).
    */
   #checkCompacted(run: MemberRun): void {
     const { id, raft } = run;
@@ -235,7 +235,7 @@ export class BoundsChecker {
   }
 }
 
-/** Returns whether a replica needs all of the retained entries up to `end` (S8). */
+/** Returns whether a replica needs all of the retained entries up to `end` (rule K8). */
 function isDownloadingEntries({ raft }: MemberRun, end: Index): boolean {
   const { progress, subscribers } = raft.status();
   const reached = [

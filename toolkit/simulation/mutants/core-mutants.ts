@@ -242,16 +242,16 @@ class CountsTwice extends Raft {
 const cores: readonly (readonly [string, string, string, typeof Raft])[] = [
   [
     'snapshot-without-last-change',
-    'S5 A3',
+    'K5 A3',
     'a snapshot right after a change of membership lacks it',
     ForgetfulSnapshots,
   ],
   ['learners-count-for-reads', 'Q8 A8', 'a learner stands in for voters when reads are confirmed', LearnersCount],
   ['purged-entry-is-conflict', 'R1 A13', 'an append after a compacted entry deletes the log', PurgedIsConflict],
   ['window-stays-full', 'R15 B9', 'a full window whose acknowledgements were lost is never probed', MuteWindow],
-  ['snapshot-awaited-for-ever', 'S1 S2 B7', 'no acknowledgement ends the sending of a snapshot', AwaitsSnapshots],
+  ['snapshot-awaited-for-ever', 'K1 K2 B7', 'no acknowledgement ends the sending of a snapshot', AwaitsSnapshots],
   ['campaign-without-pre-votes', 'E8', 'an isolated member begins term after term', withOptions({ preVote: false })],
-  ['log-never-compacted', 'S8', 'snapshots are taken, but the log is never compacted', NeverCompacts],
+  ['log-never-compacted', 'K8', 'snapshots are taken, but the log is never compacted', NeverCompacts],
   [
     'window-without-limit',
     'R14',

@@ -18,7 +18,7 @@ function unread(message: MemberMessage): MemberMessage {
 export const mutantsOfMessages: readonly Mutant[] = [
   {
     name: 'configuration-survives-snapshot',
-    breaks: 'M8 S6 A2',
+    breaks: 'M8 K6 A2',
     bug: 'the old configuration stays in force when a snapshot is installed (openraft#1808)',
     receives: () => (message, raft) => {
       if (message.kind !== 'InstallSnapshot' || raft === null) return message;
@@ -51,7 +51,7 @@ export const mutantsOfMessages: readonly Mutant[] = [
   },
   {
     name: 'refusals-count-as-votes',
-    breaks: 'E10 S12',
+    breaks: 'E10',
     bug: 'every answer counts as a vote for the candidate',
     receives: () => (message) => (message.kind === 'RequestVoteResponse' ? { ...message, granted: true } : message),
   },

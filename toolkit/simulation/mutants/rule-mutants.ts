@@ -57,8 +57,8 @@ export const mutantsOfRules: readonly Mutant[] = mutantsOf('rules', [
   ['uncommitted-without-limit', 'R18', 'a leader has no limit for uncommitted entries', { mayGrowUncommitted: yes }],
   ['applied-before-disk', 'R21', 'entries are applied before they are durable', { applicable: ({ commit }) => commit }],
 
-  ['snapshot-goes-back', 'S3', 'an earlier snapshot takes the state back', { isSnapshotNews: yes, holdsSnapshot: no }],
-  ['conflict-survives-snapshot', 'S3 S6 A12', 'a log that conflicts with a snapshot is kept', { holdsSnapshot: yes }],
+  ['snapshot-goes-back', 'K3', 'an earlier snapshot takes the state back', { isSnapshotNews: yes, holdsSnapshot: no }],
+  ['conflict-survives-snapshot', 'K3 K6 A12', 'a log that conflicts with a snapshot is kept', { holdsSnapshot: yes }],
 
   [
     'fed-in-a-circle',

@@ -105,7 +105,10 @@ export function removeAccount(
   return revokeKnownInvites(records, before, null, author, at, successors);
 }
 
-/** Applies P8 to an account that is not in the group. One that has left may still know invites. */
+/**
+ * Revokes the invites that a removed or demoted account may know (P8), if it is not in the group. One that has left may
+ * still know invites.
+ */
 function revokeKnownInvites(
   records: PeopleRecords,
   { role, authorizedRole, removedAt }: AccountRecord,

@@ -8,7 +8,7 @@ import type { Author, Role } from '../../../machine/author.ts';
 import type { PeopleRecords, Person } from './records.ts';
 import { ranksBelow } from './rules.ts';
 
-/** P24. */
+/** Refuses to remove or demote the backend of a group with accounts (P24). */
 export function protectBackend(records: PeopleRecords, id: PersonId): void {
   if (id === records.backend) throw new NotAllowed("the application's backend cannot be removed or demoted");
 }

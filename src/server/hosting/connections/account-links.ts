@@ -1,5 +1,5 @@
 /**
- * The feature that binds a server's links to the result of `authorize` (L1 to L3). An account's device may link only as
+ * The feature that binds a server's links to the result of `authorize` (G1 to G3). An account's device may link only as
  * its user, and its commands are accepted only once the role of that result has been applied.
  */
 import { isMember, isVoter } from '../../../core/configuration.ts';

@@ -1,6 +1,6 @@
 /**
  * The signaling connections of a name's pages, each with the result of `authorize`. Ends a connection when that result
- * expires or the backend asks for it, so that the page is authorized again (L4). `AccountLinks` binds links to them.
+ * expires or the backend asks for it, so that the page is authorized again (G4). `AccountLinks` binds links to them.
  */
 import { type PeerName, reauthorization } from '../../../../signaling-server/protocol.ts';
 import type { ClientConnection, Topics } from '../../../../signaling-server/topics.ts';
@@ -45,7 +45,7 @@ export class PageConnection {
   readonly number: number;
   /** Called once, when the connection ends. */
   readonly closeListeners: Set<() => void> = new Set();
-  /** Whether `authorize` may have returned something else for the user since. The role is then never applied (L2). */
+  /** Whether `authorize` may have returned something else for the user since. The role is then never applied (G2). */
   isSuperseded: boolean;
   isOpen = true;
   /** Lets the next page in the queue connect (H12). */

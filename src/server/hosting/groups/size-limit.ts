@@ -1,5 +1,5 @@
 /**
- * Enforces `maxGroupBytes` for one loaded group (S13). Near the limit, it compacts the store to one fresh snapshot, and
+ * Enforces `maxGroupBytes` for one loaded group (K13). Near the limit, it compacts the store to one fresh snapshot, and
  * the size of that snapshot decides whether the server hosts the group. It counts the bytes of entries and snapshots,
  * because the size on disk includes deleted records and differs between stores.
  */

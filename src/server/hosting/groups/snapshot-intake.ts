@@ -1,4 +1,4 @@
-/** Receives the snapshots that backends supply for one loaded group (S14). */
+/** Receives the snapshots that backends supply for one loaded group (K14). */
 import { type Clock, pause } from '../../../clock.ts';
 import type { NodeId, Snapshot } from '../../../core/types.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';

@@ -8,7 +8,7 @@ import type { GroupId } from '../../../ids.ts';
 import { logUpTo } from '../../../storage/cross-tab-database.ts';
 import { replay } from './store-replay.ts';
 
-/** Returns whether the part of the snapshot that a server needs is intact. A browser can replace the rest (S11). */
+/** Returns whether the part of the snapshot that a server needs is intact. A browser can replace the rest (K11). */
 export async function isLoadable(identity: HostIdentity, group: GroupId, stored: Backup): Promise<boolean> {
   try {
     await replay(identity, group, { ...stored, state: { ...stored.state, entries: [] } });

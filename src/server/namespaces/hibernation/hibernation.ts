@@ -45,7 +45,7 @@ export const validateHibernateAfter: Validator = validator(
 
 export class Hibernation<Socket> {
   readonly #init: HibernationInit<Socket>;
-  /** L4: a call of `authorize` that began before a `disconnect` can take longer than `afterMs`. */
+  /** G4: a call of `authorize` that began before a `disconnect` can take longer than `afterMs`. */
   readonly #disconnects: RecentDisconnects = new Map();
   #watch: IdleWatch<Socket> | null = null;
 

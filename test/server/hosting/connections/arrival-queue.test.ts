@@ -70,7 +70,7 @@ test.each([
   expect(events).toEqual(['page']);
 });
 
-test('L4 `disconnect` ends a connection that waits in the queue', () => {
+test('G4 `disconnect` ends a connection that waits in the queue', () => {
   const { clock, events, connect, board } = crowded();
   connect(board, 'page', { account: { user: 'ann', role: 'editor' }, askedAt: 0 });
   board.disconnect('ann');

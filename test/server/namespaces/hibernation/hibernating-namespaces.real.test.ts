@@ -85,7 +85,7 @@ test('Z3 after a restart, a group that hibernated continues without its pages', 
   expect(await group.propose('after')).toBe(2);
 });
 
-test('L4 `disconnect` reaches a hibernating page, and an `authorize` that outlasts the next hibernation', async () => {
+test('G4 `disconnect` reaches a hibernating page, and an `authorize` that outlasts the next hibernation', async () => {
   let finish: (() => void) | undefined;
   const server = await mount({
     ...soon,
@@ -110,7 +110,7 @@ test('L4 `disconnect` reaches a hibernating page, and an `authorize` that outlas
   expect(String(await first)).toContain('must be authorized again');
 });
 
-test('L4 `disconnect` reaches an `authorize` that outlasts `closeAfterMs`, although no page is connected', async () => {
+test('G4 `disconnect` reaches an `authorize` that outlasts `closeAfterMs`, although no page is connected', async () => {
   let finish: (() => void) | undefined;
   const server = await mount({
     closeAfterMs: 100,

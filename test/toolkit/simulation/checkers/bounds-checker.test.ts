@@ -137,7 +137,7 @@ describe('the bounds checker', () => {
     status: () => ({ subscribers: new Map(), progress: new Map([[nodeId('n2'), { pendingSnapshot }]]) }),
   });
 
-  it('invariant L6 catches a log that keeps too many entries after a snapshot (S8)', () => {
+  it('invariant L6 catches a log that keeps too many entries after a snapshot (rule K8)', () => {
     const settle =
       (run: MemberRun, options: Partial<RaftOptions> = { trailingEntries: 4 }) =>
       () =>

@@ -47,7 +47,7 @@ const ofRules: readonly (readonly [title: string, name: string])[] = [
     'A1 M2 raft-dev 2015: a change of membership before an entry of the term is committed',
     'change-before-commit-in-term',
   ],
-  ['A3 S5 matrixone#23281: a snapshot without the last change of membership', 'snapshot-without-last-change'],
+  ['A3 K5 matrixone#23281: a snapshot without the last change of membership', 'snapshot-without-last-change'],
   ['A4 Q1 etcd#7331: a read before an entry of the term is committed', 'read-before-commit-in-term'],
   ['A5 Q2 etcd#20418: a read that is confirmed by stale heartbeat responses', 'read-by-earlier-answers'],
   ['P1 a removed device that rejoins as its former user', 'thief-is-the-person'],
