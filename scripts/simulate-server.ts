@@ -2,20 +2,37 @@
 import { coverageGaps, describeExemptions, totalCounts } from '../test/server-simulation/coverage.ts';
 import { serverMutants } from '../test/server-simulation/mutants/mutants.ts';
 import type { RunResult } from '../test/server-simulation/report.ts';
-import { commandLine, drawSeed, flagOption, maxSeed, wholeNumber, wordOption } from './shared/command-line.ts';
+import {
+  commandLine,
+  drawSeed,
+  flagOption,
+  maxSeed,
+  usageError,
+  wholeNumber,
+  wordOption,
+} from './shared/command-line.ts';
 import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
+import { firstSeedOf, planNames } from './simulate-server/seed-plans.ts';
 
-const help = `Usage: npm run simulate:server -- [--seeds N] [--from SEED] [--workers N] [--mutant NAME] [--counts]
+const help = `Usage: npm run simulate:server -- [--seeds N] [--plan NAME [--skip N] | --from SEED]
+                                  [--workers N] [--mutant NAME] [--counts]
        npm run simulate:server -- --seed SEED [--mutant NAME]
 
 Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
 Fails when an invariant is violated, or when the runs did not exercise what they should.
 
   --seeds N       how many seeds (default 100)
-  --from SEED     the first seed (default: random, and printed); from 4000000000 on, runs have names and a backend,
-                  from 4100000000 on accounts, from 4200000000 on several server processes, from 4250000000 on
-                  hibernation (from 4270000000 as in Node), and from 4280000000 on a mix of all features and faults
+  --plan NAME     runs the first seeds of a range, which decides the features of the runs:
+                    serve             \`flotilla serve\` at its root address
+                    backend           namespaces and a backend
+                    accounts          a backend with accounts
+                    cluster           several server processes
+                    hibernation       hibernation as at the edge
+                    node-hibernation  hibernation as in Node
+                    mixed             a mix of all features and faults
+  --skip N        leaves out the first N seeds of the plan
+  --from SEED     the first seed (default without --plan: a random one of the plan serve, which is printed)
   --workers N     threads (default: one for each core)
   --counts        prints how often each step and outcome occurred
   --seed SEED     one run; prints its story and its hash, which is the same for the same seed and code
@@ -23,6 +40,8 @@ Fails when an invariant is violated, or when the runs did not exercise what they
 
 const given = commandLine(help, {
   seeds: wholeNumber(100, 1, 10_000_000),
+  plan: wordOption(planNames),
+  skip: wholeNumber(null, 0, maxSeed),
   from: wholeNumber(null, 0, maxSeed),
   workers: wholeNumber(null, 1, 256),
   counts: flagOption,
@@ -30,6 +49,15 @@ const given = commandLine(help, {
   mutant: wordOption(serverMutants.map(({ name }) => name)),
 });
 const mutant = serverMutants.find(({ name }) => name === given.mutant) ?? null;
+
+if (given.plan === null && given.skip !== null) usageError('--skip needs --plan');
+if (given.plan !== null && (given.from ?? given.seed) !== null) usageError('--plan excludes --from and --seed');
+
+function firstSeed(): number {
+  const { plan, skip, seeds, from } = given;
+  if (plan === null) return from ?? drawSeed();
+  return firstSeedOf(plan, skip ?? 0, seeds) ?? usageError(`the plan ${plan} does not have that many seeds`);
+}
 
 async function replay(seed: number): Promise<boolean> {
   const results = await runSeeds([seed], { mutant });
@@ -62,4 +90,4 @@ async function runBatch(first: number): Promise<boolean> {
   return failed + gaps.length === 0;
 }
 
-process.exitCode = (await (given.seed === null ? runBatch(given.from ?? drawSeed()) : replay(given.seed))) ? 0 : 1;
+process.exitCode = (await (given.seed === null ? runBatch(firstSeed()) : replay(given.seed))) ? 0 : 1;
