@@ -10,7 +10,7 @@ import { expect, test } from './fixtures.ts';
 
 const listen = async (http: Server): Promise<Server> => once(http.listen(0, '127.0.0.1'), 'listening').then(() => http);
 
-/** Release 9e36701 uses a server only for signaling. `test/server/cluster` has the hosted groups of 3c4d2b2. */
+/** Release 0.1.0 uses a server only for signaling. `test/server/cluster` has the hosted groups of 0.2.0. */
 test('pages of release 9e36701 meet through different processes, also after a failover @long', async ({
   cluster,
   lists,

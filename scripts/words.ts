@@ -1,11 +1,9 @@
 /**
- * `npm run check:words`: checks the prose of the repository. It fails when a page or a source file uses a retired
- * term, when a comment or a page names a file that does not exist, and when a comment is wider than 120 columns, which
- * the formatter does not check.
+ * `npm run check:words`: checks the prose of the repository. It fails when a comment or a page names a file that does
+ * not exist, and when a comment is wider than 120 columns, which the formatter does not check.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findRetiredTerms } from './shared/retired-terms.ts';
 
 const comment = /\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm;
 /** The end of a path is enough: comments and pages write `core/log.ts`, or `log.ts`. */
@@ -27,11 +25,6 @@ for (const path of [...sources, ...pages]) {
   const text = readFileSync(path, 'utf8');
   const isPage = path.endsWith('.md');
   const comments = (text.match(comment) ?? []).join('\n');
-  const isChecked = !path.includes('retired-terms');
-  for (const { term, replacement } of isChecked ? findRetiredTerms(text) : []) {
-    process.exitCode = 1;
-    console.error(`${path} uses the retired term "${term}": write ${replacement}`);
-  }
   for (const [line] of isPage ? [] : text.matchAll(wideComment)) {
     process.exitCode = 1;
     console.error(`${path} has a comment beyond 120 columns: ${line.trim()}`);

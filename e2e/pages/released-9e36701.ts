@@ -1,4 +1,4 @@
-/** The same as `library.html`, with the library of release 9e36701. */
+/** The same as `library.html`, with the library of release 0.1.0. */
 import * as flotilla from 'virtual:released/9e36701';
 import { listBy } from '../machine.ts';
 import { offer } from './offer.ts';

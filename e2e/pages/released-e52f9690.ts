@@ -1,4 +1,4 @@
-/** The same as `library.html`, with the library of release e52f9690. */
+/** The same as `library.html`, with the library of release 0.4.0. */
 import * as flotilla from 'virtual:released/e52f9690';
 import { listBy } from '../machine.ts';
 import { offer } from './offer.ts';

@@ -134,7 +134,7 @@ class Opening {
         report(null);
       },
       (error: unknown) => {
-        // A failure stays plain data for released code that compares or clones it.
+        // A failure stays plain data for programs that compare or clone it.
         this.#report(
           Object.defineProperty({ status: 'failed', error, reopen } as const, 'reopen', { enumerable: false }),
         );

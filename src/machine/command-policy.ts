@@ -71,7 +71,7 @@ export interface CommandPolicy {
   /** Whether `restore` is supported. If not, the member halts at a snapshot that contains the state of a policy. */
   readonly canRestore: boolean;
   restore(bytes: Uint8Array): void;
-  /** Whether released code must halt at a snapshot, because it cannot restore the policy's state. */
+  /** Whether releases before 0.3 must halt at a snapshot, because they cannot restore the policy's state. */
   readonly haltsReleasedCode?: boolean;
   /** The index up to which members discard their history (P41); null unless the group has enabled erasures. */
   readonly erasedAt?: Index | null;

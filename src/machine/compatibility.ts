@@ -1,12 +1,15 @@
 /**
- * The encodings that make released code halt. That code skips a payload that it does not know, and would then diverge.
- * It halts only at a machine version that is newer than its own, so each encoding looks like one.
+ * The encodings that make earlier releases halt. They skip a payload that they do not know, and would then diverge.
+ * They halt only at a machine version that is newer than their own, so each encoding looks like one.
  */
 
 /** The highest value of `minDurableCopies`. */
 export const maxMinimum = 9;
 
-/** An upgrade to this version plus n sets `minDurableCopies` to n (D16). Released code would acknowledge too early. */
+/**
+ * An upgrade to this version plus n sets `minDurableCopies` to n (D16). Releases before 0.3 would acknowledge too
+ * early.
+ */
 const minimumBase = 0xfff0;
 
 /** Returns the version of the upgrade entry that sets `minDurableCopies`. */
@@ -26,12 +29,12 @@ export const reservedVersionMessage = (version: number): string =>
   `${minimumBase + maxMinimum} are reserved: choose another version`;
 
 /**
- * Follows the device id in the session of an upgrade entry that precedes accounts (P20). Released code halts at that
- * entry, and current code ignores it.
+ * Follows the device id in the session of an upgrade entry that precedes accounts (P20). Releases before 0.3 halt at
+ * that entry, and current code ignores it.
  */
 export const haltSessionMark = '.halt@';
 
-/** The same before erasures (P40), for the release that ignores `haltSessionMark`. */
+/** The same before erasures (P40), for 0.3.0, which ignores `haltSessionMark`. */
 export const erasureSessionMark = '.halt2@';
 
 /** The form in the header of a snapshot with accounts or a minimum (P20, D16). The true form follows later. */

@@ -1,6 +1,6 @@
 /**
  * The two log entries of scheduled commands. A due entry means "apply what is due". It has no command, so it needs
- * neither a signature nor a sequence number (C10). The switch enables due entries, and halts released code (C12).
+ * neither a signature nor a sequence number (C10). The switch enables due entries, and halts releases before 0.4 (C12).
  */
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import type { PersonId } from '../ids.ts';
@@ -40,7 +40,7 @@ export function dueContext(
   return new CommandContext(entry, time, wallTime, dueProposer, version, hasAuthor ? dueAuthor : undefined, true);
 }
 
-/** To released code, the switch is an upgrade to a version that no machine has. */
+/** To releases before 0.4, the switch is an upgrade to a version that no machine has. */
 export const switchPayload: Uint8Array = encodeUpgrade({ version: maxVersion });
 
 /** Returns the session of a switch, which names the first machine version that has `due`. */

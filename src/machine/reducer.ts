@@ -211,8 +211,8 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   readonly #previous: Reducer<unknown, unknown, unknown> | null;
   /**
    * Makes the output of this version's code canonical. It accepts the tables of another copy of Flotilla only if the
-   * definition itself mixes copies. Released code refuses such a definition, and in any other machine rejects a command
-   * that creates such a table, so accepting that command would make old and new tabs diverge.
+   * definition itself mixes copies. Releases before 0.5 refuse such a definition, and in any other machine reject a
+   * command that creates such a table, so accepting that command would make old and new tabs diverge.
    */
   readonly canonical: typeof canonical;
 

@@ -416,7 +416,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
       const minimum = minimumOf(version);
       const dueFrom = switchedVersion(session, payload);
       if (minimum !== null || dueFrom !== null) {
-        // D16, C12: released code has halted only if the leader raised the limit.
+        // A release before 0.3 (D16) or 0.4 (C12) has halted only if the leader raised the limit.
         if (version > versionLimit) throw new Error('the leader runs an earlier release of Flotilla: update it');
         if (dueFrom === null) this.minDurableCopies = minimum;
         else this.dueSince = Math.min(dueFrom, this.dueSince ?? dueFrom);

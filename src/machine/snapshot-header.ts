@@ -31,16 +31,16 @@ export function encodeSnapshotHeader(
   const { time, version, form } = header;
   const policy = header.policy === null ? [] : [header.policy];
   const tail = tailOf(header, erasedAt !== null);
-  // P20, D16: released code halts at a form that it does not know. The true form then follows the policy's state.
+  // P20, D16: releases before 0.3 halt at a form that they do not know. The true form then follows the policy's state.
   const halts = haltsReleasedCode === true || tail.length > 1;
   const rest = halts ? [haltingForm, ...policy, ...tail] : [form, ...policy];
   return encode([snapshotVersion + policy.length, time, version, ...rest]);
 }
 
-/** P40, C12: the release that knows the layout with a minimum halts at a second unknown form. */
+/** P40, C12: 0.3.0, which knows the layout with a minimum, halts at a second unknown form. */
 function tailOf({ form, minimum, dueSince, streak }: SnapshotHeader, hasErasures: boolean): readonly unknown[] {
   if (dueSince !== null) {
-    // A released server can load the snapshot only with a number here. The true minimum follows.
+    // A server before 0.4 can load the snapshot only with a number here. The true minimum follows.
     const released = hasErasures ? minimum : (minimum ?? 0);
     const fields = streak ? [streak.at, streak.length, streak.last, streak.marker, streak.isLastRejected] : [];
     return [haltingForm, released, form, minimum, dueSince, ...fields];

@@ -1,7 +1,7 @@
 /**
  * Determines which replica runs the jobs of `Group.runInOneTab`. A leader that has jobs and can run them does so.
  * Any other leader appoints a connected tab that has offered to. The appointment lasts for one link and one term, or
- * until that tab returns it. A released tab offers and returns nothing, and counts as having jobs until an upgrade
+ * until that tab returns it. A tab before 0.4 offers and returns nothing, and counts as having jobs until an upgrade
  * halts it.
  */
 import { isMember, membersOf } from '../core/configuration.ts';
@@ -136,7 +136,7 @@ export class JobRunner {
     this.#issued = { term, turn, peer: to, link: peers.linkTo(to) };
   }
 
-  /** Sends the leader each change. Under a released leader a tab keeps its appointment, because it gets no other. */
+  /** Sends the leader each change. Under a leader before 0.4, a tab keeps its appointment, because it gets no other. */
   #offer(): void {
     const { id: from, raft, peers, transport, electionTicks } = this.#init;
     if (raft.contact === null) return;

@@ -34,7 +34,7 @@ export const minorWith = {
   serverTerms: 7,
   /** Sends its whole log to a recovery, and applies the commands that a recovery has merged (I10, I11). */
   wholeLogs: 7,
-  /** As leader, makes released code halt at the entry that enables scheduled commands (C12). */
+  /** As leader, makes releases before 0.4 halt at the entry that enables scheduled commands (C12). */
   dueCommands: 7,
   /** Knows `RoomOffer.hasRival`. */
   roomRivals: 7,

@@ -1,4 +1,4 @@
-/** The application whose groups release c185246a has stored, and what they contain. */
+/** The application whose groups release 0.3.0 has stored, and what they contain. */
 import type { GroupId } from '../../src/index.ts';
 import type { ServerOptions } from '../../src/server/index.ts';
 import { madeBy } from './archives.ts';

@@ -1,5 +1,5 @@
 /**
- * Today's `flotilla/server` opens the data directory, the backups and the PostgreSQL schema of release c185246a, and
+ * Today's `flotilla/server` opens the data directory, the backups and the PostgreSQL schema of release 0.3.0, and
  * the pages and servers of both builds share a group. README.md in this folder describes the groups.
  */
 import { rmSync } from 'node:fs';

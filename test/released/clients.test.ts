@@ -1,4 +1,4 @@
-/** Today's code opens the checkpoint, the key-value store and the gzipped export of release c185246a. */
+/** Today's code opens the checkpoint, the key-value store and the gzipped export of release 0.3.0. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { decode } from '@msgpack/msgpack';

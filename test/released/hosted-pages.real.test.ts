@@ -1,4 +1,4 @@
-/** A page of release c185246a, without WebRTC, in a group on today's server. */
+/** A page of release 0.3.0, without WebRTC, in a group on today's server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freshDirectory, until, visitor } from '../cli/server-process.ts';
 import { type List, list } from '../host/tabs.ts';

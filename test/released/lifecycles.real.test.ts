@@ -1,5 +1,5 @@
 /**
- * Today's code opens what release e52f9690 has stored about scheduled commands, erasure, merged recoveries and former
+ * Today's code opens what release 0.4.0 has stored about scheduled commands, erasure, merged recoveries and former
  * groups, and shares those groups with that release. README.md in this folder describes them.
  */
 import { readFileSync } from 'node:fs';

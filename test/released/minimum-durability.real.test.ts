@@ -1,4 +1,4 @@
-/** `minDurableCopies` with a real server, real disks, and members of release 3c4d2b2. */
+/** `minDurableCopies` with a real server, real disks, and members of release 0.2.0. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';

@@ -1,4 +1,4 @@
-/** Today's `flotilla/edge` opens the Durable Objects of release c185246a, in workerd. */
+/** Today's `flotilla/edge` opens the Durable Objects of release 0.3.0, in workerd. */
 import { expect, onTestFinished, test } from 'vitest';
 import { openRoom } from '../../src/node/index.ts';
 import { signedList } from '../server/edge/machines.ts';

@@ -1,4 +1,4 @@
-/** Today's server recovers a group from a page of release c185246a, which cannot send its whole log. */
+/** Today's server recovers a group from a page of release 0.3.0, which cannot send its whole log. */
 import { cpSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine } from '../../src/index.ts';

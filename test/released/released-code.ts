@@ -1,5 +1,5 @@
 /**
- * Loads the code of release 3c4d2b2 in Node, for tests in which old and new members share a group. Its modules get
+ * Loads the code of release 0.2.0 in Node, for tests in which old and new members share a group. Its modules get
  * today's types: `npm run check:api` keeps the public ones compatible.
  */
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Pages of today and of release 3c4d2b2 share a group through the server of either. */
+/** Pages of today and of release 0.2.0 share a group through the server of either. */
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { joinByInvite } from '../../src/host/public-api.ts';

@@ -1,5 +1,5 @@
 /**
- * Today's `flotilla serve` opens the data directory and the backups of release 3c4d2b2, and serves old and new pages.
+ * Today's `flotilla serve` opens the data directory and the backups of release 0.2.0, and serves old and new pages.
  * README.md in this folder describes the groups.
  */
 import { spawnSync } from 'node:child_process';

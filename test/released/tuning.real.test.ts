@@ -1,4 +1,4 @@
-/** The tuning options on real links: through a server's socket, over WebRTC, and with pages of release 3c4d2b2. */
+/** The tuning options on real links: through a server's socket, over WebRTC, and with pages of release 0.2.0. */
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -120,7 +120,7 @@ const uninvited = {
   reason: 'invite-ended',
   detail: 'this invite link is no longer valid: ask the person who sent it for a new one',
 } as const;
-/** A released page shows this after it has deleted the store of a readmitted user (P30). */
+/** A page before 0.4 shows this after it has deleted the store of a readmitted user (P30). */
 const removedAccount = {
   reason: 'removed-incarnation',
   detail: 'Your access has changed. Reload the page to continue.',

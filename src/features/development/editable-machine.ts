@@ -10,7 +10,7 @@ import { ReplayingInstance } from './replaying-instance.ts';
 
 /**
  * Returns the name of a machine in development mode. Members refuse a machine with another name, so development groups
- * and other groups never share a member, even with released code or a server. An edit that adds or removes `may`
+ * and other groups never share a member, even with releases before 0.3 or a server. An edit that adds or removes `may`
  * changes the name too, because members would then ignore the group's earlier entries.
  */
 const nameOf = ({ name, hasPeople }: AnyDefinition): string => developmentName(name, hasPeople?.(1) === true);

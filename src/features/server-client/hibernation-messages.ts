@@ -1,6 +1,6 @@
 /**
  * The messages of hibernation (signaling-protocol.md). Each is one exact text, so that both sides recognize it
- * without parsing. A page sends them only to a server that has sent `idle`, and a released page ignores that.
+ * without parsing. A page sends them only to a server that has sent `idle`, and a page before 0.3 ignores that.
  */
 
 /** The messages from a server to a page. */

@@ -23,7 +23,7 @@ export type JoinOutcome =
   | { readonly kind: 'refused'; readonly code: string; readonly error: RaftError }
   /** The user has no account, or pages have created the name's groups. */
   | { readonly kind: 'room' }
-  /** Something responds that does not know the route, such as a released server. */
+  /** Something responds that does not know the route, such as a server before 0.3. */
   | { readonly kind: 'unsupported' }
   /** The request has failed. A browser does not reveal whether the network or CORS is the cause. */
   | { readonly kind: 'failed' }

@@ -19,7 +19,7 @@ export interface JoinRequest {
   readonly member: NodeId | null;
   /** The user of a page that is already open. Such a request refreshes the role, and never admits or moves a device. */
   readonly openAs: PersonId | null;
-  /** The group of `member`. Released pages omit it. */
+  /** The group of `member`. Pages before 0.4 omit it. */
   readonly stored?: GroupId | null;
 }
 
@@ -29,7 +29,8 @@ export interface JoinAnswer extends Omit<DecodedInvite, 'signaling'> {
   readonly isMemberRemoved: boolean;
   /**
    * Whether the device was removed and is not admitted yet (P30). It must discard its queued commands, and then ask
-   * without a member. `user` is the device's id then: a released page takes it for another user, and deletes its store.
+   * without a member. `user` is the device's id then: a page before 0.4 takes it for another user, and deletes its
+   * store.
    */
   readonly mustDiscard?: boolean;
   /** Whether this group has replaced `JoinRequest.stored`, which nobody has deleted (O3). */

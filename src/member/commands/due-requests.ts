@@ -199,7 +199,7 @@ export class DueRequests implements DueStatus {
     if (machine.isDueEnabled) return null;
     // A released log-only member would not halt at the switch, but take it for an upgrade.
     if (peers.linked.some((id) => peers.isAlwaysOn(id) && isReleased(id))) return 'earlier-release';
-    // Released code halts only at an owner's upgrade.
+    // Releases before 0.4 halt only at an owner's upgrade.
     if (signing.isActive && signing.author?.role !== 'owner') return 'needs-owner';
     // Without a link to the leader, only the rejection of the switch shows its release.
     const session = this.#route?.switch?.session;

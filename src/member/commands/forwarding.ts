@@ -277,7 +277,7 @@ export class Forwarding<Result> {
       return {
         elapsedMs,
         wallTime,
-        // D16, C12: released code halts only at an upgrade within the limit.
+        // Releases before 0.3 (D16) or 0.4 (C12) halt only at an upgrade within the limit.
         versionLimit: haltsReleasedCode(payload) ? maxVersion : versionLimit,
         proposer,
         session,

@@ -19,7 +19,7 @@ export interface ObjectStoreInit {
   readonly name: string;
 }
 
-/** The note in which the example of release 3c4d2b2 has stored an object's own key. */
+/** The note in which the example of release 0.2.0 has stored an object's own key. */
 const releasedKeyNote = 'key';
 
 export class ObjectStore implements NameStore {

@@ -22,7 +22,7 @@ const stepMs = 2000;
 /** The end of a compaction's write is no event of the group. */
 const pollMs = 50;
 
-/** Makes released code halt, so that the group accepts erasures. */
+/** Makes releases before 0.4 halt, so that the group accepts erasures. */
 export function enableErasure(deps: ServerDeps, id: GroupId): Promise<ErasureProgress> {
   return withReplica(deps, id, async ({ member }) => {
     const isEnabled = (): boolean => (tableOf(member)?.erasedAt ?? null) !== null;

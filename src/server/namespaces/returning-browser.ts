@@ -21,7 +21,7 @@ export async function meetExpiredGroup(
   const successor = index.backendGroup;
   if (access === 'removed') return successor === null ? 'removed' : null;
   if ((member ?? openAs) === null || (stored ?? group.id) !== group.id) return null;
-  // Open and released pages do not send the id of their group.
+  // Open pages, and pages before 0.4, do not send the id of their group.
   const hasCopy =
     table === null ? stored !== null || index.former.size === 1 : table.accountOf(device) === account.user;
   if (!hasCopy) return null;

@@ -82,7 +82,7 @@ export interface SlowNetwork {
 
 export interface SlowNetworkOptions {
   readonly isServerLink?: boolean;
-  /** The end that runs release 3c4d2b2. */
+  /** The end that runs release 0.2.0. */
   readonly released?: 'client' | 'server';
 }
 

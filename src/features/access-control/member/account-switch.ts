@@ -1,8 +1,8 @@
 /**
- * Enables accounts (P20) or erasures (P40), on the leader. Released code would reject their operations and diverge,
- * so it has to halt first. It halts only at an upgrade within the entry's version limit, which the leader writes. The
- * switch therefore consists of two entries that the leader appends together: an upgrade to the highest version, which
- * current code ignores, and the enabling operation.
+ * Enables accounts (P20) or erasures (P40), on the leader. Releases before 0.3 or 0.4, respectively, would reject their
+ * operations and diverge, so they have to halt first. They halt only at an upgrade within the entry's version limit,
+ * which the leader writes. The switch therefore consists of two entries that the leader appends together: an upgrade to
+ * the highest version, which current code ignores, and the enabling operation.
  */
 import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
 import {

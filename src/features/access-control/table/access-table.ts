@@ -77,7 +77,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     super(rules);
   }
 
-  /** Released code cannot restore a table with accounts (P20). */
+  /** Releases before 0.3 cannot restore a table with accounts (P20). */
   get haltsReleasedCode(): boolean {
     return this.backend !== null;
   }
@@ -134,7 +134,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     const id = deviceOf(session);
     const device = this.device(id);
     if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'stale-session';
-    // P20, P40: these entries exist only to halt released code.
+    // P20, P40: these entries exist only to halt releases before 0.3 and 0.4, respectively.
     if (session.includes(haltSessionMark) && this.authorOf(id)?.role === 'owner') return 'invalid';
     if (session.includes(erasureSessionMark) && device.person === this.backend) return 'invalid';
     const isOfDevice = this.rules.isOfDevice({ isProven: proof !== 'none' });
@@ -158,7 +158,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   applySystem(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
     const operation = decodeOperation(body);
     if (this.backend === null && needsAccounts(operation)) throw new NotAllowed('this user is not in the group');
-    // Released code rejects these before it records any activity.
+    // Releases before 0.4 reject these before they record any activity.
     if (operation.kind === 'erase' || operation.kind === 'erasures') requireBackend(this, author);
     if (operation.kind === 'accounts') checkFounder(this, author);
     if (operation.kind === 'join' && proof !== 'device-and-invite') {

@@ -63,7 +63,7 @@ export type Operation =
     }
   /** Lets a removed account sign in again. */
   | { readonly kind: 'readmit'; readonly person: PersonId }
-  /** Enables `erase`, after an entry at which released code halts. See `account-switch.ts`. */
+  /** Enables `erase`, after an entry at which releases before 0.4 halt. See `account-switch.ts`. */
   | { readonly kind: 'erasures' }
   /** Removes a user, keeps only a hash of their id, and makes every member discard its history (P40, P41). */
   | { readonly kind: 'erase'; readonly person: PersonId; readonly successors?: Successors };
@@ -102,7 +102,7 @@ export const isPerson = (text: string): text is PersonId =>
   text !== '' && text.length <= peopleLimits.userId && !/\p{Cs}/u.test(text);
 export const isSecret = (text: string): text is SecretName => idForm.test(text);
 
-/** Returns whether released code rejects an operation as malformed. It is valid only once accounts are enabled. */
+/** Returns whether releases before 0.3 reject an operation as malformed. It is valid only once accounts are enabled. */
 export const needsAccounts = (operation: Operation): boolean =>
   operation.kind === 'sign-in' ||
   operation.kind === 'readmit' ||

@@ -5,7 +5,7 @@
  *     GROUP.manifest        what a server needs besides a store, and the order in which the stores were written
  *     GROUP.deleted         a tombstone, if an operator has deleted the group: its topics, one on each line
  *
- * The manifest is one record of `storage/record-format.ts`. Release 3c4d2b2 wrote none, so it is always optional. The
+ * The manifest is one record of `storage/record-format.ts`. Release 0.2.0 wrote none, so it is always optional. The
  * dates in file names come from a clock that may have been wrong: they only order files that no manifest lists.
  */
 import { join } from 'node:path';

@@ -8,7 +8,7 @@ import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 const prefix = 'deleted-owned ';
 
 interface FormerRecord {
-  /** The group's own topic, which proves its secret. Null if a released server has not recorded it. */
+  /** The group's own topic, which proves its secret. Null if a server before 0.4 has not recorded it. */
   readonly topic: string | null;
   /** The position among the name's former groups, which does not depend on a clock. */
   readonly order: number;

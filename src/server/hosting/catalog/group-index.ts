@@ -168,7 +168,7 @@ export class GroupIndex {
     return this.#backendGroups.size > 0;
   }
 
-  /** The groups that a backend has created, ordered by id. Only a released server can have left several. */
+  /** The groups that a backend has created, ordered by id. Only a server before 0.4 can have left several. */
   get backendGroups(): readonly GroupId[] {
     return [...this.#backendGroups].sort();
   }

@@ -57,7 +57,7 @@ const admissionMs = 3000;
 /** The interval at which an admission checks whether the log has been verified, which no event reports. */
 const verifyMs = 20;
 const retryMs = 500;
-/** How long a link outlasts its device's move to another user. A released tab learns of that only from the log. */
+/** How long a link outlasts its device's move to another user. A tab before 0.4 learns of that only from the log. */
 const moveGraceMs = 2000;
 /** How long a tab gets to open its own link, before its commands count as those of a closed tab. */
 const ownLinkMs = 2000;

@@ -29,7 +29,7 @@ export function tableOwnedBy(host: HostId, checkpoint: RightsCheckpoint | null):
 
 async function adopt(index: GroupIndex, name: string, traces: readonly Trace[]): Promise<void> {
   const isDeleted = ({ group }: Trace): boolean => index.tombstones.has(group);
-  // Pages may have taken a name after a deletion: always the empty one, and any other from a released server.
+  // Pages may have taken a name after a deletion: always the empty one, and any other from a server before 0.4.
   const hasPageGroups = index.size > 0 || traces.some((trace) => !trace.isOfBackend && !isDeleted(trace));
   const isLeftToPages = !index.hasBackendGroup && hasPageGroups;
   for (const trace of traces.toSorted((one, other) => one.usedAt - other.usedAt)) {

@@ -59,7 +59,7 @@ export class IdleWatch<Socket> {
     if (!this.#isQuiet(pages) || pages.length === 0) return;
     // While a page withholds its consent, as one without hibernation always does, the others are not asked again.
     const objectors = pages.filter((page) => this.#poll?.awaited.has(page) === true);
-    // A page of release c185246a refuses the first poll after a call, however long ago that call was.
+    // A page of release 0.3.0 refuses the first poll after a call, however long ago that call was.
     const isFirstRepeat = objectors.length > 0 && !this.#hasRepeated;
     if (clock.now() - this.#polledAt < (isFirstRepeat ? Math.min(afterMs, responseMs) : afterMs)) return;
     this.#hasRepeated ||= isFirstRepeat;
