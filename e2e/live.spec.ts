@@ -52,7 +52,9 @@ async function expectNames(shown: ReadonlyMap<Page, string>): Promise<void> {
     const expected = [...frames, ...shown.values()].map((name) => (name === own ? `${name} (you)` : name)).sort();
     const here = page.locator('[data-role="leader"], [data-role="follower"]');
     await expect
-      .poll(async () => (await here.evaluateAll((all) => all.map((each) => each.getAttribute('data-member')))).sort())
+      .poll(async () =>
+        (await here.evaluateAll((all) => all.map((each) => each.getAttribute('data-member') ?? ''))).sort(),
+      )
       .toEqual(expected);
     await expect(page.getByLabel('Your name')).toHaveValue(own);
   }

@@ -35,7 +35,7 @@ test('equal options, and options that the group adopts, cause no warning; any ot
   expect(warnings).toEqual([]);
   await again({ settings: { raft: { electionTicks: 40 } } });
   await again({ outbox: { maxCommands: 6 }, presence: definePresence({ ttlMs: 40_000 }) });
-  expect(warnings.map((text) => /`(\w+)`/.exec(text)?.[1]).sort()).toEqual(['outbox', 'presence', 'settings']);
+  expect(warnings.map((text) => /`(\w+)`/.exec(text)?.[1] ?? '').sort()).toEqual(['outbox', 'presence', 'settings']);
 });
 
 test('machines that were defined from the same functions and data count as equal', () => {

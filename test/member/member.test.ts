@@ -39,7 +39,7 @@ describe('a proposal', () => {
     expect(three).toEqual(one);
     for (const { outcome } of proposals) expect(outcome).toMatchObject({ kind: 'applied' });
     const results = proposals.map(({ outcome }) => (outcome?.kind === 'applied' ? outcome.result : 0));
-    expect(results.sort()).toEqual([1, 2, 3, 4, 5, 6]);
+    expect(results.sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
   test('made before there is a leader waits for one', () => {

@@ -88,7 +88,7 @@ test('a secondary tab takes over under the same member id when the primary tab c
   expect(second.members.list).toEqual([{ id: memberId, kind: 'voter' }]);
   // The state was never rolled back.
   const lengths = seen.map(({ length }) => length);
-  expect(lengths).toEqual([...lengths].sort());
+  expect(lengths).toEqual([...lengths].sort((a, b) => a - b));
 });
 
 test('a read that is pending while its tab becomes the primary tab completes', async () => {

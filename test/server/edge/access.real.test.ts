@@ -9,7 +9,7 @@ import { bundleOf, Workerd } from './workerd.ts';
 const example = 'examples/edge/worker.ts';
 
 test("the bundle imports only modules of Node that Workers have, and none of Node's packages", () => {
-  const imported = [...bundleOf(example).matchAll(/^import .* from "(.+)";$/gm)].map(([, path]) => path);
+  const imported = [...bundleOf(example).matchAll(/^import .* from "(.+)";$/gm)].map(([, path = '']) => path);
   const modules = ['async_hooks', 'buffer', 'crypto', 'events', 'net', 'path'].map((name) => `node:${name}`);
   expect([...new Set(imported)].toSorted()).toEqual(modules);
   expect(bundleOf(example)).not.toMatch(/node_modules\/(ws|classic-level|node-datachannel|pg)\//);

@@ -57,7 +57,7 @@ async function linked(
 
 /** Sorts frames by heartbeat key for comparison: within one task, order is preserved only per key. */
 function byGroup(frames: readonly Uint8Array[]): readonly Uint8Array[] {
-  const keys = [...new Set(frames.map(heartbeatKey))].sort();
+  const keys = [...new Set(frames.map(heartbeatKey))].sort((a, b) => (String(a) < String(b) ? -1 : 1));
   return keys.flatMap((key) => frames.filter((frame) => heartbeatKey(frame) === key));
 }
 

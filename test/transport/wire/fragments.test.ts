@@ -36,7 +36,7 @@ describe('a frame', () => {
           const whole = message && reassembler.take(message);
           if (whole) received.push(whole.byteLength);
         }
-        expect(received.sort()).toEqual(sent.map(([length]) => length).sort());
+        expect(received.sort((a, b) => a - b)).toEqual(sent.map(([length]) => length).sort((a, b) => a - b));
       }),
     );
   });
