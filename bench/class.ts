@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CDPSession, Frame, Page } from 'playwright';
 import { ClassMember } from '../demo/live/class-member.ts';
-import { type Classmate, ofClass } from '../demo/live/classmates.ts';
+import { type Classmate, ofClass } from '../demo/live/class-presence.ts';
 import type { Command, Table } from '../demo/live/machine.ts';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { progress } from '../scripts/shared/figures.ts';

@@ -1,7 +1,7 @@
 /** One card: its text, its last editor, and the users who are working on it. A click opens it for editing. */
 import { usePending, useUsers, usePresence } from 'flotilla/react';
 import type { ReactElement } from 'react';
-import { here, Initial } from '../shared/here.tsx';
+import { here, Initial } from '../shared/online-users.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import type { Drag } from './dragging.ts';
 import { type Card, columns } from './earlier-machines.ts';

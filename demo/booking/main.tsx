@@ -3,9 +3,9 @@ import { usePending, useUsers, usePresence, useGroup, useReplicated } from 'flot
 import { type ReactElement, useState } from 'react';
 import { useCommands } from '../shared/commands.ts';
 import { Header } from '../shared/header.tsx';
-import { here, type Here, Initial } from '../shared/here.tsx';
+import { here, type Here, Initial } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
-import { PeoplePanel } from '../shared/people-panel.tsx';
+import { PeoplePanel } from '../shared/users-panel.tsx';
 import { ShareLink } from '../shared/share-link.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import { isGuest, type Sold } from './earlier-machines.ts';

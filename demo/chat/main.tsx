@@ -4,7 +4,7 @@ import { useConnection, usePresence, useReplicated } from 'flotilla/react';
 import { type KeyboardEvent, type ReactElement, type SubmitEvent, useEffect, useRef, useState } from 'react';
 import { useCommands } from '../shared/commands.ts';
 import { Header } from '../shared/header.tsx';
-import { browserOf, here } from '../shared/here.tsx';
+import { browserOf, here } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import { Messages } from './messages.tsx';

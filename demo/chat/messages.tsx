@@ -2,7 +2,7 @@
 import { type ChatCommand, type ChatMessage, type ChatState, messagesAfter } from 'flotilla/machines';
 import { useConnection, usePending, useReplicated } from 'flotilla/react';
 import { type ReactElement, type ReactNode, type Ref, useState } from 'react';
-import { browserOf, Initial } from '../shared/here.tsx';
+import { browserOf, Initial } from '../shared/online-users.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 
 /** The number of messages shown initially. A button loads more. */

@@ -4,9 +4,9 @@ import { useEffect } from 'react';
 import { tinykeys } from 'tinykeys';
 import { lookOf } from '../view/names.ts';
 import type { Selection } from '../view/ring.tsx';
-import { isSteered, onPress, tell } from './around.ts';
+import { isSteered, onPress, tell } from './parent-page.ts';
 import type { Player } from './player.ts';
-import { steer } from './steering.ts';
+import { steer } from './step-control.ts';
 
 export interface ShortcutContext {
   readonly player: Player;

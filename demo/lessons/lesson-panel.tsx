@@ -2,7 +2,7 @@
 import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
 import { Button } from 'react-aria-components';
 import type { Player } from '../lab/player.ts';
-import { steerBy } from '../lab/steering.ts';
+import { steerBy } from '../lab/step-control.ts';
 import type { Lesson, Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 

@@ -2,7 +2,7 @@
 import type { Recording } from 'flotilla/devtools';
 import type { ClusterRun } from 'flotilla/simulation';
 import type { Frame, Player } from '../lab/player.ts';
-import type { Steering } from '../lab/steering.ts';
+import type { Steering } from '../lab/step-control.ts';
 import { type Lesson, startedMs } from './lesson.ts';
 import type { Scene } from './rehearsal.ts';
 

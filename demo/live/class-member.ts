@@ -15,9 +15,9 @@ import {
   sharePause,
   shortId,
   type WantedCut,
-} from './classmates.ts';
+} from './class-presence.ts';
 import { type Command, printCommand } from './machine.ts';
-import { SelfPortrait } from './self-portrait.ts';
+import { SelfPortrait } from './member-summarizer.ts';
 
 const checkEveryMs = 200;
 const keptCuts = 8;

@@ -16,7 +16,7 @@ import type { FrameCluster } from '../cluster/frame-cluster.ts';
 import { LinkCode, useLinkForOthers } from '../shared/link-code.tsx';
 import type { ClassMember } from './class-member.ts';
 import { TaskMenu } from './class-task.tsx';
-import { type DemoGroup, forOthers } from './classmates.ts';
+import { type DemoGroup, forOthers } from './class-presence.ts';
 import type { Classroom } from './classroom.ts';
 import { demoSession } from './session.ts';
 

@@ -9,7 +9,7 @@ import type { Task } from '../tasks/task.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
 import type { ClassMember } from './class-member.ts';
 import { countDone, countOf, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
-import type { DemoGroup } from './classmates.ts';
+import type { DemoGroup } from './class-presence.ts';
 import type { Table } from './machine.ts';
 import { useTable } from './use-group.ts';
 import './class-task.css';

@@ -3,7 +3,7 @@
  * late joiners see them. The list of students who are working on it is presence, which ends with each page.
  */
 import type { Present } from 'flotilla';
-import { callThem, type Classmate, type DemoGroup, shortId } from './classmates.ts';
+import { callThem, type Classmate, type DemoGroup, shortId } from './class-presence.ts';
 import type { Table } from './machine.ts';
 
 const taskKey = 'task';

@@ -9,7 +9,7 @@ import { TraceCollector } from '../cluster/trace-collector.ts';
 import { bestInformed } from '../view/geometry.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
 import type { ClassMember } from './class-member.ts';
-import { callThem, type Classmate, idOf, shortId } from './classmates.ts';
+import { callThem, type Classmate, idOf, shortId } from './class-presence.ts';
 import { SummaryRecords } from './summary-records.ts';
 
 const lookEveryMs = 200;

@@ -1,7 +1,7 @@
 /** The input for commands, with the outcome of the last one. */
 import type { RaftError } from 'flotilla';
 import { type ReactElement, type ReactNode, type SyntheticEvent, useRef, useState } from 'react';
-import type { DemoGroup } from './classmates.ts';
+import type { DemoGroup } from './class-presence.ts';
 import { examples, parseCommand } from './machine.ts';
 import { sentenceFor } from './sentences.ts';
 

@@ -8,7 +8,7 @@ import { LinkCode } from '../shared/link-code.tsx';
 import { linkForOthers, signalingHere, signalingOf } from '../shared/signaling.ts';
 import { ClassMember } from './class-member.ts';
 import { type ClassProgress, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
-import { asMember, type DemoGroup, ofClass } from './classmates.ts';
+import { asMember, type DemoGroup, ofClass } from './class-presence.ts';
 
 export interface LectureClass {
   /** For `openClass`, after a reload. */

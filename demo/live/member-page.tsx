@@ -7,7 +7,7 @@ import { ClassMenu } from './class-menu.tsx';
 import { ClassTask } from './class-task.tsx';
 import { ClassView } from './class-view.tsx';
 import { Classroom } from './classroom.ts';
-import { MyPlace } from './my-place.tsx';
+import { MyPlace } from './own-panel.tsx';
 import { demoSession } from './session.ts';
 import { useStatus } from './use-group.ts';
 

@@ -3,7 +3,7 @@ import { openFromUrl } from 'flotilla';
 import { breakableLinks } from 'flotilla/devtools';
 import { frameName, frameOptions, handOver } from '../cluster/member-frame.ts';
 import { ClassMember } from './class-member.ts';
-import { ofClass } from './classmates.ts';
+import { ofClass } from './class-presence.ts';
 
 const breaker = breakableLinks();
 const name = frameName ?? 'A';

@@ -12,7 +12,7 @@ import { reachableSignaling } from '../shared/signaling-probe.ts';
 import { inviteAt } from '../shared/signaling.ts';
 import { userName } from '../shared/user-name.ts';
 import { ClassMember } from './class-member.ts';
-import { asMember, type DemoGroup, ofClass } from './classmates.ts';
+import { asMember, type DemoGroup, ofClass } from './class-presence.ts';
 import { notSecure, sentenceFor } from './sentences.ts';
 
 export type Session =

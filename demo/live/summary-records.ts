@@ -4,7 +4,7 @@ import type { EntryRecord } from 'flotilla/devtools';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { tickMs } from '../cluster/timing.ts';
 import { unreachable } from '../view/names.ts';
-import type { Classmate, SharedMember } from './classmates.ts';
+import type { Classmate, SharedMember } from './class-presence.ts';
 
 /** What a summary leaves out, because a member in this browser knows it. */
 export interface LocalKnowledge {

@@ -1,7 +1,7 @@
 /** Hooks for a group that may belong to a frame, or be missing while that frame is closed. */
 import type { GroupStatus } from 'flotilla';
 import { useCallback, useSyncExternalStore } from 'react';
-import type { DemoGroup } from './classmates.ts';
+import type { DemoGroup } from './class-presence.ts';
 import type { Table } from './machine.ts';
 
 const noTable: Table = {};

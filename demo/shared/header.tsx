@@ -2,7 +2,7 @@
 import { useConnection, useGroup, usePending, useUsers } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useEffect } from 'react';
 import { EditableText } from './editable-text.tsx';
-import { WhoIsHere } from './here.tsx';
+import { WhoIsHere } from './online-users.tsx';
 import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList } from './own-groups.tsx';
 import { ShareLink } from './share-link.tsx';

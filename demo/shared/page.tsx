@@ -20,7 +20,7 @@ import { GroupProvider, type OpeningProgress, useConnection, useGroup, useOpenGr
 import { type ReactElement, type ReactNode, StrictMode, useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { ConfirmJoin } from './confirm-join.tsx';
-import { here, type Here } from './here.tsx';
+import { here, type Here } from './online-users.tsx';
 import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList, OwnGroups } from './own-groups.tsx';
 import { SameName } from './same-name.tsx';

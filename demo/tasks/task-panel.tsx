@@ -2,9 +2,9 @@
 import { readSetup } from 'flotilla/simulation';
 import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';
-import { tell } from '../lab/around.ts';
+import { tell } from '../lab/parent-page.ts';
 import type { Frame, Player } from '../lab/player.ts';
-import { steerBy } from '../lab/steering.ts';
+import { steerBy } from '../lab/step-control.ts';
 import { useFrame } from '../lab/use-frame.ts';
 import { tasks } from './all.ts';
 import { rememberDone } from './done-tasks.ts';

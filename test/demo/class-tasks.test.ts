@@ -2,7 +2,7 @@
 import type { NodeId, Present } from 'flotilla';
 import { expect, test } from 'vitest';
 import { progressIn } from '../../demo/live/class-tasks.ts';
-import type { Classmate } from '../../demo/live/classmates.ts';
+import type { Classmate } from '../../demo/live/class-presence.ts';
 
 const present = (member: string, name: string, task?: Classmate['task']): Present<Classmate> => ({
   member: member as NodeId,

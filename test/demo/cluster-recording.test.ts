@@ -1,7 +1,7 @@
 import type { EntryRecord, NodeId } from 'flotilla/devtools';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ClusterRecording } from '../../demo/cluster/cluster-recording.ts';
-import type { Classmate, SharedMember } from '../../demo/live/classmates.ts';
+import type { Classmate, SharedMember } from '../../demo/live/class-presence.ts';
 import { SummaryRecords } from '../../demo/live/summary-records.ts';
 import { standing } from '../../demo/view/names.ts';
 

@@ -1,7 +1,7 @@
 /** Names of members, as all views show them. */
 import { type NodeId, readTrace } from 'flotilla/devtools';
 import { expect, test } from 'vitest';
-import { idOf } from '../../demo/live/classmates.ts';
+import { idOf } from '../../demo/live/class-presence.ts';
 import { initialsOf, letterOf, lookOf, plainName, withLetters } from '../../demo/view/names.ts';
 
 const id = (name: string): NodeId => name as NodeId;

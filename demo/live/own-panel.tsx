@@ -7,7 +7,7 @@ import { LoadingBar } from '../shared/loading-bar.tsx';
 import { keepUserName } from '../shared/user-name.ts';
 import { letterOf } from '../view/names.ts';
 import type { ClassMember } from './class-member.ts';
-import { longestName, tidy } from './classmates.ts';
+import { longestName, tidy } from './class-presence.ts';
 import { CommandLine } from './command-line.tsx';
 import { troubleOf } from './sentences.ts';
 import { demoSession } from './session.ts';

@@ -4,7 +4,7 @@ import { lastOf, type MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
 import { Button } from 'react-aria-components';
 import { letterOf, standing } from '../view/names.ts';
-import type { DemoGroup } from './classmates.ts';
+import type { DemoGroup } from './class-presence.ts';
 import { type Classroom, cutMs } from './classroom.ts';
 import { sentenceFor } from './sentences.ts';
 

@@ -1,6 +1,6 @@
 import type { NodeId } from 'flotilla';
 import { expect, test } from 'vitest';
-import { callThem, classmates, shortId } from '../../demo/live/classmates.ts';
+import { callThem, classmates, shortId } from '../../demo/live/class-presence.ts';
 
 const memberId = 'abcdefghijklmnopqrstuv.0123456789A';
 const short = { vote: shortId(memberId), leader: shortId(memberId), voters: [shortId(memberId)] };

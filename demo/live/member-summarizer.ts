@@ -1,7 +1,7 @@
 /** Summarizes a member for other devices, compactly enough to broadcast a few times per second. */
 import { eventRecord, type MessageRecord, Recording } from 'flotilla/devtools';
 import { tickMs } from '../cluster/timing.ts';
-import { type DemoGroup, type SentMessage, type SharedMember, shortId } from './classmates.ts';
+import { type DemoGroup, type SentMessage, type SharedMember, shortId } from './class-presence.ts';
 
 const shownEntries = 40;
 const keptMessages = 12;
