@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CDPSession, Frame, Page } from 'playwright';
 import { ClassMember } from '../demo/live/class-member.ts';
-import { type Classmate, ofClass } from '../demo/live/class-presence.ts';
+import { type ClassPresence, classOptions } from '../demo/live/class-presence.ts';
 import type { Command, Table } from '../demo/live/machine.ts';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { progress } from '../scripts/shared/figures.ts';
@@ -25,11 +25,11 @@ const frames = 3;
 const measuredMs = 10_000;
 /** The warm-up period, in which new members are promoted and connect to each other. */
 const settledMs = 8000;
-const patienceMs = 300_000;
+const timeoutMs = 300_000;
 /** The number of phones that join at once. */
 const atOnce = 10;
 
-type Phone = Group<Table, Command, string, Classmate>;
+type Phone = Group<Table, Command, string, ClassPresence>;
 
 const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
@@ -117,7 +117,7 @@ const countShown = (page: Page): Promise<number> =>
   page.locator('[data-role="leader"], [data-role="follower"]').count();
 
 async function untilShown(page: Page, count: number): Promise<void> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + timeoutMs;
   while ((await countShown(page)) !== count) {
     await pause(500);
     if (performance.now() > end) throw new Error(`the page shows ${await countShown(page)} of ${count} members`);
@@ -148,7 +148,7 @@ export const ofTheClass: Measure = async (report) => {
         const added = Array.from({ length: Math.min(atOnce, size - phones.length) }, async (_, i) => {
           const host = await openNodeHost();
           hosts.push(host);
-          const phone = await host.join(ofClass.machine, invite, ofClass);
+          const phone = await host.join(classOptions.machine, invite, classOptions);
           new ClassMember(phone, { name: `Phone ${phones.length + i + 1}`, namedAt: Date.now() });
           return phone;
         });

@@ -212,7 +212,7 @@ for (const [place, sizes] of [
         page.getByRole('region', { name: 'Logs', exact: true }),
         page.locator('.ring'),
         page.getByRole('button', { name: /^(Play|Pause)$/ }),
-        shown.startsWith('#run') ? page.getByRole('button', { name: 'Crash' }) : page.locator('.lesson .deeds'),
+        shown.startsWith('#run') ? page.getByRole('button', { name: 'Crash' }) : page.locator('.lesson .button-row'),
       ];
       for (const [width, height] of sizes) {
         await page.setViewportSize({ width, height });

@@ -31,7 +31,7 @@ export function CardView({ card, drag, mayWrite, open, press }: CardProps): Reac
   const { others } = usePresence(here);
   const { users } = useUsers();
   const isPending = usePending<BoardCommand>().some(({ command }) => 'id' in command && command.id === id);
-  const last = users.find((person) => person.id === card.by)?.name;
+  const last = users.find((user) => user.id === card.by)?.name;
   const busy = others.find(({ value }) => value.to === id)?.value;
   return (
     <li

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type Card, type Column, columns, second } from './earlier-machines.ts';
 
 export interface Board {
-  /** Empty until people give it one. */
+  /** Empty until users give it one. */
   readonly name: string;
   /** In the order in which the columns show them. */
   readonly cards: readonly Card[];
@@ -65,7 +65,7 @@ function change(cards: readonly Card[], command: CardCommand, { id: by }: Author
     return insert(cards, { id, title, column, by }, before);
   }
   if (card === undefined) {
-    // Two people may remove the same card.
+    // Two users may remove the same card.
     if (command.op === 'remove') return cards;
     throw new Error('Someone else has removed this card.');
   }

@@ -8,7 +8,7 @@ import { type Failure, useCommands } from '../shared/commands.ts';
 import { Header } from '../shared/header.tsx';
 import { here } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
-import { PeoplePanel } from '../shared/users-panel.tsx';
+import { UsersPanel } from '../shared/users-panel.tsx';
 import { CardForm, CardView, type OpenCard } from './card.tsx';
 import { type Drag, placeBeside, useDragging } from './dragging.ts';
 import { type Card, type Column, columns } from './earlier-machines.ts';
@@ -62,7 +62,7 @@ function BoardPage(): ReactElement {
           <ColumnView key={column} {...{ column, cards, drag, open, mayWrite, change, setOpen }} />
         ))}
       </main>
-      <PeoplePanel />
+      <UsersPanel />
     </>
   );
 }
@@ -83,7 +83,7 @@ interface ProblemProps {
   readonly close: () => void;
 }
 
-/** Why a change was refused. A text that people have written is not lost with its card. */
+/** Why a change was refused. A text that users have written is not lost with its card. */
 function Problem({ cards, open, failure, change, close }: ProblemProps): ReactElement | null {
   const isGone = open !== null && cards.every(({ id }) => id !== open.card.id);
   const reason = isGone ? 'Someone else has removed the card you are editing.' : failure?.reason;
@@ -164,7 +164,7 @@ function DropMark(): ReactElement {
 }
 
 interface NewCardProps extends Pick<ColumnProps, 'column' | 'change'> {
-  /** On an empty board, people can write at once. */
+  /** On an empty board, users can write at once. */
   readonly isFirst: boolean;
 }
 

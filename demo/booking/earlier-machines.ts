@@ -53,9 +53,9 @@ const first = defineMachine({
 /** Whether a user holds a seat. A seat booked in version 1 belongs to every user with the booked name. */
 export function isGuest(
   guest: Guest | undefined,
-  person: { readonly id: PersonId | null; readonly name: string },
+  user: { readonly id: PersonId | null; readonly name: string },
 ): boolean {
-  return guest !== undefined && (guest.id === null ? guest.name === person.name : guest.id === person.id);
+  return guest !== undefined && (guest.id === null ? guest.name === user.name : guest.id === user.id);
 }
 
 /** Version 2, with access control. */

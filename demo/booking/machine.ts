@@ -1,5 +1,5 @@
 /**
- * The machine of the booking sheet: sells each seat once, and frees it only for the person who has it, or an owner.
+ * The machine of the booking sheet: sells each seat once, and frees it only for the user who has it, or an owner.
  * Owners draw the plan, and open and close the sale.
  */
 import { defineMachine, type PeopleMachine, type PersonId } from 'flotilla';
@@ -45,12 +45,12 @@ export function rowsOf({ rows, seatsInRow }: Plan): readonly (readonly string[])
   return letters.map((letter) => Array.from({ length: seatsInRow }, (_, i) => `${letter}${i + 1}`));
 }
 
-/** Whether a person may free a seat. */
+/** Whether a user may free a seat. */
 export function mayFree(
   guest: Guest | undefined,
-  person: { readonly id: PersonId | null; readonly name: string; readonly role: string },
+  user: { readonly id: PersonId | null; readonly name: string; readonly role: string },
 ): boolean {
-  return guest !== undefined && (person.role === 'owner' || isGuest(guest, person));
+  return guest !== undefined && (user.role === 'owner' || isGuest(guest, user));
 }
 
 function change(hall: Hall, command: BookingCommand, author: { readonly id: PersonId; readonly role: string }): Hall {

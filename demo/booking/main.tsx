@@ -5,7 +5,7 @@ import { useCommands } from '../shared/commands.ts';
 import { Header } from '../shared/header.tsx';
 import { here, type Here, Initial } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
-import { PeoplePanel } from '../shared/users-panel.tsx';
+import { UsersPanel } from '../shared/users-panel.tsx';
 import { ShareLink } from '../shared/share-link.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import { isGuest, type Sold } from './earlier-machines.ts';
@@ -20,10 +20,10 @@ function BookingPage(): ReactElement {
   const { name: title, isOpen, rows, seatsInRow, sold } = useReplicated<Hall>();
   const { me } = useUsers();
   const { self } = usePresence(here);
-  const person = { id: me?.id ?? null, role: me?.role ?? '', name: self?.name ?? '' };
+  const user = { id: me?.id ?? null, role: me?.role ?? '', name: self?.name ?? '' };
   const { propose, failure } = useCommands<BookingCommand>();
   const [done, setDone] = useState('');
-  /** A seat that is taken, and that people have touched. */
+  /** A seat that is taken, and that users have touched. */
   const [chosen, setChosen] = useState('');
 
   const ask = async (command: BookingCommand, whenDone = ''): Promise<void> => {
@@ -31,15 +31,15 @@ function BookingPage(): ReactElement {
     setChosen('');
     if (await propose(command, { expiresInMs: bookingExpiresInMs })) setDone(whenDone);
   };
-  /** With the name of this moment, which people may just have typed. */
+  /** With the name of this moment, which users may just have typed. */
   const askSeat = (op: 'book' | 'free', seat: string): void =>
     void ask(
       { op, seat, name: group.presence.self?.name ?? '' },
       op === 'book' ? `Seat ${seat} is yours.` : `Seat ${seat} is free again.`,
     );
-  const isOwner = person.role === 'owner';
+  const isOwner = user.role === 'owner';
   const own = Object.keys(sold)
-    .filter((seat) => isGuest(sold[seat], person))
+    .filter((seat) => isGuest(sold[seat], user))
     .toSorted();
   const guest = sold[chosen];
 
@@ -69,7 +69,7 @@ function BookingPage(): ReactElement {
         {guest !== undefined && (
           <p className="word">
             Seat {chosen}: <bdi>{own.includes(chosen) ? 'yours' : guest.name}</bdi>{' '}
-            {mayFree(guest, person) && (
+            {mayFree(guest, user) && (
               <button onClick={() => askSeat('free', chosen)}>
                 {own.includes(chosen) ? 'Cancel booking' : 'Release seat'}
               </button>
@@ -82,7 +82,7 @@ function BookingPage(): ReactElement {
         </p>
         {isOwner && <Sale isOpen={isOpen} plan={{ rows, seatsInRow }} ask={(command) => void ask(command)} />}
       </main>
-      <PeoplePanel />
+      <UsersPanel />
     </>
   );
 }

@@ -10,7 +10,7 @@ import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import { Messages } from './messages.tsx';
 import './chat.css';
 
-/** What people who write are busy with, so that it shows beside the message and not beside their name. */
+/** What users who write are busy with, so that it shows beside the message and not beside their name. */
 const message = 'message';
 
 /** The time without a key press after which a user no longer counts as typing. */
@@ -47,8 +47,8 @@ function useTitle(): string {
   });
   const fromOthers = all.filter(({ member }) => browserOf(member) !== own);
   // Each with the name of the last message.
-  const people = new Map(fromOthers.map(({ member, name }) => [browserOf(member), name]));
-  const names = [...people.values()].join(', ') || (all[0]?.text ?? '');
+  const senders = new Map(fromOthers.map(({ member, name }) => [browserOf(member), name]));
+  const names = [...senders.values()].join(', ') || (all[0]?.text ?? '');
   const title = names.length > maxTitle ? `${names.slice(0, maxTitle)}…` : names;
   const count = fromOthers.length;
   const seen = useRef(count);

@@ -34,7 +34,7 @@ export const frameOptions: TabOptions & {
 /** The member's name, such as `A`; null in a page that was opened directly. */
 export const frameName: string | null = query.get('name');
 
-function tell(detail: FrameMessage<unknown>): void {
+function notify(detail: FrameMessage<unknown>): void {
   frameElement?.dispatchEvent(new CustomEvent('flotilla-frame', { detail, bubbles: true }));
 }
 
@@ -55,13 +55,13 @@ export function handOver(
   };
   // For the developer console, and for tests.
   Object.assign(globalThis, { group });
-  tell({ kind: 'opened', handle });
+  notify({ kind: 'opened', handle });
   group.on('stopped', ({ code, userMessage }) => {
-    if (code !== 'CLOSED') tell({ kind: 'failed', problem: userMessage });
+    if (code !== 'CLOSED') notify({ kind: 'failed', problem: userMessage });
   });
 }
 
 // A frame awaits its group at the top level, so a failure to open it arrives here.
 addEventListener('error', ({ error }: ErrorEvent) => {
-  tell({ kind: 'failed', problem: (error as Partial<RaftError> | null)?.userMessage ?? String(error) });
+  notify({ kind: 'failed', problem: (error as Partial<RaftError> | null)?.userMessage ?? String(error) });
 });

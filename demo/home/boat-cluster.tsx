@@ -14,7 +14,7 @@ import { reachableSignaling } from '../shared/signaling-probe.ts';
 import { LogLegend } from '../view/log-legend.tsx';
 import { Logs } from '../view/logs.tsx';
 import { Ring, type Selection } from '../view/ring.tsx';
-import { type Headline, leaderOf } from '../view/timeline.ts';
+import { type TimelineEvent, leaderOf } from '../view/timeline.ts';
 import { type Absence, type Step, Tour } from './tour.ts';
 
 type OpenFrame = Extract<Frame<BoatMember>, { readonly state: 'open' }>;
@@ -94,16 +94,16 @@ function BoatCluster({ cluster }: { readonly cluster: FrameCluster<BoatMember> }
           <Logs picture={picture} selection={selection} onSelect={setSelection} />
           <LogLegend />
         </div>
-        <Events headlines={timeline?.headlines ?? []} count={timeline?.headlines.length ?? 0} />
+        <Events events={timeline?.events ?? []} count={timeline?.events.length ?? 0} />
       </div>
     </>
   );
 }
 
-/** @param count the length of `headlines`, which grows in place */
-const Events = memo(function Events(props: { readonly headlines: readonly Headline[]; readonly count: number }) {
+/** @param count the length of `events`, which grows in place */
+const Events = memo(function Events(props: { readonly events: readonly TimelineEvent[]; readonly count: number }) {
   const first = Math.max(0, props.count - shownEvents);
-  const items = props.headlines.slice(first).map(({ text }, i) => <li key={first + i}>{text}</li>);
+  const items = props.events.slice(first).map(({ text }, i) => <li key={first + i}>{text}</li>);
   return (
     <section className="events" aria-label="Events">
       <h2>Events</h2>

@@ -2,7 +2,7 @@
 export interface BrokenRule {
   /** The name of the bug in the simulator. */
   readonly mutant: string;
-  readonly says: string;
+  readonly description: string;
   /** What it teaches: shown when harm was done. */
   readonly because: string;
 }
@@ -10,83 +10,83 @@ export interface BrokenRule {
 export const brokenRules: readonly BrokenRule[] = [
   {
     mutant: 'two-votes',
-    says: 'A member votes for every candidate',
+    description: 'A member votes for every candidate',
     because: 'Each member casts at most one vote per term. That is what prevents two leaders in the same term.',
   },
   {
     mutant: 'vote-not-stored',
-    says: 'A member forgets its vote in a crash',
+    description: 'A member forgets its vote in a crash',
     because:
       'A member must persist its vote before it responds. Otherwise it can vote again in the same term after a ' +
       'restart.',
   },
   {
     mutant: 'vote-for-stale-log',
-    says: 'Members vote for a candidate whose log is behind',
+    description: 'Members vote for a candidate whose log is behind',
     because:
       'A leader must have every committed entry. Voters enforce this: every majority includes a member that has ' +
       'the entry.',
   },
   {
     mutant: 'refusals-count-as-votes',
-    says: 'A candidate counts every response as a vote',
+    description: 'A candidate counts every response as a vote',
     because: 'Only a majority of votes rules out a second leader.',
   },
   {
     mutant: 'acknowledge-before-disk',
-    says: 'A member acknowledges entries before it persists them',
+    description: 'A member acknowledges entries before it persists them',
     because: 'The leader counts an acknowledged entry as durable. A crash can lose an entry that is not on disk yet.',
   },
   {
     mutant: 'commit-older-terms',
-    says: 'A leader commits entries of earlier terms by counting',
+    description: 'A leader commits entries of earlier terms by counting',
     because: 'This is figure 8 of the paper: an entry is stored on a majority, and a later leader still overwrites it.',
   },
   {
     mutant: 'commit-without-quorum',
-    says: 'One acknowledgement is enough to commit',
+    description: 'One acknowledgement is enough to commit',
     because: 'The next leader can be elected by members that never received the entry.',
   },
   {
     mutant: 'append-without-match',
-    says: 'A follower skips the AppendEntries consistency check',
+    description: 'A follower skips the AppendEntries consistency check',
     because: 'Checking the index and term of the preceding entry is what guarantees the Log Matching Property.',
   },
   {
     mutant: 'truncate-on-short-append',
-    says: 'A short AppendEntries truncates the rest of the log',
+    description: 'A short AppendEntries truncates the rest of the log',
     because: 'Messages can be reordered. A follower may truncate its log only at a conflicting entry.',
   },
   {
     mutant: 'commit-beyond-verified',
-    says: 'A follower adopts the leader’s commit index unchecked',
+    description: 'A follower adopts the leader’s commit index unchecked',
     because: 'The tail of its log may come from another leader. It may commit only entries that are known to match.',
   },
   {
     mutant: 'several-changes-at-once',
-    says: 'A membership change starts while another is in progress',
+    description: 'A membership change starts while another is in progress',
     because: 'Two concurrent changes can produce two disjoint majorities.',
   },
   {
     mutant: 'switches-directly',
-    says: 'Members switch directly to the new configuration',
+    description: 'Members switch directly to the new configuration',
     because:
       'Without joint consensus, a majority of the old configuration and a majority of the new one can decide ' +
       'independently.',
   },
   {
     mutant: 'read-before-commit-in-term',
-    says: 'A new leader serves reads immediately',
+    description: 'A new leader serves reads immediately',
     because: 'It does not know the previous leader’s commit index yet, so it can return stale state.',
   },
   {
     mutant: 'read-by-earlier-answers',
-    says: 'A leader serves reads without confirming its leadership',
+    description: 'A leader serves reads without confirming its leadership',
     because: 'A newer leader may already have committed entries that this leader has not seen.',
   },
   {
     mutant: 'amnesia',
-    says: 'A member that lost its disk rejoins with the same id',
+    description: 'A member that lost its disk rejoins with the same id',
     because: 'It has lost its vote and the entries that it acknowledged. It must rejoin as a new member.',
   },
 ];

@@ -2,9 +2,9 @@
 import type { ReactElement } from 'react';
 import type { Timeline } from '../view/timeline.ts';
 
-const shownHeadlines = 30;
+const shownEvents = 30;
 
-export function Story({
+export function EventLog({
   timeline,
   time,
   onSeek,
@@ -13,18 +13,18 @@ export function Story({
   readonly time: number;
   readonly onSeek: (time: number) => void;
 }): ReactElement {
-  const told = timeline.headlines
+  const described = timeline.events
     .filter(({ at }) => at <= time)
-    .slice(-shownHeadlines)
+    .slice(-shownEvents)
     .reverse();
   return (
     <section className="panel story" aria-label="Events">
       <h2>Events</h2>
-      {told.length === 0 && (
+      {described.length === 0 && (
         <p className="quiet">No events yet. The first member whose election timer expires starts an election.</p>
       )}
       <ol aria-live="polite">
-        {told.map(({ at, text, weight }) => (
+        {described.map(({ at, text, weight }) => (
           <li key={`${at} ${text}`} className={weight}>
             <button
               type="button"

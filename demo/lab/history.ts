@@ -99,7 +99,7 @@ export function branchesOf({ left, future }: History, now: Played): readonly Bra
   });
 }
 
-const deeds: Readonly<Partial<Record<ClusterAction['kind'], string>>> = {
+const verbs: Readonly<Partial<Record<ClusterAction['kind'], string>>> = {
   crash: 'crashes',
   leave: 'is closed',
   start: 'restarts',
@@ -132,7 +132,7 @@ export function actionText(action: ClusterAction): string {
       case 'replace':
         return `${letterOf(action.by)} replaces ${name}`;
       default:
-        return `${name} ${deeds[action.kind]}`;
+        return `${name} ${verbs[action.kind]}`;
     }
   }
   switch (action.kind) {

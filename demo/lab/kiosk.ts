@@ -1,11 +1,11 @@
 /** Kiosk mode: applies actions to the cluster in an endless loop, for an unattended display. */
-import { actionOf, type Deed } from '../lessons/lesson.ts';
+import { actionOf, type ScriptedAction } from '../lessons/lesson.ts';
 import type { Player } from './player.ts';
 
 const everyMs = 4000;
 
 /** One after the other. What is not possible at the moment is left out. */
-const deeds: readonly Deed[] = [
+const actions: readonly ScriptedAction[] = [
   { kind: 'write', member: 'follower', key: 'x', value: 'hello' },
   { kind: 'write', member: 'leader', key: 'x', value: 'world' },
   { kind: 'crash', member: 'leader' },
@@ -31,12 +31,12 @@ export function playAlone(player: Player): () => void {
       void player.begin({}).then(() => player.play());
       return;
     }
-    const deed = deeds[next++ % deeds.length];
-    if (deed === undefined || !player.frame.isPlaying) return;
+    const action = actions[next++ % actions.length];
+    if (action === undefined || !player.frame.isPlaying) return;
     try {
-      void player.act(actionOf(deed, player.frame.picture));
+      void player.act(actionOf(action, player.frame.picture));
     } catch {
-      // There is no such member now. The next deed comes soon.
+      // There is no such member now. The next action comes soon.
     }
   }, everyMs);
   return () => {

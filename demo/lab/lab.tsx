@@ -11,7 +11,7 @@ import { Logs } from '../view/logs.tsx';
 import type { Selection } from '../view/ring.tsx';
 import { Timeline } from '../view/timeline.ts';
 import { readSelection } from './address.ts';
-import { isSteered, tell } from './parent-page.ts';
+import { isControlled, notify } from './parent-page.ts';
 import { ClusterMenu } from './cluster-menu.tsx';
 import { TimeControls } from './controls.tsx';
 import { Help } from './help.tsx';
@@ -25,7 +25,7 @@ import { usePresenting } from './presenting.ts';
 import { press, useShortcuts } from './shortcuts.ts';
 import { SpaceTimeView } from './space-time-view.tsx';
 import { Stage } from './stage.tsx';
-import { Story } from './event-log.tsx';
+import { EventLog } from './event-log.tsx';
 import { useFrame } from './use-frame.ts';
 import { playAlone } from './kiosk.ts';
 import '../view/workbench.css';
@@ -40,10 +40,10 @@ export interface LabProps {
   /** Shows only the cluster, for a frame in another page. */
   readonly isEmbedded: boolean;
   /** Plays by itself. */
-  readonly isWall: boolean;
+  readonly isKiosk: boolean;
 }
 
-export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
+export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const player = thePlayer();
   const [problem, setProblem] = useState<string | null>(null);
   const [selection, setSelection] = useState(() => readSelection(location.hash));
@@ -105,7 +105,7 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
   };
   const context = { player, selection, select: setSelection, zoom, help, present };
   useShortcuts(context);
-  useEffect(() => (isWall ? playAlone(player) : undefined), [isWall, player]);
+  useEffect(() => (isKiosk ? playAlone(player) : undefined), [isKiosk, player]);
 
   const member = useFrame(player, ({ picture }) =>
     selection?.kind === 'member' && picture.members.has(selection.id) ? selection.id : undefined,
@@ -116,12 +116,12 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
   const next = lesson === null ? undefined : lessons[lessons.indexOf(lesson) + 1];
   const previous = lesson === null ? undefined : lessons[lessons.indexOf(lesson) - 1];
   const backOut = (): void => {
-    if (isSteered) tell({ over: 'back' });
+    if (isControlled) notify({ over: 'back' });
     else if (previous !== undefined) begin(previous, previous.steps.length);
   };
   const [hasChosenMember, setHasChosenMember] = useState(false);
   if (member !== undefined && !hasChosenMember) setHasChosenMember(true);
-  const isHinted = !hasChosenMember && selection === null && lesson === null && recordedMs === null && !isWall;
+  const isHinted = !hasChosenMember && selection === null && lesson === null && recordedMs === null && !isKiosk;
   const isTaught = lesson !== null || task !== null;
   return (
     <div className="workbench">
@@ -162,7 +162,7 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
         {!isTaught && (
           <>
             {member !== undefined && <MemberDetails player={player} id={member} />}
-            <WholeStory player={player} timeline={timeline} onSeek={seek} />
+            <RunEventLog player={player} timeline={timeline} onSeek={seek} />
           </>
         )}
         {lesson !== null && (
@@ -176,7 +176,7 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
             onNext={() => {
               if (next !== undefined) begin(next);
             }}
-            onPrevious={isSteered || (!isEmbedded && previous !== undefined) ? backOut : null}
+            onPrevious={isControlled || (!isEmbedded && previous !== undefined) ? backOut : null}
             onEnd={
               isEmbedded
                 ? null
@@ -251,7 +251,7 @@ function AllLogs({ player, selection, onSelect }: LogsProps): ReactElement {
   return <Logs picture={picture} selection={selection} onSelect={onSelect} />;
 }
 
-function WholeStory({
+function RunEventLog({
   player,
   timeline,
   onSeek,
@@ -261,5 +261,5 @@ function WholeStory({
   readonly onSeek: (time: number) => void;
 }): ReactElement {
   const time = useFrame(player, (frame) => frame.time);
-  return <Story timeline={timeline} time={time} onSeek={onSeek} />;
+  return <EventLog timeline={timeline} time={time} onSeek={onSeek} />;
 }

@@ -7,7 +7,7 @@ import { keepOffline } from '../shared/keep-offline.ts';
 import '../shared/frame.css';
 
 const isEmbedded = document.documentElement.className === 'embedded';
-const isWall = new URLSearchParams(location.search).has('wall');
+const isKiosk = new URLSearchParams(location.search).has('wall');
 
 // Once loaded, the lab works without a network. `npm start` and the development server have other files each time.
 if (import.meta.env.MODE === 'production' && !isSandboxed && 'serviceWorker' in navigator) void keepOffline();
@@ -25,7 +25,7 @@ createRoot(root).render(
   <StrictMode>
     <main>
       <h1>Raft visualizer: watch a cluster and inject faults</h1>
-      <Lab isEmbedded={isEmbedded} isWall={isWall} />
+      <Lab isEmbedded={isEmbedded} isKiosk={isKiosk} />
     </main>
   </StrictMode>,
 );

@@ -8,10 +8,14 @@ import { whyNotCommitted } from '../view/timeline.ts';
 import type { Frame, Player } from './player.ts';
 import { useFrame } from './use-frame.ts';
 
-type Deed = readonly [label: string, kind: Extract<ClusterAction, { readonly member: unknown }>['kind'], title: string];
+type ScriptedAction = readonly [
+  label: string,
+  kind: Extract<ClusterAction, { readonly member: unknown }>['kind'],
+  title: string,
+];
 
 /** What decides about what can be done to a member. */
-interface DeedsProps {
+interface MemberActionsProps {
   readonly player: Player;
   readonly id: NodeId;
   readonly condition: MemberPicture['condition'];
@@ -21,7 +25,13 @@ interface DeedsProps {
   readonly hasVote: boolean;
 }
 
-function deedsFor({ condition, isHidden, isDiskFull, isLeader, hasVote }: DeedsProps): readonly Deed[] {
+function actionsFor({
+  condition,
+  isHidden,
+  isDiskFull,
+  isLeader,
+  hasVote,
+}: MemberActionsProps): readonly ScriptedAction[] {
   if (condition === 'gone' || condition === 'starting')
     return [['Restart', 'start', 'Restarts from its persistent state']];
   if (condition === 'frozen')
@@ -62,7 +72,8 @@ export function MemberPanel({ player, id, children }: MemberProps & { readonly c
   // On a phone the buttons are below the ring. `scrollIntoView` would move the slides around a frame as well.
   useEffect(() => {
     const room = Number.parseFloat(getComputedStyle(document.documentElement).scrollPaddingBottom) || 0;
-    const hidden = (panel.current?.querySelector('.deeds')?.getBoundingClientRect().bottom ?? 0) + room - innerHeight;
+    const hidden =
+      (panel.current?.querySelector('.button-row')?.getBoundingClientRect().bottom ?? 0) + room - innerHeight;
     if (hidden > 0) scrollBy(0, hidden);
   }, [id]);
   if (member === undefined) return null;
@@ -76,7 +87,7 @@ export function MemberPanel({ player, id, children }: MemberProps & { readonly c
         </h2>
         {condition === 'running' && <Client player={player} id={id} />}
       </header>
-      <Deeds
+      <MemberActions
         player={player}
         id={id}
         condition={condition}
@@ -115,12 +126,12 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
   );
 }
 
-const Deeds = memo(function Deeds(props: DeedsProps): ReactElement {
+const MemberActions = memo(function MemberActions(props: MemberActionsProps): ReactElement {
   const { player, id } = props;
   return (
-    <div className="deeds">
+    <div className="button-row">
       <CutOff player={player} id={id} />
-      {deedsFor(props).map(([label, kind, title]) => (
+      {actionsFor(props).map(([label, kind, title]) => (
         <span key={kind} title={title}>
           <Button onPress={() => void player.act({ kind, member: id } as ClusterAction)}>{label}</Button>
         </span>
@@ -210,23 +221,23 @@ const routine = new Set([
   'isKnownToAgree',
 ]);
 const shownDecisions = 5;
-const looksBack = 3000;
+const searchedRecords = 3000;
 
 function Decisions({ player, id }: { readonly player: Player; readonly id: NodeId }): ReactElement {
   const { recording, frame } = player;
   const end = recording.countUntil(frame.time);
-  const lately = recording.records.slice(Math.max(0, end - looksBack), end);
-  const told = newestDecisions(
-    lately,
+  const recent = recording.records.slice(Math.max(0, end - searchedRecords), end);
+  const described = newestDecisions(
+    recent,
     shownDecisions,
     ({ node, decision }) => node === id && !(routine.has(decision.rule) && decision.verdict !== false),
   );
   return (
     <div className="decisions">
       <h2>Why?</h2>
-      {told.length === 0 && <p className="quiet">No recent decisions.</p>}
+      {described.length === 0 && <p className="quiet">No recent decisions.</p>}
       <ol>
-        {told.map(({ sentence, source, at }, i) => (
+        {described.map(({ sentence, source, at }, i) => (
           <li key={`${at} ${i}`}>
             <q>{withLetters(sentence)}</q>
             <cite>{source}</cite>

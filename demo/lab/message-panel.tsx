@@ -2,7 +2,7 @@
 import type { FlightRecord } from 'flotilla/devtools';
 import type { ReactElement } from 'react';
 import { Button } from 'react-aria-components';
-import { letterOf, lookOf } from '../view/names.ts';
+import { letterOf, styleOf } from '../view/names.ts';
 import { describeRpc } from '../view/rpc-fields.ts';
 import type { Player } from './player.ts';
 
@@ -14,7 +14,7 @@ export function MessagePanel({
   readonly flight: FlightRecord;
 }): ReactElement {
   const { source, fields } = describeRpc(msg);
-  const summary = lookOf(msg)?.text ?? msg.kind;
+  const summary = styleOf(msg)?.text ?? msg.kind;
   return (
     <section className="panel message" aria-label="Message">
       <h2>
@@ -30,7 +30,7 @@ export function MessagePanel({
         ))}
       </dl>
       <p className="quiet">{source}.</p>
-      <div className="deeds">
+      <div className="button-row">
         <Button onPress={() => void player.act({ kind: 'drop', flight: id })}>Drop</Button>
         <Button onPress={() => void player.act({ kind: 'repeat', flight: id })}>Duplicate</Button>
         <Button onPress={() => void player.act({ kind: 'delay', flight: id, ms: 1000 })}>Delay by 1 s</Button>

@@ -8,9 +8,9 @@ export type News =
   | { readonly done: string };
 
 /** With `?steered`, the page around this one hears the keys of a clicker in here as well, and passes them on. */
-export const isSteered: boolean = new URLSearchParams(location.search).has('steered');
+export const isControlled: boolean = new URLSearchParams(location.search).has('steered');
 
-export function tell(news: News): void {
+export function notify(news: News): void {
   if (parent === window) return;
   const message = 'done' in news ? { flotilla: 'done', task: news.done } : { flotilla: 'over', direction: news.over };
   parent.postMessage(message, location.origin);

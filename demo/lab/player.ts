@@ -166,14 +166,14 @@ export class Player {
 
   /**
    * Looks for a short run in which a broken rule does harm, and shows it.
-   * @param tell gets the state of the search; returns false to give it up
+   * @param notify gets the state of the search; returns false to give it up
    */
-  async search(broken: string, tell: (state: SearchState) => boolean): Promise<void> {
+  async search(broken: string, notify: (state: SearchState) => boolean): Promise<void> {
     this.pause();
     const seed = crypto.getRandomValues(new Uint32Array(1))[0] ?? 1;
     let { search } = await this.#ask({ kind: 'search', broken, seed });
-    while (search !== null && !search.isOver && tell(search)) ({ search } = await this.#ask({ kind: 'search-on' }));
-    if (search === null || !tell(search) || search.found === null) return;
+    while (search !== null && !search.isOver && notify(search)) ({ search } = await this.#ask({ kind: 'search-on' }));
+    if (search === null || !notify(search) || search.found === null) return;
     const { run, violation, harm } = search.found;
     await this.open(run, (harm ?? violation).at + harmShownMs);
     this.seek(0);

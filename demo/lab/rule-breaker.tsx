@@ -21,9 +21,9 @@ export function RuleBreaker({ player }: { readonly player: Player }): ReactEleme
         <Button>Break a rule</Button>
         <Popover className="popover">
           <Menu className="menu" onAction={(key) => void search(String(key))}>
-            {brokenRules.map(({ mutant, says }) => (
+            {brokenRules.map(({ mutant, description }) => (
               <MenuItem key={mutant} id={mutant} className="menu-item">
-                {says}
+                {description}
               </MenuItem>
             ))}
           </Menu>

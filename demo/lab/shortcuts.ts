@@ -2,11 +2,11 @@
 import type { MemberPicture } from 'flotilla/devtools';
 import { useEffect } from 'react';
 import { tinykeys } from 'tinykeys';
-import { lookOf } from '../view/names.ts';
+import { styleOf } from '../view/names.ts';
 import type { Selection } from '../view/ring.tsx';
-import { isSteered, onPress, tell } from './parent-page.ts';
+import { isControlled, onPress, notify } from './parent-page.ts';
 import type { Player } from './player.ts';
-import { steer } from './step-control.ts';
+import { control } from './step-control.ts';
 
 export interface ShortcutContext {
   readonly player: Player;
@@ -36,10 +36,10 @@ const onMember =
 
 /** A clicker sends nothing but the keys for this. */
 function stepLesson(direction: 'next' | 'back'): void {
-  const isDone = steer(direction);
+  const isDone = control(direction);
   // A lesson that still loads is in the address already. Nothing of it is passed over.
   const isLoading = isDone === null && /^#(lesson|figure|task)=/.test(location.hash);
-  if (isDone !== true && !isLoading) tell({ over: direction });
+  if (isDone !== true && !isLoading) notify({ over: direction });
 }
 
 let written = 0;
@@ -92,7 +92,7 @@ export const shortcuts: readonly Shortcut[] = [
     what: 'Select the next message in flight',
     run: ({ player, selection, select }) => {
       player.pause();
-      const flights = player.recording.flights(player.frame.time).filter(({ msg }) => lookOf(msg) !== null);
+      const flights = player.recording.flights(player.frame.time).filter(({ msg }) => styleOf(msg) !== null);
       const last = flights.findIndex(({ id }) => selection?.kind === 'message' && selection.id === id);
       const next = flights[(last + 1) % flights.length];
       if (next !== undefined) select({ kind: 'message', id: next.id });
@@ -170,7 +170,7 @@ export const shortcuts: readonly Shortcut[] = [
 
 /** Keys that the focused control needs itself. */
 function isTaken(event: KeyboardEvent): boolean {
-  if (isSteered && ['PageDown', 'PageUp', 'Escape'].includes(event.key)) return true;
+  if (isControlled && ['PageDown', 'PageUp', 'Escape'].includes(event.key)) return true;
   if (!(event.target instanceof Element)) return false;
   if (event.key.startsWith('Page')) return event.target.closest('[role="menu"], [role="dialog"]') !== null;
   if (

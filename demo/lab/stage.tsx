@@ -44,7 +44,7 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
       {frame.recorded !== null && <p className="broken-rule">{frame.recorded.title}</p>}
       {run.setup.broken !== null && frame.recorded === null && (
         <p className="broken-rule">
-          Broken rule: {broken?.says ?? run.setup.broken}{' '}
+          Broken rule: {broken?.description ?? run.setup.broken}{' '}
           <Button
             onPress={() => {
               void player.open({ ...run, setup: { ...run.setup, broken: null } }, time).then(() => {

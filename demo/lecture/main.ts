@@ -25,7 +25,7 @@ interface Stop {
 }
 
 /** The state that survives a reload and is shared with other windows. */
-interface Begun {
+interface LectureProgress {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly hash: string;
@@ -72,7 +72,7 @@ const storedAs = 'flotilla-lecture';
 /** The age, in milliseconds, after which saved state is treated as belonging to an earlier lecture. */
 const longestMs = 3 * 3_600_000;
 
-const stored = JSON.parse(localStorage.getItem(storedAs) ?? 'null') as Begun | null;
+const stored = JSON.parse(localStorage.getItem(storedAs) ?? 'null') as LectureProgress | null;
 let begun = stored !== null && Date.now() - stored.at < longestMs ? stored : null;
 
 /** The number of the stop that is shown. */
@@ -119,7 +119,7 @@ function show(at: number, hash?: string): void {
   if (stop.task === null) load(at, hash ?? stop.hash);
   find('h2', slide).textContent = stop.part;
   find('p', slide).textContent = stop.text;
-  audience?.set(stop.task).catch(complain);
+  audience?.set(stop.task).catch(showError);
   showAudience();
   tick();
   // What is shown comes first.
@@ -176,7 +176,7 @@ async function openAudience(): Promise<void> {
   await audience.set(stops[here]?.task ?? null);
 }
 
-const complain = (error: unknown): void => {
+const showError = (error: unknown): void => {
   find('#joined').textContent = error instanceof Error ? error.message : String(error);
 };
 
@@ -241,15 +241,15 @@ const keys: Readonly<Record<string, () => void>> = {
 
 /** In this page and in its frames. */
 function onKey(event: KeyboardEvent): void {
-  const deed = keys[event.key];
-  if (deed === undefined || event.ctrlKey || event.altKey || event.metaKey) return;
+  const action = keys[event.key];
+  if (action === undefined || event.ctrlKey || event.altKey || event.metaKey) return;
   if (stage.hidden && event.key !== 'F5') return;
   if (event.key.length === 1 && (event.target as Element).matches(':read-write')) return;
   event.preventDefault();
   event.stopImmediatePropagation();
   if (event.repeat) return;
   // The first press on a black screen only ends that.
-  if (black.hidden) deed();
+  if (black.hidden) action();
   else black.hidden = true;
 }
 addEventListener('keydown', onKey, true);
@@ -278,7 +278,7 @@ function begin(): void {
   const { hash } = begun;
   const at = stops.findIndex(({ id }) => id === idIn(hash));
   show(Math.max(0, at), at < 0 ? undefined : hash);
-  opening ??= openAudience().catch(complain);
+  opening ??= openAudience().catch(showError);
 }
 
 function resumeAt(hash: string): void {

@@ -1,7 +1,7 @@
 /** The first lesson. It assumes no knowledge of Raft, and motivates it with a single server. */
-import type { Deed, Lesson } from './lesson.ts';
+import type { ScriptedAction, Lesson } from './lesson.ts';
 
-const write = (key: string, value: string, after?: string | number): Deed => ({
+const write = (key: string, value: string, after?: string | number): ScriptedAction => ({
   kind: 'write',
   member: 'leader',
   key,
@@ -9,7 +9,7 @@ const write = (key: string, value: string, after?: string | number): Deed => ({
   ...(after !== undefined && { after }),
 });
 /** Starts the first election early, because elections are the subject of the next lesson. */
-const elect: Deed = { kind: 'time-out', member: 'S1', after: 1000 };
+const elect: ScriptedAction = { kind: 'time-out', member: 'S1', after: 1000 };
 
 export const basics: Lesson = {
   id: 'basics',
@@ -23,7 +23,7 @@ export const basics: Lesson = {
         'The circle is a server. A client is a program that sends it commands. The client sends x = 1, and the ' +
         'server appends that command to its log: a numbered list on its disk. The next lesson explains the ' +
         'term, which is the bold number in each entry.',
-      deeds: [elect, write('x', '1', 500)],
+      actions: [elect, write('x', '1', 500)],
       until: 2000,
     },
     {
@@ -36,7 +36,7 @@ export const basics: Lesson = {
         right: 1,
         because: 'The same commands in the same order always produce the same state (§2).',
       },
-      deeds: [write('y', '2', 500), write('x', '3', 1500)],
+      actions: [write('y', '2', 500), write('x', '3', 1500)],
       until: 2500,
     },
     {
@@ -49,7 +49,7 @@ export const basics: Lesson = {
           'No server is left to respond. If the disk is broken too, the data is lost permanently. That is why one ' +
           'server is not enough (§2).',
       },
-      deeds: [{ kind: 'crash', member: 'S1' }],
+      actions: [{ kind: 'crash', member: 'S1' }],
       until: 1000,
     },
     {
@@ -57,7 +57,7 @@ export const basics: Lesson = {
         'Start again with three servers, called members. The client sends the same commands to the leader, which ' +
         'copies them into the logs of its followers. Equal logs produce equal states.',
       setup: { seed: 19, members: 3, asInThePaper: true },
-      deeds: [elect, write('x', '1', 'becomes leader'), write('y', '2', 1500), write('x', '3', 1500)],
+      actions: [elect, write('x', '1', 'becomes leader'), write('y', '2', 1500), write('x', '3', 1500)],
       until: 6000,
     },
     {
@@ -70,7 +70,7 @@ export const basics: Lesson = {
           'The other members elect a new leader and continue. Keeping the logs equal despite failures is called ' +
           'consensus, and Raft is an algorithm for it (§2).',
       },
-      deeds: [{ kind: 'crash', member: 'leader' }, write('y', '4', 'becomes leader')],
+      actions: [{ kind: 'crash', member: 'leader' }, write('y', '4', 'becomes leader')],
       until: 7000,
       speed: 2,
     },

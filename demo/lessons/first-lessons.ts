@@ -6,7 +6,7 @@ const three = { seed: 19, members: 3, asInThePaper: true } as const;
 const elected = { say: 'Five members elect a leader.', until: 'becomes leader in term 1', speed: 2 } as const;
 const written = {
   say: 'Three members elect a leader, and a client sends x = 1.',
-  deeds: [{ kind: 'write', member: 'leader', key: 'x', value: '1', after: 'becomes leader in term 1' }],
+  actions: [{ kind: 'write', member: 'leader', key: 'x', value: '1', after: 'becomes leader in term 1' }],
   until: 'receives success',
   speed: 2,
 } as const;
@@ -54,7 +54,7 @@ export const election: Lesson = {
         right: 1,
         because: 'The election timer of S5 expires first. S5 starts an election and becomes leader in term 2.',
       },
-      deeds: [{ kind: 'crash', member: 'leader' }],
+      actions: [{ kind: 'crash', member: 'leader' }],
       until: 'becomes leader in term 2',
     },
     {
@@ -65,7 +65,7 @@ export const election: Lesson = {
         right: 0,
         because: 'Every member starts as a follower (§5.2). It learns of term 2 from the new leader’s first message.',
       },
-      deeds: [{ kind: 'start', member: 'gone' }],
+      actions: [{ kind: 'start', member: 'gone' }],
       until: 3000,
     },
   ],
@@ -81,7 +81,7 @@ export const splitVote: Lesson = {
     { say: 'Four members elect a leader. A majority of four is three.', until: 'becomes leader in term 1', speed: 2 },
     {
       say: 'The leader crashes. Three members are left, so a candidate needs all three votes.',
-      deeds: [{ kind: 'crash', member: 'leader' }],
+      actions: [{ kind: 'crash', member: 'leader' }],
       until: 1000,
     },
     {
@@ -94,7 +94,7 @@ export const splitVote: Lesson = {
           'One candidate has two votes, and the other has only its own. Timeouts are randomized, so eventually ' +
           'one timer expires well before the others (§5.2). Here that happens in term 3.',
       },
-      deeds: [
+      actions: [
         { kind: 'time-out', member: 'follower' },
         { kind: 'time-out', member: 'second follower' },
       ],
@@ -113,7 +113,7 @@ export const replication: Lesson = {
     elected,
     {
       say: 'A client sends x = 1 to the leader. In the logs, a dashed border marks an entry that is not committed yet.',
-      deeds: [{ kind: 'write', member: 'leader', key: 'x', value: '1' }],
+      actions: [{ kind: 'write', member: 'leader', key: 'x', value: '1' }],
       until: 'receives success',
       speed: 0.5,
     },
@@ -131,7 +131,7 @@ export const replication: Lesson = {
           'Three of five are a majority. Every later leader needs votes from a majority, so at least one member ' +
           'that votes for it has the entry (§5.4.1).',
       },
-      deeds: [
+      actions: [
         { kind: 'crash', member: 'follower' },
         { kind: 'crash', member: 'follower' },
         { kind: 'write', member: 'leader', key: 'x', value: '2' },
@@ -147,7 +147,7 @@ export const replication: Lesson = {
         right: 1,
         because: 'Two of five are not a majority, so the entry cannot be committed.',
       },
-      deeds: [
+      actions: [
         { kind: 'crash', member: 'follower' },
         { kind: 'write', member: 'leader', key: 'x', value: '3' },
       ],
@@ -164,7 +164,7 @@ export const replication: Lesson = {
         right: 2,
         because: 'Three members now have the entry. The leader commits it and responds to the client.',
       },
-      deeds: [{ kind: 'start', member: 'gone' }],
+      actions: [{ kind: 'start', member: 'gone' }],
       until: 'receives success',
     },
   ],
@@ -190,7 +190,7 @@ export const partition: Lesson = {
           'Three of five are a majority. There are now two leaders, in different terms. The old leader is still ' +
           'in term 1 and cannot commit x = old.',
       },
-      deeds: [
+      actions: [
         { kind: 'part', side: ['leader', 'follower'] },
         { kind: 'write', member: 'leader', key: 'x', value: 'old' },
       ],
@@ -206,7 +206,7 @@ export const partition: Lesson = {
           'The new leader reaches three members, and the old leader only two. The two sides now have different ' +
           'entries at index 1.',
       },
-      deeds: [{ kind: 'write', member: 'leader', key: 'x', value: 'new' }],
+      actions: [{ kind: 'write', member: 'leader', key: 'x', value: 'new' }],
       until: 'receives success',
     },
     {
@@ -219,7 +219,7 @@ export const partition: Lesson = {
           'The old leader sees term 2 and steps down. Followers delete entries that conflict with the leader’s ' +
           'log (§5.3). The write was never acknowledged, so no guarantee is violated.',
       },
-      deeds: [{ kind: 'heal-all' }],
+      actions: [{ kind: 'heal-all' }],
       until: 4000,
     },
   ],
@@ -235,7 +235,7 @@ export const restriction: Lesson = {
     { ...elected, say: 'Three members elect a leader.' },
     {
       say: 'One follower is isolated. A client sends x = 1, and the leader commits it with the other follower.',
-      deeds: [
+      actions: [
         { kind: 'part', side: ['follower'] },
         { kind: 'write', member: 'leader', key: 'x', value: '1' },
       ],
@@ -251,7 +251,7 @@ export const restriction: Lesson = {
           'The other member denies its vote, starts its own election and wins. The log whose last entry has the ' +
           'higher term is more up to date. If the terms are equal, the longer log is (§5.4.1).',
       },
-      deeds: [{ kind: 'crash', member: 'leader' }, { kind: 'heal-all' }, { kind: 'time-out', member: 'behind' }],
+      actions: [{ kind: 'crash', member: 'leader' }, { kind: 'heal-all' }, { kind: 'time-out', member: 'behind' }],
       until: 'becomes leader',
     },
   ],
@@ -279,7 +279,7 @@ export const disks: Lesson = {
           'A member that loses its vote could vote twice in one term (figure 2). To see it, choose “Break a ' +
           'rule”, then “A member forgets its vote in a crash”.',
       },
-      deeds: [
+      actions: [
         { kind: 'crash', member: 'follower' },
         { kind: 'start', member: 'gone', after: 1500 },
       ],
@@ -310,7 +310,7 @@ export const snapshots: Lesson = {
       say:
         'One follower crashes. A client sends nine commands. The other members take a snapshot of their state and ' +
         'discard old entries (grey).',
-      deeds: [
+      actions: [
         { kind: 'crash', member: 'follower' },
         ...Array.from(
           { length: 9 },
@@ -327,7 +327,7 @@ export const snapshots: Lesson = {
         right: 1,
         because: 'The snapshot contains the state after entry 9. Later entries are replicated as usual (§7).',
       },
-      deeds: [{ kind: 'start', member: 'gone' }],
+      actions: [{ kind: 'start', member: 'gone' }],
       until: 2000,
     },
   ],
@@ -343,7 +343,7 @@ export const jointConsensus: Lesson = {
     written,
     {
       say: 'A fourth member joins as a learner: it receives the log but does not vote.',
-      deeds: [{ kind: 'add' }],
+      actions: [{ kind: 'add' }],
       until: 4000,
       speed: 2,
     },
@@ -359,7 +359,7 @@ export const jointConsensus: Lesson = {
           'A majority of the old configuration and a majority of the new one could each elect a leader (§6). ' +
           'Joint consensus prevents this by requiring both majorities.',
       },
-      deeds: [{ kind: 'replace', member: 'follower', by: 'newcomer' }],
+      actions: [{ kind: 'replace', member: 'follower', by: 'newcomer' }],
       until: 'Voters: S1 S3 S4.',
       speed: 0.5,
     },
@@ -376,12 +376,12 @@ export const reads: Lesson = {
     elected,
     {
       say: 'The leader is isolated. The other members elect a new leader.',
-      deeds: [{ kind: 'part', side: ['leader'] }],
+      actions: [{ kind: 'part', side: ['leader'] }],
       until: 'becomes leader in term 2',
     },
     {
       say: 'A client sends x = new to the new leader. Another client reads x from the new leader.',
-      deeds: [
+      actions: [
         { kind: 'write', member: 'leader', key: 'x', value: 'new' },
         { kind: 'read', member: 'leader', key: 'x', after: 'receives success' },
       ],
@@ -398,14 +398,14 @@ export const reads: Lesson = {
           'Before it serves a read, a leader confirms its leadership with a majority (§8). This leader cannot, ' +
           'and its state is stale.',
       },
-      deeds: [{ kind: 'read', member: 'old leader', key: 'x' }],
+      actions: [{ kind: 'read', member: 'old leader', key: 'x' }],
       until: 3000,
     },
     {
       say:
         'The partition heals. The old leader steps down without serving the read, so the client retries at the ' +
         'new leader and reads x = new.',
-      deeds: [{ kind: 'heal-all' }, { kind: 'read', member: 'leader', key: 'x', after: 'steps down' }],
+      actions: [{ kind: 'heal-all' }, { kind: 'read', member: 'leader', key: 'x', after: 'steps down' }],
       until: 'reads',
     },
   ],

@@ -25,7 +25,7 @@ export const preVote: Lesson = {
           'No other member responds, so the follower does not start a new term. Without Pre-Vote, as in the ' +
           'paper, it would be in term 3 by now.',
       },
-      deeds: [{ kind: 'part', side: ['follower'] }],
+      actions: [{ kind: 'part', side: ['follower'] }],
       until: 12_000,
       speed: 5,
     },
@@ -39,7 +39,7 @@ export const preVote: Lesson = {
           'The follower is still in term 1 and rejoins without an election. Without Pre-Vote, its higher term ' +
           'would force the leader to step down.',
       },
-      deeds: [{ kind: 'heal-all' }],
+      actions: [{ kind: 'heal-all' }],
       until: 5000,
     },
   ],
@@ -64,7 +64,7 @@ export const checkQuorum: Lesson = {
         because:
           'For 1.8 seconds there are two leaders, and only the new one can commit entries. Then the old leader steps down (§6.2).',
       },
-      deeds: [{ kind: 'part', side: ['leader'] }],
+      actions: [{ kind: 'part', side: ['leader'] }],
       until: 6000,
     },
   ],
@@ -80,7 +80,7 @@ export const exactlyOnce: Lesson = {
     { ...elected, say: 'Three members elect a leader.' },
     {
       say: 'A client appends 1 to a list, through a follower.',
-      deeds: [{ kind: 'append', member: 'follower', key: 'list', value: '1' }],
+      actions: [{ kind: 'append', member: 'follower', key: 'list', value: '1' }],
       until: 700,
       speed: 0.25,
     },
@@ -94,10 +94,10 @@ export const exactlyOnce: Lesson = {
           'The log contains the command twice. Each command has a sequence number, so the duplicate is detected ' +
           'and has no effect (§6.3).',
       },
-      deeds: [{ kind: 'crash', member: 'leader' }],
+      actions: [{ kind: 'crash', member: 'leader' }],
       until: 'receives success',
     },
-    { say: 'A client reads the list.', deeds: [{ kind: 'read', member: 'follower', key: 'list' }], until: 'reads' },
+    { say: 'A client reads the list.', actions: [{ kind: 'read', member: 'follower', key: 'list' }], until: 'reads' },
   ],
 };
 
@@ -119,7 +119,7 @@ export const transfer: Lesson = {
           'The leader brings the follower’s log up to date, then sends TimeoutNow (★), which starts an election ' +
           'immediately (§3.10).',
       },
-      deeds: [{ kind: 'transfer', member: 'follower' }],
+      actions: [{ kind: 'transfer', member: 'follower' }],
       until: 'becomes leader in term 2',
       speed: 0.25,
     },
@@ -138,7 +138,7 @@ export const sleepingTabs: Lesson = {
       say:
         'The leader is frozen, as a browser freezes a background tab: it keeps its memory but does not run. The ' +
         'other members elect a new leader.',
-      deeds: [{ kind: 'freeze', member: 'leader' }],
+      actions: [{ kind: 'freeze', member: 'leader' }],
       until: 'becomes leader in term 2',
       speed: 2,
     },
@@ -152,7 +152,7 @@ export const sleepingTabs: Lesson = {
           'It cannot detect that it was frozen, so it still considers itself the leader of term 1. When it ' +
           'tries to confirm this with a majority, it learns of term 2.',
       },
-      deeds: [
+      actions: [
         { kind: 'wake', member: 'frozen' },
         { kind: 'read', member: 'old leader', key: 'x' },
       ],

@@ -2,7 +2,7 @@
 import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
 import { Button } from 'react-aria-components';
 import type { Player } from '../lab/player.ts';
-import { steerBy } from '../lab/step-control.ts';
+import { controlBy } from '../lab/step-control.ts';
 import type { Lesson, Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 
@@ -24,14 +24,14 @@ interface LessonPanelProps {
 /** A command stays in one line. */
 const whole = (text: string): string => text.replaceAll(' = ', '\u00A0=\u00A0');
 
-const forward = { told: 'Show me', playing: 'Skip to the end', shown: 'Continue' } as const;
+const forward = { introduced: 'Show me', playing: 'Skip to the end', shown: 'Continue' } as const;
 
 export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   const { lesson, player, firstStep, onStep, onEnd, next, onNext, onPrevious } = props;
   const [lessonPlayer] = useState(() => new LessonPlayer(lesson, player, firstStep));
   const { place, answers } = useSyncExternalStore(lessonPlayer.subscribe, () => lessonPlayer.state);
   useEffect(() => lessonPlayer.start(), [lessonPlayer]);
-  useEffect(() => steerBy(lessonPlayer), [lessonPlayer]);
+  useEffect(() => controlBy(lessonPlayer), [lessonPlayer]);
   useEffect(() => {
     onStep(place.step);
   }, [onStep, place.step]);
@@ -62,10 +62,10 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
           }}
         />
       )}
-      <div className="deeds">
+      <div className="button-row">
         <Button
           aria-label="Back"
-          isDisabled={place.step === 0 && place.phase === 'told' && onPrevious === null}
+          isDisabled={place.step === 0 && place.phase === 'introduced' && onPrevious === null}
           onPress={() => {
             if (!lessonPlayer.back()) onPrevious?.();
           }}
@@ -77,7 +77,7 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
             key={place.phase}
             className="primary"
             // A visitor thinks first. A lecturer goes on with the keyboard.
-            isDisabled={place.phase === 'told' && ask !== undefined && answer === null}
+            isDisabled={place.phase === 'introduced' && ask !== undefined && answer === null}
             autoFocus={isShown}
             onPress={() => {
               lessonPlayer.next();
@@ -101,7 +101,7 @@ interface QuestionProps {
   readonly ask: Prediction;
   /** The place of the one that was chosen. */
   readonly answer: number | null;
-  readonly phase: 'told' | 'playing' | 'shown';
+  readonly phase: 'introduced' | 'playing' | 'shown';
   readonly onAnswer: (answer: number) => void;
 }
 
@@ -112,7 +112,7 @@ function Question({ ask, answer, phase, onAnswer }: QuestionProps): ReactElement
   };
   return (
     <>
-      <fieldset className="prediction" disabled={phase !== 'told'}>
+      <fieldset className="prediction" disabled={phase !== 'introduced'}>
         <legend>{whole(ask.question)}</legend>
         {ask.answers.map(
           (text, i) =>

@@ -2,27 +2,27 @@
 import type { Recording } from 'flotilla/devtools';
 import type { ClusterRun } from 'flotilla/simulation';
 import type { Frame, Player } from '../lab/player.ts';
-import type { Steering } from '../lab/step-control.ts';
+import type { StepControl } from '../lab/step-control.ts';
 import { type Lesson, startedMs } from './lesson.ts';
 import type { Scene } from './rehearsal.ts';
 
 export interface Place {
   /** From 0. */
   readonly step: number;
-  /** A step is told while time stands still, then it plays, and in the end it has shown what comes of it. */
-  readonly phase: 'told' | 'playing' | 'shown';
+  /** A step is introduced while time stands still, then it plays, and in the end it has shown what comes of it. */
+  readonly phase: 'introduced' | 'playing' | 'shown';
 }
 
 /** @returns null at the end of the lesson */
 export function placeAfter({ step, phase }: Place, steps: number): Place | null {
-  if (phase === 'told') return { step, phase: 'playing' };
+  if (phase === 'introduced') return { step, phase: 'playing' };
   if (phase === 'playing') return { step, phase: 'shown' };
-  return step + 1 < steps ? { step: step + 1, phase: 'told' } : null;
+  return step + 1 < steps ? { step: step + 1, phase: 'introduced' } : null;
 }
 
 /** @returns null at the beginning of the lesson */
 export function placeBefore({ step, phase }: Place): Place | null {
-  if (phase !== 'told') return { step, phase: 'told' };
+  if (phase !== 'introduced') return { step, phase: 'introduced' };
   return step > 0 ? { step: step - 1, phase: 'shown' } : null;
 }
 
@@ -41,7 +41,7 @@ export interface Stage extends Pick<
   readonly recording: Pick<Recording, 'end'>;
 }
 
-export class LessonPlayer implements Steering {
+export class LessonPlayer implements StepControl {
   readonly #lesson: Lesson;
   readonly #player: Stage;
   #scenes: Promise<readonly Scene[]> | null = null;
@@ -56,7 +56,7 @@ export class LessonPlayer implements Steering {
     this.#lesson = lesson;
     this.#player = player;
     const last = lesson.steps.length - 1;
-    const place: Place = firstStep > last ? { step: last, phase: 'shown' } : { step: firstStep, phase: 'told' };
+    const place: Place = firstStep > last ? { step: last, phase: 'shown' } : { step: firstStep, phase: 'introduced' };
     this.state = { place, answers: new Map() };
   }
 
@@ -74,10 +74,10 @@ export class LessonPlayer implements Steering {
       const { place } = this.state;
       const { isPlaying, time } = this.#player.frame;
       if (this.#scene === null || !isPlaying || place.phase === 'shown') return;
-      const isToldAndPlays = place.phase === 'told';
-      if ((!isToldAndPlays && time < this.#scene.end) || !this.#isOpen(this.#scene.run)) return;
+      const isIntroduced = place.phase === 'introduced';
+      if ((!isIntroduced && time < this.#scene.end) || !this.#isOpen(this.#scene.run)) return;
       // Another button than that of the lesson lets time pass.
-      if (isToldAndPlays) this.#set({ ...this.state, place: { ...place, phase: 'playing' } });
+      if (isIntroduced) this.#set({ ...this.state, place: { ...place, phase: 'playing' } });
       else this.next();
     });
   };

@@ -21,11 +21,11 @@ export interface Prediction {
  * earlier term), `follower`, `second follower`, and so on, `gone`, `frozen`, `newcomer` (it has no vote), or `behind`
  * (it has the shortest log).
  */
-export type Deed = Readonly<Record<string, unknown>> & {
+export type ScriptedAction = Readonly<Record<string, unknown>> & {
   readonly kind: ClusterAction['kind'];
   /**
    * Waits until a sentence of the story since the step began contains this text, or for so many milliseconds after the
-   * deed before it. Without this, it is done when the step begins.
+   * action before it. Without this, it is done when the step begins.
    */
   readonly after?: string | number;
 };
@@ -33,7 +33,7 @@ export type Deed = Readonly<Record<string, unknown>> & {
 export interface Step {
   readonly say: string;
   readonly ask?: Prediction;
-  readonly deeds?: readonly Deed[];
+  readonly actions?: readonly ScriptedAction[];
   /** Begins where this step has ended, from 0, in place of the one before. */
   readonly from?: number;
   /** Begins with a new cluster, in place of the one of the step before. */
@@ -93,16 +93,16 @@ export function memberMeant(word: string, picture: Picture): NodeId | undefined 
 }
 
 /**
- * @returns the action that a deed stands for now
+ * @returns the action that a scripted action stands for now
  * @throws Error that names a word without a meaning
  */
-export function actionOf(deed: Deed, picture: Picture): ClusterAction {
+export function actionOf(action: ScriptedAction, picture: Picture): ClusterAction {
   const meant = (word: unknown): unknown => {
     const id = memberMeant(String(word), picture);
     if (id === undefined) throw new Error(`no member matches "${String(word)}"`);
     return id;
   };
-  const fields = Object.entries(deed).map(([name, value]) => {
+  const fields = Object.entries(action).map(([name, value]) => {
     if (name === 'side') return [name, (value as readonly unknown[]).map(meant)];
     return [name, ['member', 'from', 'to', 'by'].includes(name) ? meant(value) : value];
   });
@@ -115,6 +115,6 @@ export function actionOf(deed: Deed, picture: Picture): ClusterAction {
  */
 export function momentOf(awaited: string | number, since: number, timeline: Timeline): number | null {
   if (typeof awaited === 'number') return since + awaited;
-  const found = timeline.headlines.find(({ at, text }) => at > since && text.includes(awaited));
+  const found = timeline.events.find(({ at, text }) => at > since && text.includes(awaited));
   return found === undefined ? null : Math.ceil(found.at);
 }

@@ -1,44 +1,44 @@
 /** The figures of the Raft paper (extended version) that show a run, with their own servers, logs and terms. */
-import type { Deed, Lesson } from './lesson.ts';
+import type { ScriptedAction, Lesson } from './lesson.ts';
 
 /** Only those who are told to stand for election do so. */
-const calm = { seed: 8, asInThePaper: true, sendsSingly: true, electionTicks: 200 } as const;
+const quietSetup = { seed: 8, asInThePaper: true, sendsSingly: true, electionTicks: 200 } as const;
 
-const stands = (member: string, after?: string | number): Deed => ({
+const stands = (member: string, after?: string | number): ScriptedAction => ({
   kind: 'time-out',
   member,
   ...(after !== undefined && { after }),
 });
-const writes = (member: string, value: string, after?: string): Deed => ({
+const writes = (member: string, value: string, after?: string): ScriptedAction => ({
   kind: 'write',
   member,
   key: 'x',
   value,
   ...(after !== undefined && { after }),
 });
-const crashes = (member: string): Deed => ({ kind: 'crash', member });
-const starts = (member: string): Deed => ({ kind: 'start', member });
-const apart = (...side: readonly string[]): Deed => ({ kind: 'part', side });
-const heals: Deed = { kind: 'heal-all' };
+const crashes = (member: string): ScriptedAction => ({ kind: 'crash', member });
+const starts = (member: string): ScriptedAction => ({ kind: 'start', member });
+const apart = (...side: readonly string[]): ScriptedAction => ({ kind: 'part', side });
+const heals: ScriptedAction = { kind: 'heal-all' };
 
 export const figure2: Lesson = {
   id: 'figure-2',
   title: 'Figure 2',
   about: 'The whole algorithm, shown live for one member',
-  setup: { ...calm, members: 3 },
+  setup: { ...quietSetup, members: 3 },
   source: 'Raft paper, section 5',
   steps: [
     {
       say:
         'This is figure 2 for one member: its state, and the rules that apply in its current role. Click another ' +
         'member to switch to it. S1 starts an election.',
-      deeds: [stands('S1', 1000)],
+      actions: [stands('S1', 1000)],
       until: 'S1 becomes leader in term 1',
       speed: 0.5,
     },
     {
       say: 'A client sends x = 1 to S1.',
-      deeds: [writes('S1', '1')],
+      actions: [writes('S1', '1')],
       until: 'receives success',
       speed: 0.25,
     },
@@ -52,7 +52,7 @@ export const figure2: Lesson = {
           'currentTerm, votedFor and the log are persistent. commitIndex and lastApplied are volatile and restart ' +
           'at 0 (figure 2).',
       },
-      deeds: [crashes('S3'), { ...starts('S3'), after: 500 }],
+      actions: [crashes('S3'), { ...starts('S3'), after: 500 }],
       until: 'S3 is back',
     },
   ],
@@ -63,7 +63,7 @@ export const figure6: Lesson = {
   title: 'Figure 6',
   about: 'What does a log contain, and which entries are committed?',
   setup: {
-    ...calm,
+    ...quietSetup,
     members: 5,
     logs: Array.from({ length: 5 }, (_, i) => (i === 3 ? '1x=3 1y=1 |' : '1x=3 1y=1 1y=9 2x=2 |')),
   },
@@ -73,7 +73,7 @@ export const figure6: Lesson = {
       say:
         'Each entry holds a command and the term in which a leader received it (figure 6). S4 is isolated. S1 ' +
         'becomes leader in term 3, and a client sends x = 0.',
-      deeds: [{ ...apart('S4'), after: 1000 }, stands('S1'), writes('S1', '0', 'S1 becomes leader in term 3')],
+      actions: [{ ...apart('S4'), after: 1000 }, stands('S1'), writes('S1', '0', 'S1 becomes leader in term 3')],
       until: 'receives success',
     },
     {
@@ -86,7 +86,7 @@ export const figure6: Lesson = {
         right: 2,
         because: 'S1, S3 and S5 have entry 7: three of five. Only S1 and S3 have entry 8.',
       },
-      deeds: [
+      actions: [
         apart('S2'),
         { kind: 'write', member: 'S1', key: 'y', value: '7' },
         writes('S1', '5'),
@@ -97,7 +97,7 @@ export const figure6: Lesson = {
     },
     {
       say: 'All links heal. S1 replicates the missing entries, and entry 8 is committed.',
-      deeds: [heals],
+      actions: [heals],
       until: 4000,
     },
   ],
@@ -108,7 +108,7 @@ export const figure7: Lesson = {
   title: 'Figure 7',
   about: 'How does a new leader bring the followers’ logs in line with its own?',
   setup: {
-    ...calm,
+    ...quietSetup,
     members: 7,
     logs: [
       '1 1 1 | 4 4 5 5 6 6 6',
@@ -146,7 +146,7 @@ export const figure7: Lesson = {
           'The logs of S4 and S5 are more up to date (§5.4.1). S5 ends with term 7, and S4 has one more entry ' +
           'from term 6. S1 still becomes leader in term 8.',
       },
-      deeds: [stands('S1')],
+      actions: [stands('S1')],
       until: 'S1 becomes leader in term 8',
     },
     {
@@ -165,13 +165,13 @@ export const figure7: Lesson = {
     },
     {
       say: 'A client sends x = 8. S1 replicates it as entry 11. All seven logs are now identical.',
-      deeds: [writes('S1', '8')],
+      actions: [writes('S1', '8')],
       until: 2000,
     },
   ],
 };
 
-const setup8 = { ...calm, members: 5, logs: Array.from({ length: 5 }, () => '1x=1 |') };
+const setup8 = { ...quietSetup, members: 5, logs: Array.from({ length: 5 }, () => '1x=1 |') };
 
 const a = [stands('S1', 1000), { ...apart('S1', 'S2'), after: 'S1 becomes leader in term 2' }, writes('S1', '2')];
 const b = [
@@ -204,7 +204,7 @@ export const figure8: Lesson = {
   steps: [
     {
       say: '(a) S1 is leader in term 2. A client sends x = 2 to S1. Only S2 receives entry 2.',
-      deeds: a,
+      actions: a,
       until: 3000,
     },
     {
@@ -217,7 +217,7 @@ export const figure8: Lesson = {
         right: 2,
         because: 'S2 has an entry from term 2. The last entry of S5 was from term 1 (§5.4.1).',
       },
-      deeds: b,
+      actions: b,
       until: 2000,
     },
     {
@@ -232,7 +232,7 @@ export const figure8: Lesson = {
           'Entry 2 is from term 2, and S1 is leader in term 4. A leader commits by counting replicas only for ' +
           'entries from its current term (§5.4.2).',
       },
-      deeds: c,
+      actions: c,
       until: 4500,
     },
     {
@@ -245,7 +245,7 @@ export const figure8: Lesson = {
           'The last entry of S5 is from term 3, so the other members can vote for it. S5 then overwrites entry ' +
           '2 in their logs. That entry was not committed, so no acknowledged write is lost.',
       },
-      deeds: [...d, { ...starts('S1'), after: 'S5 becomes leader in term 5' }],
+      actions: [...d, { ...starts('S1'), after: 'S5 becomes leader in term 5' }],
       until: 5000,
     },
     {
@@ -261,7 +261,7 @@ export const figure8: Lesson = {
           'and S5 gets only two of five.',
       },
       from: 2,
-      deeds: [heals, apart('S1', 'S2', 'S3'), { ...crashes('S1'), after: 'Entry 3 is committed' }, ...d.slice(1)],
+      actions: [heals, apart('S1', 'S2', 'S3'), { ...crashes('S1'), after: 'Entry 3 is committed' }, ...d.slice(1)],
       until: 4500,
     },
   ],
@@ -278,7 +278,7 @@ export const figure8Broken: Lesson = {
       say:
         '(a) S1 is leader in term 2, and only S2 receives x = 2. (b) S1 crashes, S5 becomes leader in term 3, and ' +
         'no other member receives x = 3.',
-      deeds: [...a, { ...crashes('S1'), after: 1000 }, ...b.slice(1)],
+      actions: [...a, { ...crashes('S1'), after: 1000 }, ...b.slice(1)],
       until: 5000,
       speed: 2,
     },
@@ -286,7 +286,7 @@ export const figure8Broken: Lesson = {
       say:
         '(c) S5 crashes, and S1 becomes leader in term 4. It replicates entry 2 to S3, counts three of five ' +
         'replicas and commits entry 2.',
-      deeds: c,
+      actions: c,
       until: 4500,
     },
     {
@@ -297,25 +297,25 @@ export const figure8Broken: Lesson = {
         right: 0,
         because: 'x = 2 was committed, but only S1 still has it, and S1 will delete it too.',
       },
-      deeds: d,
+      actions: d,
       until: 4500,
     },
   ],
 };
 
-const newcomers: readonly Deed[] = [{ kind: 'add' }, { kind: 'add' }];
-const all: Deed = { kind: 'voters', voters: ['S1', 'S2', 'S3', 'S4', 'S5'] };
+const newcomers: readonly ScriptedAction[] = [{ kind: 'add' }, { kind: 'add' }];
+const all: ScriptedAction = { kind: 'voters', voters: ['S1', 'S2', 'S3', 'S4', 'S5'] };
 
 export const figure10: Lesson = {
   id: 'figure-10',
   title: 'Figure 10',
   about: 'Why is it unsafe to switch directly to a new configuration?',
-  setup: { ...calm, members: 3, broken: 'switches-directly' },
+  setup: { ...quietSetup, members: 3, broken: 'switches-directly' },
   source: 'Raft paper, section 6',
   steps: [
     {
       say: 'S1, S2 and S3 are voters. S3 is leader in term 1. S4 and S5 are new and receive the log as learners.',
-      deeds: [stands('S3', 1000), writes('S3', '1', 'S3 becomes leader in term 1'), ...newcomers],
+      actions: [stands('S3', 1000), writes('S3', '1', 'S3 becomes leader in term 1'), ...newcomers],
       until: 5000,
       speed: 2,
     },
@@ -323,7 +323,7 @@ export const figure10: Lesson = {
       say:
         'The new configuration has all five as voters. Here each member switches directly. S1 and S2 are ' +
         'partitioned from the rest before they switch.',
-      deeds: [all, { ...apart('S1', 'S2'), after: 'Voters: S1 S2 S3 S4 S5.' }],
+      actions: [all, { ...apart('S1', 'S2'), after: 'Voters: S1 S2 S3 S4 S5.' }],
       until: 2000,
     },
     {
@@ -336,12 +336,12 @@ export const figure10: Lesson = {
           'S1 has two of three votes in the old configuration. S5 has three of five in the new one. The two ' +
           'majorities are disjoint (figure 10).',
       },
-      deeds: [stands('S1'), stands('S5')],
+      actions: [stands('S1'), stands('S5')],
       until: 1500,
     },
     {
       say: 'One client sends x = 2 to S1, and another sends x = 5 to S5. Both writes succeed.',
-      deeds: [writes('S1', '2'), writes('S5', '5')],
+      actions: [writes('S1', '2'), writes('S5', '5')],
       until: 2500,
     },
   ],
@@ -351,14 +351,14 @@ export const figure11: Lesson = {
   id: 'figure-11',
   title: 'Figure 11',
   about: 'Which majorities decide during joint consensus?',
-  setup: { ...calm, members: 3 },
+  setup: { ...quietSetup, members: 3 },
   source: 'Raft paper, section 6',
   steps: [
     {
       say:
         'C-old decides alone: S1, S2 and S3 are voters. S1 is leader in term 1. S4 and S5 are new and catch up ' +
         'first.',
-      deeds: [stands('S1', 1000), writes('S1', '1', 'S1 becomes leader in term 1'), ...newcomers],
+      actions: [stands('S1', 1000), writes('S1', '1', 'S1 becomes leader in term 1'), ...newcomers],
       until: 5000,
       speed: 2,
     },
@@ -374,7 +374,7 @@ export const figure11: Lesson = {
           'A decision also needs two of S1, S2 and S3. In Flotilla, a configuration takes effect once it is ' +
           'committed. In the paper, it takes effect as soon as it is in the log (§6).',
       },
-      deeds: [all],
+      actions: [all],
       until: 'jointly with S1 S2 S3',
       speed: 0.5,
     },

@@ -8,7 +8,7 @@ import { Timeline } from '../view/timeline.ts';
 import { actionOf, type Lesson, momentOf, startedMs, type Step } from './lesson.ts';
 
 /** The longest wait for what a step has announced, in milliseconds of the run. */
-const patienceMs = 40_000;
+const timeoutMs = 40_000;
 
 /** A step that was played. */
 export interface Scene {
@@ -51,15 +51,15 @@ export function rehearse(
   return scenes;
 }
 
-function play({ say, deeds = [], until }: Step, cluster: SimulatedCluster, recording: Recording): void {
+function play({ say, actions = [], until }: Step, cluster: SimulatedCluster, recording: Recording): void {
   const begin = cluster.now;
   const timeline = new Timeline(recording);
   const take = (): void => {
     recording.add(cluster.take(), cluster.now);
   };
   const fail = (reason: string): never => {
-    const told = timeline.headlines.filter(({ at }) => at >= begin).map(({ text }) => text);
-    throw new Error(`"${say}": ${reason}\n${told.join('\n')}`);
+    const described = timeline.events.filter(({ at }) => at >= begin).map(({ text }) => text);
+    throw new Error(`"${say}": ${reason}\n${described.join('\n')}`);
   };
   const passUntil = (awaited: string | number, since: number): void => {
     take();
@@ -67,7 +67,7 @@ function play({ say, deeds = [], until }: Step, cluster: SimulatedCluster, recor
     while (moment === null) {
       const { now } = cluster;
       cluster.step();
-      if (cluster.now === now || now > since + patienceMs) fail(`"${awaited}" does not happen`);
+      if (cluster.now === now || now > since + timeoutMs) fail(`"${awaited}" does not happen`);
       take();
       moment = momentOf(awaited, since, timeline);
     }
@@ -75,9 +75,9 @@ function play({ say, deeds = [], until }: Step, cluster: SimulatedCluster, recor
     take();
   };
   let last = begin;
-  for (const deed of deeds) {
-    passUntil(deed.after ?? 0, typeof deed.after === 'string' ? begin : last);
-    const refusal = cluster.act(actionOf(deed, recording.pictureAt(cluster.now)));
+  for (const action of actions) {
+    passUntil(action.after ?? 0, typeof action.after === 'string' ? begin : last);
+    const refusal = cluster.act(actionOf(action, recording.pictureAt(cluster.now)));
     if (refusal !== null) fail(refusal);
     last = cluster.now;
   }

@@ -8,28 +8,28 @@ import type { Cut, MemberName } from '../cluster/trace-channel.ts';
 import { TraceReporter } from '../cluster/trace-reporter.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
 import {
-  type Classmate,
-  crowd,
+  type ClassPresence,
+  largeClassSize,
   type DemoGroup,
   mostCutsShown,
-  sharePause,
+  shareIntervalMs,
   shortId,
-  type WantedCut,
+  type CutRequest,
 } from './class-presence.ts';
 import { type Command, printCommand } from './machine.ts';
-import { SelfPortrait } from './member-summarizer.ts';
+import { MemberSummarizer } from './member-summarizer.ts';
 
 const checkEveryMs = 200;
 const keptCuts = 8;
 
 export class ClassMember {
   readonly group: DemoGroup;
-  readonly #portrait: SelfPortrait;
+  readonly #summarizer: MemberSummarizer;
   readonly #reporter: TraceReporter<Command> | null;
   /** The number of each peer's last request for a cut. */
   readonly #followed = new Map<NodeId, number>();
-  #requests: readonly WantedCut[] = [];
-  #task: Classmate['task'];
+  #requests: readonly CutRequest[] = [];
+  #task: ClassPresence['task'];
   #sharedAt = Number.NEGATIVE_INFINITY;
   #name: MemberName;
 
@@ -37,13 +37,13 @@ export class ClassMember {
   constructor(group: DemoGroup, name: MemberName, breaker?: LinkBreaker) {
     this.group = group;
     this.#name = name;
-    this.#portrait = new SelfPortrait(group);
+    this.#summarizer = new MemberSummarizer(group);
     this.#reporter = breaker
       ? new TraceReporter({ group, breaker, name: () => this.#name, print: printCommand })
       : null;
     this.#share();
     const stop = keepDoing(() => {
-      if (performance.now() - this.#sharedAt >= sharePause(group.presence.all.length)) this.#share();
+      if (performance.now() - this.#sharedAt >= shareIntervalMs(group.presence.all.length)) this.#share();
       this.#followRequests();
     }, inMs(checkEveryMs));
     group.on('stopped', stop);
@@ -59,7 +59,7 @@ export class ClassMember {
   }
 
   /** Shows the others which task this page plays; undefined for none. */
-  plays(task: Classmate['task']): void {
+  plays(task: ClassPresence['task']): void {
     this.#task = task;
     this.#share();
   }
@@ -79,8 +79,8 @@ export class ClassMember {
     const isHidden = 'document' in globalThis && document.hidden;
     presence.set({
       ...this.#name,
-      member: this.#portrait.draw({ hasTimer: presence.all.length <= crowd, isHidden }),
-      sent: this.#portrait.sent,
+      member: this.#summarizer.draw({ hasTimer: presence.all.length <= largeClassSize, isHidden }),
+      sent: this.#summarizer.sent,
       cuts: this.#requests,
       isCutFrom: (this.#reporter?.cutFrom ?? []).slice(0, mostCutsShown).map(shortId),
       ...(this.#task !== undefined && { task: this.#task }),

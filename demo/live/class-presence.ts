@@ -16,19 +16,19 @@ import { countedTerms } from '../cluster/timing.ts';
 import { type Command, type Table, table } from './machine.ts';
 
 /** The class size from which pages publish less detail less often, so that presence does not overload them. */
-export const crowd = 12;
+export const largeClassSize = 12;
 
 /** The beginning of a member's id, which is enough to tell the members of a class apart. */
 export const shortId = (id: string): string => id.slice(0, 10);
 
-export interface SharedMember extends Pick<MemberPicture, 'role' | 'term' | 'commit' | 'applied' | 'durable'> {
+export interface MemberSummary extends Pick<MemberPicture, 'role' | 'term' | 'commit' | 'applied' | 'durable'> {
   /** Short ids, as everywhere here. */
   readonly vote: string | null;
   readonly leader: string | null;
   /** Index and term before the first entry that is shown, and the terms of the entries after it. */
   readonly start: readonly [index: number, term: number];
   readonly terms: readonly number[];
-  /** Empty, for pages of version 0.1, which take no portrait without them. */
+  /** Empty, for pages of version 0.1, which take no summary without them. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   /** Milliseconds until it campaigns; null in a leader, and in a crowd. */
@@ -46,20 +46,20 @@ export interface SentMessage {
 }
 
 /** A link that a member wants to be cut for a while; without the other end, all links of one member. */
-export interface WantedCut {
+export interface CutRequest {
   readonly number: number;
   readonly between: readonly [one: string, other: string | null];
   readonly ms: number;
 }
 
-export interface Classmate {
+export interface ClassPresence {
   readonly name: string;
   /** When it took this name, in milliseconds since 1970: of two, the later one gets a number. */
   readonly namedAt: number;
-  readonly member: SharedMember | null;
+  readonly member: MemberSummary | null;
   /** The newest messages, and the number of the first of them. */
   readonly sent: { readonly first: number; readonly messages: readonly SentMessage[] };
-  readonly cuts: readonly WantedCut[];
+  readonly cuts: readonly CutRequest[];
   /** The members to which this page lets nothing through now. */
   readonly isCutFrom: readonly string[];
   /** The task of the class that this page plays. */
@@ -73,7 +73,7 @@ export const mostCutsShown = 64;
 const id = z.string().max(80).transform(shortId);
 const index = z.number().int().min(0);
 
-const member: z.ZodType<SharedMember> = z.object({
+const member: z.ZodType<MemberSummary> = z.object({
   role: z.enum(['follower', 'pre-candidate', 'candidate', 'leader']),
   term: index,
   vote: id.nullable(),
@@ -97,13 +97,13 @@ const message: z.ZodType<SentMessage> = z.object({
   count: index,
 });
 
-const cut: z.ZodType<WantedCut> = z.object({
+const cut: z.ZodType<CutRequest> = z.object({
   number: index,
   between: z.tuple([id, id.nullable()]),
   ms: z.number().min(0).max(60_000),
 });
 
-const classmate: z.ZodType<Classmate, z.ZodTypeDef, unknown> = z.object({
+const presenceSchema: z.ZodType<ClassPresence, z.ZodTypeDef, unknown> = z.object({
   name: z.string().min(1).max(longestName),
   namedAt: index.default(0),
   member: member.nullable(),
@@ -113,20 +113,23 @@ const classmate: z.ZodType<Classmate, z.ZodTypeDef, unknown> = z.object({
   task: z.object({ id: z.string().max(40), isDone: z.boolean() }).optional(),
 });
 
-export const classmates: PresenceDefinition<Classmate> = definePresence({ schema: classmate, updatesPerSecond: 5 });
+export const classPresence: PresenceDefinition<ClassPresence> = definePresence({
+  schema: presenceSchema,
+  updatesPerSecond: 5,
+});
 
-export type DemoGroup = Group<Table, Command, string, Classmate>;
+export type DemoGroup = Group<Table, Command, string, ClassPresence>;
 
 /** What all members of a class have in common. */
-export const ofClass: typeof countedTerms & {
+export const classOptions: typeof countedTerms & {
   readonly machine: MachineDefinition<Table, Command, string>;
-  readonly presence: PresenceDefinition<Classmate>;
-} = { machine: table, presence: classmates, ...countedTerms };
+  readonly presence: PresenceDefinition<ClassPresence>;
+} = { machine: table, presence: classPresence, ...countedTerms };
 
 /**
  * Each tab is a member of its own, so that the page can show what members do: usually all tabs of a browser are one.
  */
-export const asMember: TabOptions = {
+export const tabOptions: TabOptions = {
   member: 'tab',
   // On loopback and in a local network, members connect without STUN or TURN servers.
   iceServers: [],
@@ -136,7 +139,7 @@ export const asMember: TabOptions = {
  * The interval between a member's presence updates, in milliseconds. It is longer in a large class, because each page
  * receives all updates.
  */
-export const sharePause = (members: number): number => Math.max(200, 17 * members);
+export const shareIntervalMs = (members: number): number => Math.max(200, 17 * members);
 
 /** Behind the name of this page's member, on its own screen alone. */
 const me = ' (you)';
@@ -150,7 +153,7 @@ const lookalikes = new Map(
 );
 
 /** Normalizes a name so that lookalikes compare equal: "Ann", "ann " and "Аnn" with a Cyrillic letter. */
-function sound(name: string): string {
+function comparisonKey(name: string): string {
   const letters = name.normalize('NFKD').replaceAll(/[\u0300-\u036f\s\p{Cf}]/gu, '');
   return Array.from(letters.toUpperCase(), (letter) => lookalikes.get(letter) ?? letter).join('');
 }
@@ -174,19 +177,19 @@ interface Named {
  * Assigns unique names, identically on every page: the first user of a name keeps it, and a second Ann becomes `Ann 2`.
  * Her page then adopts that name permanently, so that it stays when the first Ann leaves.
  */
-export function callThem(people: readonly Named[]): ReadonlyMap<NodeId, string> {
+export function uniqueNames(members: readonly Named[]): ReadonlyMap<NodeId, string> {
   const names = new Map<NodeId, string>();
   const taken = new Set<string>();
-  const inOrder = people.toSorted((one, other) => one.namedAt - other.namedAt || (one.member < other.member ? -1 : 1));
+  const inOrder = members.toSorted((one, other) => one.namedAt - other.namedAt || (one.member < other.member ? -1 : 1));
   for (const { member: of, name } of inOrder) {
     let called = tidy(name) || 'Anonymous';
     // After `Ann 2` comes `Ann 3`.
     const [, first = '', last = '1'] = /^(.+?)(?: (\d{1,3}))?$/.exec(called) ?? [];
-    for (let number = Number(last) + 1; taken.has(sound(called)); number++) {
+    for (let number = Number(last) + 1; taken.has(comparisonKey(called)); number++) {
       const end = ` ${number}`;
       called = first.slice(0, longestName - end.length) + end;
     }
-    taken.add(sound(called));
+    taken.add(comparisonKey(called));
     names.set(of, called);
   }
   return names;

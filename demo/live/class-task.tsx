@@ -49,7 +49,7 @@ export function ClassTask({ member, children }: ClassTaskProps): ReactElement {
 }
 
 /** In a large class, somebody's presence changes all the time. */
-const lookEveryMs = 500;
+const refreshEveryMs = 500;
 
 /** For the projector: how many have done the task, if one is set. */
 export const Score: NamedExoticComponent<{ readonly group: DemoGroup }> = memo(function Score({ group }) {
@@ -60,7 +60,7 @@ export const Score: NamedExoticComponent<{ readonly group: DemoGroup }> = memo(f
     () =>
       keepDoing(() => {
         setPresent(group.presence.all);
-      }, inMs(lookEveryMs)),
+      }, inMs(refreshEveryMs)),
     [group],
   );
   if (task === undefined) return null;

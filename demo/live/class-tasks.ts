@@ -3,7 +3,7 @@
  * late joiners see them. The list of students who are working on it is presence, which ends with each page.
  */
 import type { Present } from 'flotilla';
-import { callThem, type Classmate, type DemoGroup, shortId } from './class-presence.ts';
+import { uniqueNames, type ClassPresence, type DemoGroup, shortId } from './class-presence.ts';
 import type { Table } from './machine.ts';
 
 const taskKey = 'task';
@@ -41,8 +41,8 @@ export interface ClassProgress {
   readonly names: readonly string[];
 }
 
-export function progressIn(table: Table, present: readonly Present<Classmate>[], task: string): ClassProgress {
-  const called = callThem(present.map(({ member, value: { name, namedAt } }) => ({ member, name, namedAt })));
+export function progressIn(table: Table, present: readonly Present<ClassPresence>[], task: string): ClassProgress {
+  const called = uniqueNames(present.map(({ member, value: { name, namedAt } }) => ({ member, name, namedAt })));
   const players = present.filter(({ value }) => value.task?.id === task);
   const names = players.flatMap(({ member, value }) => (value.task?.isDone === true ? (called.get(member) ?? []) : []));
   // A name may come before the count.

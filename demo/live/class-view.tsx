@@ -6,7 +6,7 @@ import { Button } from 'react-aria-components';
 import { emptyPicture } from '../cluster/cluster-recording.ts';
 import { longestTimeoutMs, tickMs } from '../cluster/timing.ts';
 import { useRedrawing } from '../cluster/use-redrawing.ts';
-import { Story } from '../lab/event-log.tsx';
+import { EventLog } from '../lab/event-log.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import { LogLegend } from '../view/log-legend.tsx';
 import { Logs } from '../view/logs.tsx';
@@ -14,8 +14,8 @@ import { Ring, type Selection } from '../view/ring.tsx';
 import { SpaceTime } from '../view/space-time.tsx';
 import { leaderOf, type Timeline } from '../view/timeline.ts';
 import type { ClassMember } from './class-member.ts';
-import { crowd, type DemoGroup } from './class-presence.ts';
-import { Classmember } from './member-panel.tsx';
+import { largeClassSize, type DemoGroup } from './class-presence.ts';
+import { MemberPanel } from './member-panel.tsx';
 import type { Classroom } from './classroom.ts';
 import { useTable } from './use-group.ts';
 import '../view/workbench.css';
@@ -52,7 +52,7 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
   const few = useMemo(() => closest(picture, self, member?.id), [picture, self, member?.id]);
   const cut = useCallback((one: NodeId, other: NodeId) => classroom?.cut(one, other), [classroom]);
   const { above, menu, windows, own } = children({ picture: current, home });
-  const { strangers = 0 } = classroom ?? {};
+  const { incompatible = 0 } = classroom ?? {};
   const transports = classroom?.collector.transports ?? new Map<string, string>();
   return (
     <>
@@ -72,10 +72,10 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
         </div>
         <div className="side">
           {own}
-          {strangers > 0 && (
-            <p className="quiet">{strangers} more are using another version of this page and need to reload it.</p>
+          {incompatible > 0 && (
+            <p className="quiet">{incompatible} more are using another version of this page and need to reload it.</p>
           )}
-          {member !== undefined && classroom !== null && <Classmember {...{ group, classroom, member }} />}
+          {member !== undefined && classroom !== null && <MemberPanel {...{ group, classroom, member }} />}
           <section className="log-view" aria-label="Logs of all members">
             <h2>Logs</h2>
             <Logs picture={few} selection={selection} onSelect={setSelection} />
@@ -87,7 +87,7 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
             )}
           </section>
           <aside>
-            {timeline && <Events {...{ timeline, seen }} count={timeline.headlines.length} onSeek={setSeen} />}
+            {timeline && <Events {...{ timeline, seen }} count={timeline.events.length} onSeek={setSeen} />}
             <section className="panel agreed" aria-label="State">
               <h2>Replicated state</h2>
               <State group={group} />
@@ -128,7 +128,7 @@ function describeTransports(transports: ReadonlyMap<string, string>): string {
 
 /** In a crowd, keeps those whose logs say something: the voters, this page's member, and the selected one. */
 function closest(picture: Picture, self: NodeId | undefined, selected: NodeId | undefined): Picture {
-  if (picture.members.size <= crowd) return picture;
+  if (picture.members.size <= largeClassSize) return picture;
   const { voters = [] } = leaderOf(picture) ?? (self && picture.members.get(self)) ?? {};
   const isClose = (id: NodeId): boolean => id === self || id === selected || voters.includes(id);
   return { ...picture, members: new Map([...picture.members].filter(([id]) => isClose(id))) };
@@ -143,7 +143,7 @@ interface EventsProps {
 }
 
 const Events = memo(function Events({ timeline, seen, onSeek }: EventsProps): ReactElement {
-  return <Story timeline={timeline} time={seen ?? Number.POSITIVE_INFINITY} onSeek={onSeek} />;
+  return <EventLog timeline={timeline} time={seen ?? Number.POSITIVE_INFINITY} onSeek={onSeek} />;
 });
 
 const State = memo(function State({ group }: { readonly group: DemoGroup | null }): ReactElement {

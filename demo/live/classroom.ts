@@ -9,12 +9,12 @@ import { TraceCollector } from '../cluster/trace-collector.ts';
 import { bestInformed } from '../view/geometry.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
 import type { ClassMember } from './class-member.ts';
-import { callThem, type Classmate, idOf, shortId } from './class-presence.ts';
+import { uniqueNames, type ClassPresence, idOf, shortId } from './class-presence.ts';
 import { SummaryRecords } from './summary-records.ts';
 
-const lookEveryMs = 200;
+const refreshEveryMs = 200;
 /** How long a departed member without a vote stays visible. */
-const farewellMs = 30_000;
+const departedShownMs = 30_000;
 /** The duration of a cut. It is fixed, because a request to heal it could not reach another device. */
 export const cutMs = 10_000;
 
@@ -28,25 +28,25 @@ export interface ClassroomInit {
 
 export class Classroom {
   readonly #init: ClassroomInit;
-  readonly #stopLooking: () => void;
+  readonly #stopRefreshing: () => void;
   readonly #remote = new Map<NodeId, SummaryRecords>();
   #discards = 0;
   #ids: readonly NodeId[] = [];
   readonly collector: TraceCollector;
   /** The number of members on pages of another version, of which this one can show nothing. */
-  strangers = 0;
+  incompatible = 0;
 
   constructor(init: ClassroomInit) {
     this.#init = init;
     this.collector = new TraceCollector(init.group, () => this.#assignNames());
-    this.#stopLooking = keepDoing(() => this.#look(), inMs(lookEveryMs));
+    this.#stopRefreshing = keepDoing(() => this.#look(), inMs(refreshEveryMs));
   }
 
   get cluster(): ClusterRecording {
     return this.collector.cluster;
   }
 
-  get #present(): readonly Present<Classmate>[] {
+  get #present(): readonly Present<ClassPresence>[] {
     return this.#init.home()?.group.presence.all ?? [];
   }
 
@@ -57,8 +57,8 @@ export class Classroom {
     const { voters = [] } = bestInformed(picture) ?? {};
     const isShown = ({ id, condition }: MemberPicture): boolean => {
       if (condition !== 'gone' || voters.includes(id)) return true;
-      const since = timeline.stretches.get(id)?.findLast(({ from }) => from <= time)?.from ?? time;
-      return time - since < farewellMs;
+      const since = timeline.intervals.get(id)?.findLast(({ from }) => from <= time)?.from ?? time;
+      return time - since < departedShownMs;
     };
     const shown = [...picture.members].filter(([, member]) => isShown(member));
     return shown.length === picture.members.size ? picture : { ...picture, members: new Map(shown) };
@@ -83,7 +83,7 @@ export class Classroom {
     const { members } = this.collector;
     const local = [...members].flatMap(([member, facts]) => (facts.isRunning ? { ...facts, member } : []));
     const remote = this.#present.flatMap(({ member, value }) => (members.has(member) ? [] : { ...value, member }));
-    const names = callThem([...local, ...remote]);
+    const names = uniqueNames([...local, ...remote]);
     const { own } = this.#init;
     this.#ids = [...names.keys()];
     this.cluster.setNames(new Map([...names].map(([id, name]) => [id, idOf(name, id === own?.id)])));
@@ -122,7 +122,7 @@ export class Classroom {
       lastIndex: lastOf(home.log),
       idOf: (short: string) => ids.get(short) ?? (short.slice(0, 4) as NodeId),
     };
-    this.strangers = invalid.length;
+    this.incompatible = invalid.length;
     for (const { member, value } of all) {
       if (this.collector.members.has(member) || members.find(({ id }) => id === member)?.connected === false) continue;
       const records = this.#remote.get(member) ?? new SummaryRecords(member, cluster);
@@ -134,7 +134,7 @@ export class Classroom {
   }
 
   stop(): void {
-    this.#stopLooking();
+    this.#stopRefreshing();
     this.collector.stop();
   }
 }

@@ -8,7 +8,7 @@ import { LinkCode } from '../shared/link-code.tsx';
 import { linkForOthers, signalingHere, signalingOf } from '../shared/signaling.ts';
 import { ClassMember } from './class-member.ts';
 import { type ClassProgress, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
-import { asMember, type DemoGroup, ofClass } from './class-presence.ts';
+import { tabOptions, type DemoGroup, classOptions } from './class-presence.ts';
 
 export interface LectureClass {
   /** For `openClass`, after a reload. */
@@ -27,7 +27,7 @@ export interface LectureClass {
 }
 
 /** The projector alone votes: a class puts its phones away all at once, and no majority of them would be left. */
-const options = { ...ofClass, ...asMember, autopilot: { voters: 1 } };
+const options = { ...classOptions, ...tabOptions, autopilot: { voters: 1 } };
 
 async function open(id: string | undefined): Promise<DemoGroup> {
   const create = (): Promise<DemoGroup> => createGroup({ ...options, ...signalingHere() });

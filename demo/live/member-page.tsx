@@ -7,7 +7,7 @@ import { ClassMenu } from './class-menu.tsx';
 import { ClassTask } from './class-task.tsx';
 import { ClassView } from './class-view.tsx';
 import { Classroom } from './classroom.ts';
-import { MyPlace } from './own-panel.tsx';
+import { OwnPanel } from './own-panel.tsx';
 import { demoSession } from './session.ts';
 import { useStatus } from './use-group.ts';
 
@@ -31,7 +31,7 @@ export function MemberPage({ member }: { readonly member: ClassMember }): ReactE
         {({ picture }) => ({
           menu: <ClassMenu {...{ classroom, group }} />,
           own: (
-            <MyPlace
+            <OwnPanel
               {...{ member, status }}
               me={picture.members.get(classroom.cluster.shownId(group.memberId))}
               leader={leaderOf(picture)}

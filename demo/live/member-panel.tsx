@@ -8,13 +8,13 @@ import type { DemoGroup } from './class-presence.ts';
 import { type Classroom, cutMs } from './classroom.ts';
 import { sentenceFor } from './sentences.ts';
 
-interface ClassmemberProps {
+interface MemberPanelProps {
   readonly group: DemoGroup | null;
   readonly classroom: Classroom;
   readonly member: MemberPicture;
 }
 
-export function Classmember({ group, classroom, member }: ClassmemberProps): ReactElement {
+export function MemberPanel({ group, classroom, member }: MemberPanelProps): ReactElement {
   const [problem, setProblem] = useState('');
   const id = classroom.idOf(member.id);
   const lead = (of: NodeId): void => {
@@ -47,7 +47,7 @@ export function Classmember({ group, classroom, member }: ClassmemberProps): Rea
         </div>
       </dl>
       {id !== undefined && (
-        <div className="deeds">
+        <div className="button-row">
           <Button
             onPress={() => {
               classroom.cut(member.id, null);

@@ -1,7 +1,7 @@
 /** Summarizes a member for other devices, compactly enough to broadcast a few times per second. */
 import { eventRecord, type MessageRecord, Recording } from 'flotilla/devtools';
 import { tickMs } from '../cluster/timing.ts';
-import { type DemoGroup, type SentMessage, type SharedMember, shortId } from './class-presence.ts';
+import { type DemoGroup, type SentMessage, type MemberSummary, shortId } from './class-presence.ts';
 
 const shownEntries = 40;
 const keptMessages = 12;
@@ -9,9 +9,9 @@ const keptMessages = 12;
 const mostRecords = 5000;
 
 /** Messages that come all the time, and say nothing new. */
-const dull = new Set(['Heartbeat', 'HeartbeatResponse', 'Fetch', 'FetchRefused', 'Report']);
+const routineKinds = new Set(['Heartbeat', 'HeartbeatResponse', 'Fetch', 'FetchRefused', 'Report']);
 
-export class SelfPortrait {
+export class MemberSummarizer {
   readonly #group: DemoGroup;
   #recording = new Recording();
   #stop: () => void = () => undefined;
@@ -37,7 +37,7 @@ export class SelfPortrait {
   }
 
   #keep({ kind, from, to, term = 0, reject, count }: MessageRecord): void {
-    if (dull.has(kind) || from === to) return;
+    if (routineKinds.has(kind) || from === to) return;
     this.#sent.push({ to: shortId(to), kind, term, reject: reject === true, count: Number(count ?? 0) });
     if (this.#sent.length <= keptMessages) return;
     this.#sent.shift();
@@ -49,7 +49,7 @@ export class SelfPortrait {
   }
 
   /** Without the timer, nothing changes while nothing happens. */
-  draw({ hasTimer, isHidden }: { readonly hasTimer: boolean; readonly isHidden: boolean }): SharedMember | null {
+  draw({ hasTimer, isHidden }: { readonly hasTimer: boolean; readonly isHidden: boolean }): MemberSummary | null {
     if (this.#recording.records.length > mostRecords) this.#listen();
     const member = this.#recording.pictureAt(Number.POSITIVE_INFINITY).members.get(this.#group.memberId);
     if (member === undefined) return null;

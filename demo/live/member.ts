@@ -3,14 +3,14 @@ import { openFromUrl } from 'flotilla';
 import { breakableLinks } from 'flotilla/devtools';
 import { frameName, frameOptions, handOver } from '../cluster/member-frame.ts';
 import { ClassMember } from './class-member.ts';
-import { ofClass } from './class-presence.ts';
+import { classOptions } from './class-presence.ts';
 
 const breaker = breakableLinks();
 const name = frameName ?? 'A';
 const main = document.querySelector('main');
 main?.setAttribute('aria-label', `State of member ${name}`);
 
-const group = await openFromUrl({ ...ofClass, ...frameOptions });
+const group = await openFromUrl({ ...classOptions, ...frameOptions });
 group.subscribe((table) => {
   const rows = Object.entries(table).map(([key, value]) => `${key} = ${value}`);
   main?.replaceChildren(...rows.map((textContent) => Object.assign(document.createElement('div'), { textContent })));

@@ -12,7 +12,7 @@ import { CommandLine } from './command-line.tsx';
 import { troubleOf } from './sentences.ts';
 import { demoSession } from './session.ts';
 
-interface MyPlaceProps {
+interface OwnPanelProps {
   readonly member: ClassMember;
   readonly status: GroupStatus;
   /** This page's member; undefined before it is drawn. */
@@ -20,7 +20,7 @@ interface MyPlaceProps {
   readonly leader: MemberPicture | null;
 }
 
-export function MyPlace({ member, status, me, leader }: MyPlaceProps): ReactElement {
+export function OwnPanel({ member, status, me, leader }: OwnPanelProps): ReactElement {
   const { group } = member;
   const trouble = troubleOf(status);
   const [isLeaving, setIsLeaving] = useState(false);
@@ -41,7 +41,7 @@ export function MyPlace({ member, status, me, leader }: MyPlaceProps): ReactElem
         />
       </p>
       <p role="status" className={trouble === null ? '' : 'error'}>
-        {trouble ?? whatIDo(me, leader)}
+        {trouble ?? describeRole(me, leader)}
       </p>
       <LoadingBar cause={status.cause} />
       {status.stopped?.code === 'REMOVED' && (
@@ -61,7 +61,7 @@ export function MyPlace({ member, status, me, leader }: MyPlaceProps): ReactElem
   );
 }
 
-function whatIDo(me: MemberPicture | undefined, leader: MemberPicture | null): string {
+function describeRole(me: MemberPicture | undefined, leader: MemberPicture | null): string {
   if (me === undefined) return 'One moment…';
   if (me.role === 'leader') return `You are the leader in term ${me.term}: all commands go through you.`;
   if (me.role !== 'follower') return `You are a candidate in term ${me.term}.`;

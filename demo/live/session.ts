@@ -12,7 +12,7 @@ import { reachableSignaling } from '../shared/signaling-probe.ts';
 import { inviteAt } from '../shared/signaling.ts';
 import { userName } from '../shared/user-name.ts';
 import { ClassMember } from './class-member.ts';
-import { asMember, type DemoGroup, ofClass } from './class-presence.ts';
+import { tabOptions, type DemoGroup, classOptions } from './class-presence.ts';
 import { notSecure, sentenceFor } from './sentences.ts';
 
 export type Session =
@@ -48,7 +48,7 @@ function ownName(): MemberName {
 
 async function join(invite: string): Promise<Session> {
   // With `immediate`, the page shows how a newcomer waits.
-  const options = { ...ofClass, ...asMember, timing, autopilot: { minVoters: 3 }, immediate: true };
+  const options = { ...classOptions, ...tabOptions, timing, autopilot: { minVoters: 3 }, immediate: true };
   const group = await joinGroup({ ...options, invite });
   history.replaceState(null, '', group.invite);
   return { kind: 'member', member: new ClassMember(group, ownName(), breaker) };
@@ -84,7 +84,7 @@ export const demoSession = {
     const { id, invite } = group;
     group.close();
     return enter(async () => {
-      await forgetGroup(id, asMember);
+      await forgetGroup(id, tabOptions);
       return join(invite);
     });
   },

@@ -4,7 +4,7 @@ import type { EntryRecord } from 'flotilla/devtools';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { tickMs } from '../cluster/timing.ts';
 import { unreachable } from '../view/names.ts';
-import type { Classmate, SharedMember } from './class-presence.ts';
+import type { ClassPresence, MemberSummary } from './class-presence.ts';
 
 /** What a summary leaves out, because a member in this browser knows it. */
 export interface LocalKnowledge {
@@ -21,7 +21,7 @@ export class SummaryRecords {
   readonly #node: NodeId;
   readonly #cluster: ClusterRecording;
   /** What was recorded last; null while the member is unreachable. */
-  #last: { readonly summary: SharedMember; readonly voters: string; readonly typedUpTo: number } | null = null;
+  #last: { readonly summary: MemberSummary; readonly voters: string; readonly typedUpTo: number } | null = null;
   /** How many of its messages were shown. Those from before its first summary are old. */
   #shownMessages = Infinity;
 
@@ -30,7 +30,7 @@ export class SummaryRecords {
     this.#cluster = cluster;
   }
 
-  add({ member, sent, isCutFrom }: Classmate, local: LocalKnowledge): void {
+  add({ member, sent, isCutFrom }: ClassPresence, local: LocalKnowledge): void {
     if (member !== null) this.#addState(member, local);
     this.#cluster.setCuts(this.#node, isCutFrom.map(local.idOf));
     for (const message of sent.messages.slice(Math.max(0, this.#shownMessages - sent.first))) {
@@ -47,7 +47,7 @@ export class SummaryRecords {
     this.#cluster.add({ name: 'Condition', node: this.#node, condition: 'gone', troubles: [unreachable] });
   }
 
-  #addState(summary: SharedMember, { voters, learners, entryAt, lastIndex, idOf }: LocalKnowledge): void {
+  #addState(summary: MemberSummary, { voters, learners, entryAt, lastIndex, idOf }: LocalKnowledge): void {
     const { role, term, commit, applied, durable, vote, leader, start, terms, timer, isHidden } = summary;
     const before = this.#last;
     const last = start[0] + terms.length;
@@ -87,11 +87,11 @@ export class SummaryRecords {
   }
 }
 
-const lastIndexOf = ({ start, terms }: SharedMember): number => start[0] + terms.length;
+const lastIndexOf = ({ start, terms }: MemberSummary): number => start[0] + terms.length;
 
 /** Returns the last index at which both logs have the same term, or -1. They then agree up to it (log matching). */
-function lastCommonIndex(one: SharedMember, other: SharedMember): number {
-  const termAt = ({ start, terms }: SharedMember, index: number): number | undefined =>
+function lastCommonIndex(one: MemberSummary, other: MemberSummary): number {
+  const termAt = ({ start, terms }: MemberSummary, index: number): number | undefined =>
     index === start[0] ? start[1] : terms[index - start[0] - 1];
   for (
     let index = Math.min(lastIndexOf(one), lastIndexOf(other));

@@ -5,7 +5,7 @@ import { useCallback, useEffect, useState } from 'react';
 
 export interface Failure<Command> {
   readonly command: Command;
-  /** A sentence for people. */
+  /** A sentence for users. */
   readonly reason: string;
 }
 

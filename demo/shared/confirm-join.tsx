@@ -1,6 +1,6 @@
 /**
  * Asks for a click before the page joins with a link that has a limited number of uses. Mail scanners and link previews
- * load the page and run its scripts: they would consume the link, and become a device of the person who sent it.
+ * load the page and run its scripts: they would consume the link, and become a device of the user who sent it.
  */
 import { hasInvite, type InviteInfo, inspectInvite, listGroups } from 'flotilla';
 import { type ReactNode, useEffect, useState } from 'react';

@@ -7,7 +7,7 @@ interface EditableTextProps {
   readonly placeholder?: string;
   readonly maxLength: number;
   readonly readOnly?: boolean;
-  /** Called with another text than `value`, when people press Enter or go elsewhere. */
+  /** Called with another text than `value`, when users press Enter or go elsewhere. */
   readonly save: (text: string) => void;
 }
 

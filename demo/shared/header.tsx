@@ -9,7 +9,7 @@ import { ShareLink } from './share-link.tsx';
 
 interface HeaderProps {
   readonly kind: string;
-  /** What people call it; left out where they cannot give it a name. */
+  /** What users call it; left out where they cannot give it a name. */
   readonly name?: string;
   /** Left out for those who may not. */
   readonly rename?: ((name: string) => void) | undefined;
@@ -43,7 +43,7 @@ export function Header({ kind, name = '', rename, children }: HeaderProps): Reac
         )}
       </div>
       <WhoIsHere />
-      <div className="deeds">
+      <div className="button-row">
         {children}
         <ShareLink title={`Share this ${kind}`} />
       </div>

@@ -12,7 +12,7 @@ interface LinkCodeProps {
   readonly address: string;
   readonly title: string;
   readonly size?: number;
-  /** A class has an address that people can type as well. */
+  /** A class has an address that users can type as well. */
   readonly isClass?: boolean;
   /** Shown below the code, and so only if other devices can use the link. */
   readonly children?: ReactNode;

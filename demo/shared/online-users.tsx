@@ -29,7 +29,7 @@ export const here: PresenceDefinition<Here> = definePresence({
 
 const colors = 24;
 
-/** The initial of a person. The colour follows from the name, so that it is the same on all pages. */
+/** The initial of a user. The colour follows from the name, so that it is the same on all pages. */
 export function Initial({ name }: { readonly name: string }): ReactElement {
   const number = Array.from(name).reduce((sum, letter) => (sum * 31 + (letter.codePointAt(0) ?? 0)) % colors, 0);
   // Neighbours on the colour wheel look alike, so every second one is dark.
@@ -54,7 +54,7 @@ export function WhoIsHere(): ReactElement {
     return () => removeEventListener('storage', follow);
   }, [update]);
   const own = browserOf(all.find(({ isSelf }) => isSelf)?.member ?? '');
-  /** Several tabs of one browser are one person. */
+  /** Several tabs of one browser are one user. */
   const others = new Map(all.map(({ member, value }) => [browserOf(member), value]));
   others.delete(own);
   const name = self?.name ?? '';

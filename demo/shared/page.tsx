@@ -130,7 +130,7 @@ function OpenGroup({ kind, children }: Pick<PageProps<unknown, unknown, unknown>
   const { id, invite } = useGroup();
   const { copies, stopped } = useConnection();
   useEffect(() => {
-    // So that a reload opens it again. The invite is another one after a person was removed.
+    // So that a reload opens it again. The invite is another one after a user was removed.
     if (room === null) history.replaceState(null, '', invite);
   }, [invite]);
   if (stopped !== null) {
@@ -185,7 +185,7 @@ async function saveCopy(group: GroupId): Promise<void> {
 
 /**
  * Shows an application once its group is open.
- * @param kind what people call one of its groups: `board`
+ * @param kind what users call one of its groups: `board`
  */
 export function showPage<State, Command, Result>(
   kind: string,

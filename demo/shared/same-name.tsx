@@ -10,7 +10,7 @@ import { type ReactElement, useState } from 'react';
  * Under a name with a capital at the beginning, the search waits 10 s, and 10 more for some others who are there,
  * before it goes on to the plain name.
  */
-const patienceMs = 90_000;
+const timeoutMs = 90_000;
 
 function sentenceFor(error: unknown): string {
   if (!(error instanceof RaftError)) return String(error);
@@ -32,10 +32,10 @@ export function SameName({ groups, open }: SameNameProps): ReactElement {
   const choose = async (chosen: GroupId): Promise<void> => {
     setProblem('');
     setIsChoosing(true);
-    await open(chosen, AbortSignal.timeout(patienceMs));
+    await open(chosen, AbortSignal.timeout(timeoutMs));
     for (const { id } of groups) {
       if (id === chosen) continue;
-      const other = await open(id, AbortSignal.timeout(patienceMs));
+      const other = await open(id, AbortSignal.timeout(timeoutMs));
       await other.setFindable(false);
       other.close();
     }

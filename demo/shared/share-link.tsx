@@ -10,7 +10,7 @@ interface ShareLinkProps {
   readonly title?: string;
   /** What the link does, if it is not the invite of the group. */
   readonly children?: ReactNode;
-  /** Called when people press the button. Gives a URL or a fragment; the invite of the group by default. */
+  /** Called when users press the button. Gives a URL or a fragment; the invite of the group by default. */
   readonly link?: () => string | Promise<string>;
 }
 
@@ -54,7 +54,7 @@ export function ShareLink({
       await navigator.share({ title: document.title, url: address });
       setWord('Sent.');
     } catch (error) {
-      // Also when people change their mind.
+      // Also when users change their mind.
       if (!(error instanceof DOMException && error.name === 'AbortError')) await copy();
     }
   };

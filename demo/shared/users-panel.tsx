@@ -5,7 +5,7 @@ import { type ReactElement, useState } from 'react';
 
 const roles = ['owner', 'editor', 'reader'] as const;
 
-export function PeoplePanel(): ReactElement | null {
+export function UsersPanel(): ReactElement | null {
   const group = useGroup();
   const { me, users } = useUsers();
   const { phase } = useConnection();

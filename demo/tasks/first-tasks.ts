@@ -25,7 +25,7 @@ export const twoGone: Task = {
     'Click a member. “Crash” stops its process.',
     'Crash two followers. Then click the leader and write a value.',
   ],
-  judge: () => {
+  checker: () => {
     let known = 0;
     let committed: string | null = null;
     return ({ picture }) => {
@@ -63,14 +63,14 @@ export const twoLeaders: Task = {
     'A leader steps down when it sees a higher term. Keep it from seeing one.',
     'Click the leader and isolate it. Then wait until the other members elect a new leader.',
   ],
-  judge:
+  checker:
     () =>
     ({ picture }) => {
       const leaders = leadersIn(picture);
-      const told = leaders.map(({ id, term }) => `${namesOf([id])} in term ${term}`).join(', ');
+      const described = leaders.map(({ id, term }) => `${namesOf([id])} in term ${term}`).join(', ');
       const count = leaders.length === 1 ? '1 leader' : `${leaders.length} leaders`;
       const isDone = new Set(leaders.map(({ term }) => term)).size > 1;
-      return [{ text: leaders.length === 0 ? 'No leader now' : `${count} now: ${told}`, isDone }];
+      return [{ text: leaders.length === 0 ? 'No leader now' : `${count} now: ${described}`, isDone }];
     },
   because:
     'The two leaders are in different terms, because only one candidate per term can win a majority. The old ' +
@@ -94,14 +94,14 @@ function onlyCut(picture: Picture, members: readonly MemberPicture[]): Cut | nul
   const from = members.filter(({ id }) => isCut(picture, id, first.to));
   const to = members.filter((member) => !from.includes(member));
   const isBothWays = isCut(picture, first.to, first.from);
-  const isAsSaid = members.every((one) =>
+  const isComplete = members.every((one) =>
     members.every((other) => {
       const isAcross = from.includes(one) !== from.includes(other);
       const isExpected = isAcross && (from.includes(one) || isBothWays);
       return one === other || isCut(picture, one.id, other.id) === isExpected;
     }),
   );
-  return isAsSaid ? { from, to, isBothWays } : null;
+  return isComplete ? { from, to, isBothWays } : null;
 }
 
 /** Whether nothing can be committed any more as long as the cut stays and all members run. */
@@ -127,9 +127,9 @@ export const oneCut: Task = {
     'How many of four members form a majority? The “Partition” menu cuts several links at once.',
     'Choose “Two halves”. Then click the leader, write a value and wait.',
   ],
-  judge: () => {
+  checker: () => {
     const clients = waitingClients();
-    let told = '';
+    let described = '';
     let cutSince = 0;
     return ({ at, picture, records }) => {
       const members = votersIn(picture);
@@ -137,8 +137,8 @@ export const oneCut: Task = {
       const cut = onlyCut(picture, members);
       const stops = down.length === 0 && cut !== null && stopsAll(cut, picture, members);
       const sides = cut === null ? '' : `${namesOf(cut.from)} ${cut.isBothWays ? '|' : '→|'} ${namesOf(cut.to)}`;
-      if (sides !== told || !stops) cutSince = at;
-      told = sides;
+      if (sides !== described || !stops) cutSince = at;
+      described = sides;
       const asked = clients(records).find(({ since }) => stops && since >= cutSince);
       const waitedMs = asked === undefined ? 0 : at - asked.since;
       return [
@@ -185,7 +185,7 @@ export const splitVote: Task = {
       'actions at the same instant.',
     'Pause. Choose “Time out” on each follower in turn. Then press Play.',
   ],
-  judge: () => {
+  checker: () => {
     let earlier: number | null = null;
     /** By term, who voted for whom. */
     const votes = new Map<number, Map<NodeId, NodeId>>();
@@ -235,12 +235,12 @@ function electionOf(
 ): Election {
   const counts = new Map<NodeId, number>();
   for (const candidate of given.values()) counts.set(candidate, (counts.get(candidate) ?? 0) + 1);
-  const told = [...counts].map(([id, count]) => `${count} for ${namesOf([id])}`).join(', ');
+  const described = [...counts].map(([id, count]) => `${count} for ${namesOf([id])}`).join(', ');
   const isOpen = members.some((member) => member.role === 'candidate' && member.term === term);
   const hasWinner = [...counts.values()].some((count) => isMajority(count, members.length));
   return {
     term,
-    text: `Votes in term ${term}: ${told}`,
+    text: `Votes in term ${term}: ${described}`,
     isSplit: !isWon && !hasWinner && counts.size > 1 && isMajority(given.size, members.length),
     isOver: !isWon && !isOpen,
     ending: isWon ? `Term ${term} has a leader` : `The election for term ${term} is still open`,
@@ -261,7 +261,7 @@ export const behind: Task = {
     'Heal the links. Then choose “Time out” on S5 and watch the responses.',
     'Heal the links and wait until S5 has caught up. Then choose “Time out”.',
   ],
-  judge:
+  checker:
     () =>
     ({ picture }) => {
       const wanted = picture.members.get('S5' as NodeId);

@@ -29,7 +29,7 @@ export const lostEntry: Task = {
     'Isolate the leader and send it a write. Once the other members have elected a new leader, send that one a ' +
       'write too. Then heal all links.',
   ],
-  judge: () => {
+  checker: () => {
     /** The commands that leaders have taken into their logs, as long as they are not committed. */
     const had = new Map<string, { readonly entry: EntryRecord; readonly leader: NodeId }>();
     return ({ picture, records }) => {
@@ -83,7 +83,7 @@ export const buildFigure8: Task = {
       'Time out S5. Once S5 is leader, isolate it, send it a write and crash it. Restart S1, reconnect S3, and ' +
       'time out S1 until it is leader.',
   ],
-  judge:
+  checker:
     () =>
     ({ picture }) => {
       const members = votersIn(picture);
@@ -139,9 +139,9 @@ export const tooFarBehind: Task = {
     'Crash a follower. Send the leader seven writes, and wait until the old entries turn grey. Then restart the ' +
       'follower.',
   ],
-  judge: () => {
+  checker: () => {
     let known: readonly NodeId[] | null = null;
-    let taker: NodeId | null = null;
+    let recipient: NodeId | null = null;
     return ({ picture, records }) => {
       known ??= [...picture.members.keys()];
       const [leader] = leadersIn(picture).toReversed();
@@ -149,7 +149,7 @@ export const tooFarBehind: Task = {
         .flatMap((id) => picture.members.get(id) ?? [])
         .filter((member) => lastOf(member.log) < (leader?.log.start.index ?? 0));
       for (const record of records) {
-        if (record.name === 'SnapshotInstalled' && known.includes(record.node)) taker = record.node;
+        if (record.name === 'SnapshotInstalled' && known.includes(record.node)) recipient = record.node;
       }
       return [
         {
@@ -157,11 +157,14 @@ export const tooFarBehind: Task = {
             late.length === 0
               ? 'The leader still has every entry that its followers need'
               : `The leader has discarded entries that ${namesOf(late)} needs`,
-          isDone: late.length > 0 || taker !== null,
+          isDone: late.length > 0 || recipient !== null,
         },
         {
-          text: taker === null ? 'No member has needed a snapshot yet' : `${namesOf([taker])} has installed a snapshot`,
-          isDone: taker !== null,
+          text:
+            recipient === null
+              ? 'No member has needed a snapshot yet'
+              : `${namesOf([recipient])} has installed a snapshot`,
+          isDone: recipient !== null,
         },
       ];
     };
@@ -185,14 +188,14 @@ export const slow: Task = {
     'Click a link between two members to add latency or message loss.',
     'Set the latency on both of the leader’s links to three seconds in each direction. Then write a value.',
   ],
-  judge: () => {
+  checker: () => {
     const clients = waitingClients();
-    let calmSince = 0;
+    let quietSince = 0;
     return ({ at, picture, records }) => {
       const down = [...picture.members.values()].filter(({ condition }) => condition !== 'running');
       const cuts = [...picture.links.values()].filter(({ isCut }) => isCut).length;
-      if (down.length > 0 || cuts > 0) calmSince = at;
-      const client = clients(records).find(({ since }) => since >= calmSince);
+      if (down.length > 0 || cuts > 0) quietSince = at;
+      const client = clients(records).find(({ since }) => since >= quietSince);
       const waitedMs = client === undefined ? 0 : at - client.since;
       return [
         {

@@ -2,9 +2,9 @@
 import { readSetup } from 'flotilla/simulation';
 import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';
-import { tell } from '../lab/parent-page.ts';
+import { notify } from '../lab/parent-page.ts';
 import type { Frame, Player } from '../lab/player.ts';
-import { steerBy } from '../lab/step-control.ts';
+import { controlBy } from '../lab/step-control.ts';
 import { useFrame } from '../lab/use-frame.ts';
 import { tasks } from './all.ts';
 import { rememberDone } from './done-tasks.ts';
@@ -37,10 +37,10 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
   const [hints, setHints] = useState(0);
   const [isDone, setIsDone] = useState(false);
   const panel = useRef<HTMLElement>(null);
-  const [hasBegun, setHasBegun] = useState(false);
+  const [hasStarted, setHasStarted] = useState(false);
   useEffect(() => {
     void begin(task, player).then(() => {
-      setHasBegun(true);
+      setHasStarted(true);
     });
   }, [task, player]);
 
@@ -58,7 +58,7 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
     player.seek(doneAt);
     setIsDone(true);
     rememberDone(task.id);
-    tell({ done: task.id });
+    notify({ done: task.id });
   }, [doneAt, isDone, player, task]);
   // On a phone, the student may be further down. On a low screen, the reason is at the end of the panel.
   useEffect(() => {
@@ -69,7 +69,7 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
 
   useEffect(() => {
     const shown = isDone ? task.hints.length : hints;
-    return steerBy({
+    return controlBy({
       next: () => {
         if (shown < task.hints.length) setHints(shown + 1);
         return shown < task.hints.length;
@@ -90,7 +90,9 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
     <section ref={panel} className="panel lesson task" aria-label="Task">
       <h2>{task.title}</h2>
       <p>{task.aim}</p>
-      {hasBegun && !isRightCluster && <p role="status">This is a different cluster. Start over to attempt the task.</p>}
+      {hasStarted && !isRightCluster && (
+        <p role="status">This is a different cluster. Start over to attempt the task.</p>
+      )}
       {isRightCluster && (
         <ul className="goals">
           {goals.map((goal, i) => (
@@ -114,7 +116,7 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
           <p className="quiet">{task.source}</p>
         </>
       )}
-      <div className="deeds">
+      <div className="button-row">
         {!isDone && hints < task.hints.length && (
           <Button
             onPress={() => {

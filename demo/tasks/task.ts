@@ -22,7 +22,7 @@ export interface Moment {
  * Is called for each moment in order, and may remember what it has seen. The first moment is the one before the student
  * acted: what is in it counts for nothing. The task is done at a later one in which all goals are.
  */
-export type Judge = (moment: Moment) => readonly Goal[];
+export type GoalChecker = (moment: Moment) => readonly Goal[];
 
 export interface Task {
   /** For its address. */
@@ -36,7 +36,7 @@ export interface Task {
   /** When the student comes, in milliseconds since the beginning. */
   readonly from: number;
   readonly hints: readonly [first: string, second: string];
-  readonly judge: () => Judge;
+  readonly checker: () => GoalChecker;
   /** Why it is possible, and what the protocol makes of it. Said when it is done. */
   readonly because: string;
   /** Where to read more. */
@@ -51,21 +51,21 @@ export function firstAct({ before = [] }: Task, actions: ClusterRun['actions']):
 /** Checks what a student did, while the recording of it grows. */
 export class Attempt {
   readonly #recording: Recording;
-  readonly #judge: Judge;
+  readonly #checker: GoalChecker;
   /** Goals from a moment on, until the next ones. */
   readonly #goals: { readonly at: number; readonly goals: readonly Goal[] }[] = [];
   /** How many records are judged. */
-  #judged: number;
+  #checked: number;
   #doneAt: number | null = null;
 
   /** @param since when the student acted first */
-  constructor(task: Pick<Task, 'judge'>, recording: Recording, since: number) {
+  constructor(task: Pick<Task, 'checker'>, recording: Recording, since: number) {
     this.#recording = recording;
-    this.#judge = task.judge();
+    this.#checker = task.checker();
     const justBefore = since - 0.001;
-    this.#judged = recording.countUntil(justBefore);
+    this.#checked = recording.countUntil(justBefore);
     const first: Moment = { at: justBefore, picture: recording.pictureAt(justBefore), records: [] };
-    this.#goals.push({ at: justBefore, goals: this.#judge(first) });
+    this.#goals.push({ at: justBefore, goals: this.#checker(first) });
   }
 
   /** How far the student is at a moment. */
@@ -83,12 +83,12 @@ export class Attempt {
   #follow(time: number): void {
     const { records } = this.#recording;
     const until = this.#recording.countUntil(time);
-    while (this.#judged < until) {
-      const at = records[this.#judged]?.at ?? time;
+    while (this.#checked < until) {
+      const at = records[this.#checked]?.at ?? time;
       const next = this.#recording.countUntil(at);
-      const happened = records.slice(this.#judged, next);
-      this.#judged = next;
-      const goals = this.#judge({ at, picture: this.#recording.pictureAt(at), records: happened });
+      const happened = records.slice(this.#checked, next);
+      this.#checked = next;
+      const goals = this.#checker({ at, picture: this.#recording.pictureAt(at), records: happened });
       if (JSON.stringify(goals) !== JSON.stringify(this.#goals.at(-1)?.goals)) this.#goals.push({ at, goals });
       if (goals.every(({ isDone }) => isDone)) this.#doneAt ??= at;
     }

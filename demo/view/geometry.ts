@@ -89,8 +89,8 @@ const leastSide = 360;
 /** Where all members are. */
 export function boxAround(places: ReadonlyMap<NodeId, Place>): Box {
   const all = places.size === 0 ? [{ x: 0, y: 0 }] : [...places.values()];
-  const [left, width] = stretchOf(all.flatMap(({ x }) => [x - room.beside, x + room.beside]));
-  const [top, height] = stretchOf(
+  const [left, width] = extentOf(all.flatMap(({ x }) => [x - room.beside, x + room.beside]));
+  const [top, height] = extentOf(
     all.flatMap((place) =>
       isLabelAbove(place)
         ? [place.y - room.label, place.y + room.outline]
@@ -100,7 +100,7 @@ export function boxAround(places: ReadonlyMap<NodeId, Place>): Box {
   return { left, top, width, height };
 }
 
-function stretchOf(values: readonly number[]): readonly [start: number, length: number] {
+function extentOf(values: readonly number[]): readonly [start: number, length: number] {
   const least = Math.min(...values);
   const most = Math.max(...values);
   const length = Math.max(leastSide, most - least);

@@ -5,7 +5,7 @@
 import type { FlightRecord, NodeId, Picture } from 'flotilla/devtools';
 import { type ReactElement, useRef } from 'react';
 import { badgePlaceOf, badgeRadius, type Box, fitted, nodeRadius, type Place } from './geometry.ts';
-import { lookOf } from './names.ts';
+import { styleOf } from './names.ts';
 import { cleared, type Palette, paletteOf } from './palette.ts';
 import { useDrawing } from './use-drawing.ts';
 
@@ -30,7 +30,7 @@ export function messagesAt(
     const { msg, sent, due } = flight;
     const from = places.get(msg.from);
     const to = places.get(msg.to);
-    if (lookOf(msg) === null || from === undefined || to === undefined) return [];
+    if (styleOf(msg) === null || from === undefined || to === undefined) return [];
     const share = Math.min(1, (time - sent) / Math.max(1, due - sent));
     const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
     const gap = Math.min(launchRadius, length / 2);
@@ -109,7 +109,7 @@ function drawMessage(
 ): void {
   const { flight, x, y } = message;
   const { id, msg } = flight;
-  const look = lookOf(msg);
+  const look = styleOf(msg);
   if (look === null) return;
   const isQuestion = look.form === 'question';
   const colour = look.form === 'no' ? palette.bad : palette.term(msg.term ?? 0);
@@ -136,7 +136,7 @@ function drawSigns(context: CanvasRenderingContext2D, { messages, time }: Motion
   context.textAlign = 'center';
   for (const [i, message] of messages.entries()) {
     const { flight, x, y } = message;
-    const look = lookOf(flight.msg);
+    const look = styleOf(flight.msg);
     const covers = (other: MovingMessage, place: number): boolean =>
       place > i && Math.hypot(other.x - x, other.y - y) < radiusOf(other) + 0.4 * radiusOf(message);
     if (look === null || messages.some(covers)) continue;

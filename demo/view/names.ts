@@ -1,8 +1,8 @@
-/** Names and colours that people can tell apart, the same in all views. */
+/** Names and colours that users can tell apart, the same in all views. */
 import type { EntryRecord, MemberPicture, MessageRecord, NodeId } from 'flotilla/devtools';
 
 /**
- * Members of a simulated cluster are n1, n2 and so on; people see letters, up to Z. Others go by their names, whole. A
+ * Members of a simulated cluster are n1, n2 and so on; users see letters, up to Z. Others go by their names, whole. A
  * name that is written from right to left is isolated, so that the text around it keeps its order.
  */
 export function letterOf(id: NodeId): string {
@@ -11,7 +11,7 @@ export function letterOf(id: NodeId): string {
   return /^[\u0020-\u024f]*$/.test(id) || id.startsWith('\u2068') ? id : `\u2068${id}\u2069`;
 }
 
-/** A text of the simulator, with the members' names as people see them. What is isolated in it stays as it is. */
+/** A text of the simulator, with the members' names as users see them. What is isolated in it stays as it is. */
 export function withLetters(text: string): string {
   return text.replaceAll(/\u2068[^\u2069]*\u2069|\bn\d+\b(?!\.\d)/g, (id) => letterOf(id as NodeId));
 }
@@ -70,7 +70,7 @@ export function entryText({ kind, text }: EntryRecord): string {
 
 type MessageForm = 'question' | 'answer' | 'no';
 
-export interface MessageLook {
+export interface MessageStyle {
   /** In one or two characters. */
   readonly sign: string;
   readonly form: MessageForm;
@@ -87,7 +87,7 @@ function appendText({ prevIndex, needsNoAnswer }: MessageRecord, count: number):
 }
 
 /** How a message looks; null for those that would only distract. */
-export function lookOf(message: MessageRecord): MessageLook | null {
+export function styleOf(message: MessageRecord): MessageStyle | null {
   const { kind, reject, term } = message;
   if (quiet.has(kind)) return null;
   const answer: MessageForm = reject === true ? 'no' : 'answer';

@@ -4,10 +4,10 @@ import type { FlightRecord, NodeId, OperationRecord, Recording } from 'flotilla/
 import { type PointerEvent, type ReactElement, useRef } from 'react';
 import { CanvasLabels } from './canvas-labels.ts';
 import type { LinkTrouble } from './link-troubles.ts';
-import { letterOf, lookOf, plainName } from './names.ts';
+import { letterOf, styleOf, plainName } from './names.ts';
 import { cleared, leastTypeSize, type Palette, paletteOf, typeSize } from './palette.ts';
 import type { Selection } from './ring.tsx';
-import type { Stretch, Timeline } from './timeline.ts';
+import type { RoleInterval, Timeline } from './timeline.ts';
 import { useDrawing } from './use-drawing.ts';
 
 interface SpaceTimeProps {
@@ -50,7 +50,7 @@ function carries({ msg }: FlightRecord, selection: Selection): boolean {
 export function SpaceTime(props: SpaceTimeProps): ReactElement {
   const { recording, timeline, members, time, span, onSeek } = props;
   const canvas = useRef<HTMLCanvasElement>(null);
-  const lanes = [...timeline.stretches.keys()].filter((id) => members?.has(id) !== false);
+  const lanes = [...timeline.intervals.keys()].filter((id) => members?.has(id) !== false);
   // What has come last stands near the right edge.
   const to = Math.max(span, time + span * 0.04);
   const from = to - span;
@@ -115,7 +115,7 @@ function paint(context: CanvasRenderingContext2D, scene: Scene): void {
 
   for (const flight of recording.flights(from, Math.min(to, time))) {
     const isHeartbeat = flight.msg.kind.startsWith('Heartbeat');
-    const look = lookOf(flight.msg);
+    const look = styleOf(flight.msg);
     if (look === null || (hidesHeartbeats && isHeartbeat)) continue;
     if (!heights.has(flight.msg.from) || !heights.has(flight.msg.to)) continue;
     const isFollowed = carries(flight, selection);
@@ -133,7 +133,7 @@ function paint(context: CanvasRenderingContext2D, scene: Scene): void {
     context.textBaseline = 'middle';
     context.font = `600 ${labels.fontOf(0.9 * rem)}`;
     context.fillText(letterOf(id), 0.3 * rem, y(id), edge - 0.6 * rem);
-    drawLane(context, timeline.stretches.get(id) ?? [], scene, x, y(id));
+    drawLane(context, timeline.intervals.get(id) ?? [], scene, x, y(id));
   }
   for (const operation of recording.operations) drawOperation(context, operation, scene, x, y(operation.node));
   for (const id of lanes) drawTroubles(context, timeline.troubles.get(id) ?? [], scene, x, y(id) + 0.7 * rem);
@@ -179,14 +179,14 @@ function drawFlight(
 /** Thick while it leads, thin while it follows, dashed while it is not there. */
 function drawLane(
   context: CanvasRenderingContext2D,
-  stretches: readonly Stretch[],
+  intervals: readonly RoleInterval[],
   { from, to, time, palette }: Scene,
   x: Scale,
   y: number,
 ): void {
   const end = Math.min(to, time);
-  for (const [i, { from: begins, role, term, condition }] of stretches.entries()) {
-    const ends = Math.min(end, stretches[i + 1]?.from ?? end);
+  for (const [i, { from: begins, role, term, condition }] of intervals.entries()) {
+    const ends = Math.min(end, intervals[i + 1]?.from ?? end);
     if (ends < from || begins > end) continue;
     const isHere = condition === 'running';
     context.strokeStyle = isHere ? palette.term(term) : palette.quiet;

@@ -3,15 +3,15 @@ import type { Condition, LinkRecord, MemberPicture, NodeId, Picture, Recording, 
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
 import { letterOf, unreachable, withLetters } from './names.ts';
 
-/** A member was the same from a moment until the next stretch. */
-export interface Stretch {
+/** A member was the same from a moment until the next interval. */
+export interface RoleInterval {
   readonly from: number;
   readonly role: MemberPicture['role'];
   readonly term: number;
   readonly condition: Condition;
 }
 
-export interface Headline {
+export interface TimelineEvent {
   readonly at: number;
   readonly text: string;
   /** The members that it is about. */
@@ -23,8 +23,8 @@ const lettersOf = (ids: readonly NodeId[]): string => ids.map(letterOf).join(' '
 
 export class Timeline {
   readonly #recording: Recording;
-  readonly #stretches: Map<NodeId, Stretch[]> = new Map();
-  readonly #headlines: Headline[] = [];
+  readonly #intervals: Map<NodeId, RoleInterval[]> = new Map();
+  readonly #events: TimelineEvent[] = [];
   #done = 0;
   #commit = 0;
   #version = 0;
@@ -35,9 +35,9 @@ export class Timeline {
     this.#recording = recording;
   }
 
-  get stretches(): ReadonlyMap<NodeId, readonly Stretch[]> {
+  get intervals(): ReadonlyMap<NodeId, readonly RoleInterval[]> {
     this.#follow();
-    return this.#stretches;
+    return this.#intervals;
   }
 
   /** What was wrong with the links of a member. */
@@ -47,9 +47,9 @@ export class Timeline {
   }
 
   /** In the order of time. */
-  get headlines(): readonly Headline[] {
+  get events(): readonly TimelineEvent[] {
     this.#follow();
-    return this.#headlines;
+    return this.#events;
   }
 
   /** Takes in what was recorded since the last call. */
@@ -84,7 +84,7 @@ export class Timeline {
   #linksChanged(at: number, links: readonly LinkRecord[]): void {
     this.#say(at, describeChange(this.#links, links), []);
     this.#links = links;
-    for (const node of this.#stretches.keys()) {
+    for (const node of this.#intervals.keys()) {
       const troubles = this.#troubles.get(node) ?? [];
       const trouble = troubleOf(node, links, at);
       if (trouble.text === (troubles.at(-1)?.text ?? '')) continue;
@@ -94,9 +94,9 @@ export class Timeline {
   }
 
   #condition({ at, node, condition, troubles }: Extract<TraceRecord, { readonly name: 'Condition' }>): void {
-    const before = this.#stretches.get(node)?.at(-1);
+    const before = this.#intervals.get(node)?.at(-1);
     if (before?.condition === condition) return;
-    this.#stretch(node, { role: 'follower', term: 0, ...before, from: at, condition });
+    this.#interval(node, { role: 'follower', term: 0, ...before, from: at, condition });
     // A start takes a moment, and the member is back after it.
     if (before === undefined || condition === 'starting') return;
     const texts = {
@@ -105,26 +105,26 @@ export class Timeline {
       running: 'is back',
     };
     const name = letterOf(node);
-    const last = this.#headlines.at(-1);
-    if (condition === 'gone' && last?.at === at && last.text === `${name} steps down.`) this.#headlines.pop();
+    const last = this.#events.at(-1);
+    if (condition === 'gone' && last?.at === at && last.text === `${name} steps down.`) this.#events.pop();
     this.#say(at, `${name} ${texts[condition]}.`, [node]);
   }
 
   #event(record: Extract<TraceRecord, { readonly role: unknown }>): void {
     const { at, node, role, state } = record;
     const { term, commit } = state;
-    const before = this.#stretches.get(node)?.at(-1);
+    const before = this.#intervals.get(node)?.at(-1);
     const name = letterOf(node);
     const wasThere = before?.condition === 'running';
     const isNew = !wasThere || before.role !== role || before.term !== term;
     if (isNew) {
-      const isFirst = (this.#stretches.get(node)?.length ?? 0) < 2;
+      const isFirst = (this.#intervals.get(node)?.length ?? 0) < 2;
       if (!isFirst && !wasThere) this.#say(at, `${name} is back.`, [node]);
       if (wasThere && before.role === 'leader' && role !== 'leader') this.#say(at, `${name} steps down.`, [node]);
       if (role === 'candidate') this.#say(at, `${name} starts an election for term ${term}.`, [node]);
       const led = before?.role === 'leader' && before.term === term;
       if (role === 'leader' && !led) this.#say(at, `${name} becomes leader in term ${term}.`, [node]);
-      this.#stretch(node, { from: at, role, term, condition: 'running' });
+      this.#interval(node, { from: at, role, term, condition: 'running' });
     }
     if (record.name === 'InitState') this.#commit = Math.max(this.#commit, commit);
     if (role === 'leader' && commit > this.#commit) {
@@ -162,14 +162,14 @@ export class Timeline {
     }
   }
 
-  #stretch(node: NodeId, stretch: Stretch): void {
-    const list = this.#stretches.get(node) ?? [];
-    this.#stretches.set(node, list);
-    list.push(stretch);
+  #interval(node: NodeId, interval: RoleInterval): void {
+    const list = this.#intervals.get(node) ?? [];
+    this.#intervals.set(node, list);
+    list.push(interval);
   }
 
-  #say(at: number, text: string, nodes: readonly NodeId[], weight: Headline['weight'] = 'great'): void {
-    this.#headlines.push({ at, text, nodes, weight });
+  #say(at: number, text: string, nodes: readonly NodeId[], weight: TimelineEvent['weight'] = 'great'): void {
+    this.#events.push({ at, text, nodes, weight });
   }
 }
 

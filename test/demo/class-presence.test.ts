@@ -1,14 +1,14 @@
 import type { NodeId } from 'flotilla';
 import { expect, test } from 'vitest';
-import { callThem, classmates, shortId } from '../../demo/live/class-presence.ts';
+import { uniqueNames, classPresence, shortId } from '../../demo/live/class-presence.ts';
 
 const memberId = 'abcdefghijklmnopqrstuv.0123456789A';
 const short = { vote: shortId(memberId), leader: shortId(memberId), voters: [shortId(memberId)] };
-const validate = (value: unknown): unknown => classmates.schema?.['~standard'].validate(value);
+const validate = (value: unknown): unknown => classPresence.schema?.['~standard'].validate(value);
 
 const people = (...names: readonly string[]) =>
   names.map((name, i) => ({ member: `${9 - i}` as NodeId, name, namedAt: i }));
-const called = (...names: readonly string[]): string[] => [...callThem(people(...names)).values()];
+const called = (...names: readonly string[]): string[] => [...uniqueNames(people(...names)).values()];
 
 test.each([
   [
@@ -41,8 +41,8 @@ test.each([
 
 test('the first user to choose a name keeps it, regardless of the order in which users are listed', () => {
   const all = people('Ann', 'Ann', 'Ann');
-  const names = Object.fromEntries(callThem(all));
-  expect(Object.fromEntries(callThem(all.toReversed()))).toEqual(names);
+  const names = Object.fromEntries(uniqueNames(all));
+  expect(Object.fromEntries(uniqueNames(all.toReversed()))).toEqual(names);
   expect(names).toEqual({ 9: 'Ann', 8: 'Ann 2', 7: 'Ann 3' });
 });
 

@@ -2,9 +2,9 @@
 import type { NodeId, Present } from 'flotilla';
 import { expect, test } from 'vitest';
 import { progressIn } from '../../demo/live/class-tasks.ts';
-import type { Classmate } from '../../demo/live/class-presence.ts';
+import type { ClassPresence } from '../../demo/live/class-presence.ts';
 
-const present = (member: string, name: string, task?: Classmate['task']): Present<Classmate> => ({
+const present = (member: string, name: string, task?: ClassPresence['task']): Present<ClassPresence> => ({
   member: member as NodeId,
   isSelf: false,
   value: { name, namedAt: 0, member: null, sent: { first: 0, messages: [] }, cuts: [], isCutFrom: [], task },

@@ -1,7 +1,7 @@
 import type { EntryRecord, NodeId } from 'flotilla/devtools';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ClusterRecording } from '../../demo/cluster/cluster-recording.ts';
-import type { Classmate, SharedMember } from '../../demo/live/class-presence.ts';
+import type { ClassPresence, MemberSummary } from '../../demo/live/class-presence.ts';
 import { SummaryRecords } from '../../demo/live/summary-records.ts';
 import { standing } from '../../demo/view/names.ts';
 
@@ -24,8 +24,8 @@ function start() {
   const summarize = (terms: readonly number[]): void => {
     const indexes = { commit: 1, applied: 1, durable: terms.length, start: [0, 0], terms } as const;
     const unused = { vote: null, leader: null, voters: [], learners: [], timer: null, isHidden: false };
-    const member: SharedMember = { role: 'leader', term: 2, ...indexes, ...unused };
-    const value: Classmate = {
+    const member: MemberSummary = { role: 'leader', term: 2, ...indexes, ...unused };
+    const value: ClassPresence = {
       name: '',
       namedAt: 0,
       member,

@@ -43,8 +43,8 @@ it('an abandoned branch is labelled with its first diverging action', () => {
 });
 
 it('a run that continued without further actions is also kept as a branch', () => {
-  const calm = { ...after('n1'), end: 9000 };
-  expect(named(acted(nothingDone, calm), after('n1', 'n2'))).toEqual(['2000 no actions']);
+  const quietSetup = { ...after('n1'), end: 9000 };
+  expect(named(acted(nothingDone, quietSetup), after('n1', 'n2'))).toEqual(['2000 no actions']);
 });
 
 it('an undone action is kept as a branch when a different action follows', () => {

@@ -23,7 +23,7 @@ const holdersIn = (picture: Picture, command: string): readonly MemberPicture[] 
   membersOf(picture).filter((member) => commandsOf(member).includes(command));
 const hasCuts = ({ links }: Picture): boolean => [...links.values()].some(({ isCut }) => isCut);
 
-const says = (played: Played | null, text: string): boolean =>
+const description = (played: Played | null, text: string): boolean =>
   played?.story.some((sentence) => sentence.includes(text)) ?? false;
 const winnerOf = ({ story }: Played): string =>
   story.map((sentence) => /^(\S+) becomes leader/.exec(sentence)?.[1]).find((name) => name !== undefined) ??
@@ -67,7 +67,7 @@ const request = ({ recording, end }: Played): OperationRecord => {
 };
 /** Returns whether the client of the latest request reads this value of x. */
 const isTold = (played: Played, value: string): boolean =>
-  says(played, `The client of ${letterOf(request(played).node)} reads x = ${value}.`);
+  description(played, `The client of ${letterOf(request(played).node)} reads x = ${value}.`);
 /** The command that the question is about. */
 const inQuestion = (played: Played): string =>
   /\w+ = \w+/.exec(played.step.ask?.question ?? '')?.[0] ?? request(played).text;
@@ -82,7 +82,7 @@ const checks: Readonly<Record<string, Check>> = {
   // Descriptions of the drawing, which are not checked.
   'ring around each member|dashed border|▲ marks matchIndex|△ marks nextIndex|colour and shape|two outlines|old entries \\(grey\\)':
     () => true,
-  '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ says: name }) => name === rule),
+  '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ description: name }) => name === rule),
 
   // Clients, logs and state machines.
   'circle is a server|client is a program|state is shown beside the log|bold number in each entry': () => true,
@@ -92,21 +92,21 @@ const checks: Readonly<Record<string, Check>> = {
   'only server crashes': ({ was, shown }) => was.members.size === 1 && runningIn(shown).length === 0,
   '^Only wait$|No server is left|^No, it stops$': ({ shown }) => runningIn(shown).length === 0,
   '^(?:Read|Write), but not': ({ shown }) => runningIn(shown).length > 0,
-  'Start again with {n} servers': ({ told }, n) =>
-    told.members.size === count(n) && membersOf(told).every(({ log }) => log.entries.length === 0),
+  'Start again with {n} servers': ({ described }, n) =>
+    described.members.size === count(n) && membersOf(described).every(({ log }) => log.entries.length === 0),
   'copies them into the logs of its followers|Equal logs produce equal states': ({ shown, all }) =>
     membersOf(shown).every(({ appliedState }) => appliedState === leaderOf(all[1]?.shown ?? shown)?.appliedState),
   '^Yes, (with all its data|but x is lost)$': ({ shown }, how) =>
     runningIn(shown).every(({ appliedState }) => appliedState === (how === 'but x is lost' ? 'y: 4' : 'x: 3, y: 4')),
 
   // Majorities.
-  '{n} members (?:start|elect)': ({ told }, n) => told.members.size === count(n),
+  '{n} members (?:start|elect)': ({ described }, n) => described.members.size === count(n),
   '{n} of {n} (?:votes, it becomes leader|are a majority)': (_, some, all) => isMajority(some, all),
   'majority of {n} is {n}': (_, all, some) => isMajority(some, all),
   '{n} of {n} are not a majority': ({ shown }, some, all) =>
     runningIn(shown).length === count(some) && 2 * count(some) <= count(all),
-  '{n} members are left, so a candidate needs all {n} votes': ({ told }, left, needed) =>
-    runningIn(told).length === count(left) && isMajority(needed, String(told.members.size)),
+  '{n} members are left, so a candidate needs all {n} votes': ({ described }, left, needed) =>
+    runningIn(described).length === count(left) && isMajority(needed, String(described.members.size)),
 
   // Faults that are injected into members.
   'leader crashes': (played) => times(played, 'crash') === 1 && isLeader(played, objectOf(played, 'crash').id),
@@ -116,9 +116,11 @@ const checks: Readonly<Record<string, Check>> = {
   'leader is isolated': (played) => sideOf(played).length === 1 && isLeader(played, sideOf(played)[0]),
   'One follower is isolated': (played) => sideOf(played).length === 1 && !isLeader(played, sideOf(played)[0]),
   'separates the leader and one follower from the other {n}': (played, n) =>
-    sideOf(played).length === 2 && isLeader(played, sideOf(played)[0]) && played.told.members.size === 2 + count(n),
+    sideOf(played).length === 2 &&
+    isLeader(played, sideOf(played)[0]) &&
+    played.described.members.size === 2 + count(n),
   'isolated|partitioned|partition separates': ({ run }) => run.actions.some(([, { kind }]) => kind === 'part'),
-  '(?:^The|and the) partition heals': ({ was, told }) => hasCuts(was) && !hasCuts(told),
+  '(?:^The|and the) partition heals': ({ was, described }) => hasCuts(was) && !hasCuts(described),
   '{who} (?:re)?(crash|(?<=re)start)e?s': ({ run }, who, kind) =>
     run.actions.some(([, action]) => action.kind === kind && 'member' in action && action.member === who),
   'leader is frozen': (played) => isLeader(played, objectOf(played, 'freeze').id),
@@ -130,20 +132,20 @@ const checks: Readonly<Record<string, Check>> = {
   },
 
   // Elections.
-  'timeouts are randomized(?=\\.)': ({ told }) =>
-    new Set(membersOf(told).map(({ timer }) => timer?.ticks)).size > told.members.size / 2,
+  'timeouts are randomized(?=\\.)': ({ described }) =>
+    new Set(membersOf(described).map(({ timer }) => timer?.ticks)).size > described.members.size / 2,
   'timer of {who} expires first': (played, who) => candidatesOf(played)[0] === who,
   '{who} starts term {n} as a candidate and votes for itself': (played, who, term) =>
-    says(played, `${who} starts an election for term ${term}.`),
+    description(played, `${who} starts an election for term ${term}.`),
   '{who} starts an election and becomes leader in term {n}': (played, who, term) =>
-    says(played, `${who} becomes leader in term ${term}.`),
+    description(played, `${who} becomes leader in term ${term}.`),
   '{who} (?:still )?(?:is|becomes) leader in term {n}': ({ all, end }, who, term) =>
-    all.some((played) => played.end <= end && says(played, `${who} becomes leader in term ${term}.`)),
+    all.some((played) => played.end <= end && description(played, `${who} becomes leader in term ${term}.`)),
   'last entry of {who} is from term {n}': ({ was }, who, term) =>
     was.members.get(who as NodeId)?.log.entries.at(-1)?.term === count(term),
   '^It becomes leader immediately$|^It waits for a leader$': (played) => candidatesOf(played).length === 0,
   '^It requests votes from the other members$': (played) =>
-    sent(played, 'RequestVote').length === played.told.members.size - 1,
+    sent(played, 'RequestVote').length === played.described.members.size - 1,
   'sends heartbeats': (played) => sent(played, 'Heartbeat').some(({ from }) => isLeader(played, from)),
   'heartbeat is an empty AppendEntries': (played) => sent(played, 'Heartbeat').every(({ count: n }) => n === undefined),
   'resets the election timer': (played) => candidatesOf(played).length === 0 && played.end - played.begin > 3000,
@@ -152,8 +154,8 @@ const checks: Readonly<Record<string, Check>> = {
   '^A (follower|candidate)$': (played, role) => objectOf(played, 'start').role === role,
   '^The leader of term {n}$': (played) => objectOf(played, 'start').role === 'leader',
   'members elect a leader|other members elect a new leader|^They elect a leader$': (played) =>
-    says(played, 'becomes leader'),
-  '^They (?:wait for the|work without a) leader$': (played) => !says(played, 'becomes leader'),
+    description(played, 'becomes leader'),
+  '^They (?:wait for the|work without a) leader$': (played) => !description(played, 'becomes leader'),
   '{n} (?:election )?timers expire': (played, n) => candidatesOf(played).length === count(n),
   '{n} candidates': (played, n) => candidatesOf(played).length === count(n),
   '^Neither$|^No: its log is behind$': (played) => !candidatesOf(played).includes(winnerOf(played)),
@@ -165,14 +167,14 @@ const checks: Readonly<Record<string, Check>> = {
   },
   'Here that happens in term {n}': ({ shown }, term) => leaderOf(shown)?.term === count(term),
   'follower without the entry starts an election first': (played) =>
-    !holdersIn(played.told, request(played).text).some(({ id }) => id === candidatesOf(played)[0]),
+    !holdersIn(played.described, request(played).text).some(({ id }) => id === candidatesOf(played)[0]),
   'other member denies its vote, starts its own election and wins': (played) =>
     sent(played, 'RequestVoteResponse').some(({ reject, from }) => reject === true && from === winnerOf(played)),
 
   // Clients and entries.
-  'sends {what}': (played, command) => says(played, `: ${command}`),
-  'sends {what} to the (?:new )?leader': ({ told, recording }, command) =>
-    recording.operations.some(({ node, text }) => text === command && node === leaderOf(told)?.id),
+  'sends {what}': (played, command) => description(played, `: ${command}`),
+  'sends {what} to the (?:new )?leader': ({ described, recording }, command) =>
+    recording.operations.some(({ node, text }) => text === command && node === leaderOf(described)?.id),
   'sends {what} to {who}': ({ recording }, command, who) =>
     recording.operations.some(({ node, text }) => text === command && node === who),
   '[Ee]ntry {n} is committed': ({ shown }, index) => membersOf(shown).some(({ commit }) => commit >= count(index)),
@@ -181,15 +183,15 @@ const checks: Readonly<Record<string, Check>> = {
   '(?:sends|^All) {n} commands': (played, n) => times(played, 'write') === count(n),
   'happens to (?:the entry )?{what}': ({ recording }, command) =>
     recording.operations.some(({ text }) => text === command),
-  'writes? succeeds?|responds (?:with success$|to the client)': (played) => says(played, 'receives success'),
-  'was never acknowledged': (played) => !played.all.some((one) => says(one, `success (${inQuestion(played)})`)),
-  '^The one with {what}$': (played, command) => says(played, `success (${command})`),
+  'writes? succeeds?|responds (?:with success$|to the client)': (played) => description(played, 'receives success'),
+  'was never acknowledged': (played) => !played.all.some((one) => description(one, `success (${inQuestion(played)})`)),
+  '^The one with {what}$': (played, command) => description(played, `success (${command})`),
   '^Both clients$': ({ recording }) => recording.operations.every(({ outcome }) => outcome === 'done'),
   '{n} members (?:now )?have the entry': (played, n) =>
     holdersIn(played.shown, request(played).text).length === count(n),
   '^As soon as the leader has the entry$': ({ begin, end }) => end - begin < 100,
   '^It keeps the entry and waits$': (played) =>
-    holdersIn(played.shown, inQuestion(played)).length > 0 && !says(played, ' receives '),
+    holdersIn(played.shown, inQuestion(played)).length > 0 && !description(played, ' receives '),
   '^It (?:deletes the entry|is lost|is deleted)$': (played) => holdersIn(played.shown, inQuestion(played)).length === 0,
   '^The client has to retry it$': ({ recording }) => recording.operations.length > 3,
   '^The leader replicates it to the follower$': (played) =>
@@ -207,21 +209,21 @@ const checks: Readonly<Record<string, Check>> = {
   'two sides now have different entries at index {n}': ({ shown }, n) =>
     new Set(membersOf(shown).map(({ log }) => log.entries[count(n) - 1]?.term)).size === 2,
   'old leader sees term {n} and steps down': (played, term) =>
-    says(played, 'steps down') && membersOf(played.shown).every((member) => member.term === count(term)),
+    description(played, 'steps down') && membersOf(played.shown).every((member) => member.term === count(term)),
   'commits it with the other follower': (played) => holdersIn(played.shown, request(played).text).length === 2,
 
   // Disks and snapshots.
   'has recovered its log': (played) =>
-    holdersIn(played.told, request(played).text).includes(objectOf(played, 'start', played.told)),
-  'commit index is {n} after the crash': (played, n) => objectOf(played, 'start', played.told).commit === count(n),
+    holdersIn(played.described, request(played).text).includes(objectOf(played, 'start', played.described)),
+  'commit index is {n} after the crash': (played, n) => objectOf(played, 'start', played.described).commit === count(n),
   'tells it that entry {n} is committed': (played, n) => objectOf(played, 'start').commit === count(n),
   'take a snapshot of their state and discard': ({ shown }) => runningIn(shown).every(({ log }) => log.start.index > 0),
   'needs entry {n}, which the leader has discarded': (played, n) =>
-    objectOf(played, 'start', played.told).log.entries.length === count(n) - 1 &&
-    (leaderOf(played.told)?.log.start.index ?? 0) >= count(n),
-  '^Its snapshot$': (played) => says(played, 'installs a snapshot'),
-  '^Nothing: the follower has to be removed$': (played) => !says(played, 'installs a snapshot'),
-  'state after entry {n}': (played, n) => says(played, `installs a snapshot at entry ${n}.`),
+    objectOf(played, 'start', played.described).log.entries.length === count(n) - 1 &&
+    (leaderOf(played.described)?.log.start.index ?? 0) >= count(n),
+  '^Its snapshot$': (played) => description(played, 'installs a snapshot'),
+  '^Nothing: the follower has to be removed$': (played) => !description(played, 'installs a snapshot'),
+  'state after entry {n}': (played, n) => description(played, `installs a snapshot at entry ${n}.`),
 
   // Membership changes and leadership transfer.
   'fourth member joins': (played) => times(played, 'add') === 1 && played.shown.members.size === 4,
@@ -230,18 +232,19 @@ const checks: Readonly<Record<string, Check>> = {
     return membersOf(shown).some(({ id, log }) => !voters.includes(id) && log.entries.length > 0);
   },
   'new member now replaces a follower': (played) => times(played, 'replace') === 1,
-  'needs a majority of the old configuration and a majority of the new one': (played) => says(played, ', jointly with'),
-  'transfers leadership to a follower': (played) => says(played, 'transfers leadership'),
+  'needs a majority of the old configuration and a majority of the new one': (played) =>
+    description(played, ', jointly with'),
+  'transfers leadership to a follower': (played) => description(played, 'transfers leadership'),
   '^{n} seconds$': (played, n) => isAbout(secondsWith(played, 0), n),
   '^At least {n} seconds': (played, n) => secondsWith(played, 0) >= count(n),
   '^There is always a leader$': (played) => secondsWith(played, 0) === 0,
 
   // What Flotilla adds to the paper.
-  'timer expires repeatedly': (played) => sent(played, 'RequestPreVote').length >= 2 * played.told.members.size,
+  'timer expires repeatedly': (played) => sent(played, 'RequestPreVote').length >= 2 * played.described.members.size,
   'Flotilla adds Pre-Vote to the paper': (played) => sent(played.inThePaper(), 'RequestPreVote').length === 0,
   '^It (stays the same|increases|resets to 0)': (played, how) => {
     const [before = 0, now = 0] = sideOf(played).flatMap((id) =>
-      [played.told, played.shown].map(({ members }) => members.get(id)?.term ?? 0),
+      [played.described, played.shown].map(({ members }) => members.get(id)?.term ?? 0),
     );
     return how === 'stays the same' ? now === before : how === 'increases' ? now > before : now === 0;
   },
@@ -249,13 +252,13 @@ const checks: Readonly<Record<string, Check>> = {
   'Without Pre-Vote, as in the paper, it would be in term {n} by now': (played, term) =>
     Math.max(...membersOf(played.inThePaper()?.shown ?? played.shown).map((member) => member.term)) === count(term),
   'Without Pre-Vote, its higher term would force the leader to step down': (played) =>
-    says(played.inThePaper(), 'steps down'),
+    description(played.inThePaper(), 'steps down'),
   'is still in term {n} and rejoins without an election': ({ shown }, term) =>
     runningIn(shown).every((member) => member.term === count(term) && member.leader === leaderOf(shown)?.id),
-  '^It remains leader': (played) => !says(played, 'steps down'),
-  'In the paper, it remains leader': (played) => !says(played.inThePaper(), 'steps down'),
+  '^It remains leader': (played) => !description(played, 'steps down'),
+  'In the paper, it remains leader': (played) => !description(played.inThePaper(), 'steps down'),
   'steps down (?:for a new election$|when a majority stops responding)|Then the old leader steps down': (played) =>
-    says(played, 'steps down'),
+    description(played, 'steps down'),
   '^No$': (played) => secondsWith(played, 2) === 0,
   '^Yes, for a short time$': (played) => secondsWith(played, 2) > 0 && leadersIn(played.shown).length === 1,
   '^Yes, until the partition heals$': ({ shown }) => leadersIn(shown).length === 2,
@@ -264,23 +267,26 @@ const checks: Readonly<Record<string, Check>> = {
   'reads x from the new leader': (played) => isLeader(played, request(played).node),
   '^x does not exist$': (played) => isTold(played, 'nothing'),
   '^x = (\\w+)$': (played, value) => isTold(played, `"${value}"`),
-  '^No response yet$': (played) => !says(played, 'reads x'),
+  '^No response yet$': (played) => !description(played, 'reads x'),
   'its state is stale': (played) => holdersIn(played.shown, 'x = new').every(({ id }) => id !== request(played).node),
-  'steps down without serving the read': (played) => says(played, 'the outcome is unknown (x?)'),
+  'steps down without serving the read': (played) => description(played, 'the outcome is unknown (x?)'),
   'retries at the new leader and reads x = (\\w+)': (played, value) => isTold(played, `"${value}"`),
   'appends {n} to a list, through a follower': (played, n) =>
-    says(played, `: list + ${n}`) && !isLeader(played, request(played).node),
+    description(played, `: list + ${n}`) && !isLeader(played, request(played).node),
   'before it responds': ({ recording, begin }) => (recording.operations[0]?.returned ?? begin) >= begin,
   'retries the command|log contains the command twice': ({ shown }) =>
     runningIn(shown).every((member) => commandsOf(member).filter((command) => command.startsWith('list')).length === 2),
   '^(1|1 and 1|Nothing)$': ({ all }, list) =>
     all.some((played) =>
-      says(played, `reads list = [${list === 'Nothing' ? '' : list.replaceAll(/1/g, '"1"').replace(' and ', ',')}]`),
+      description(
+        played,
+        `reads list = [${list === 'Nothing' ? '' : list.replaceAll(/1/g, '"1"').replace(' and ', ',')}]`,
+      ),
     ),
-  'A client reads the list': (played) => says(played, 'reads list'),
+  'A client reads the list': (played) => description(played, 'reads list'),
   'client asks it to read x': (played) => request(played).node === objectOf(played, 'wake').id,
   'considers itself the leader of term {n}': (played, n) => {
-    const { role, term } = objectOf(played, 'wake', played.told);
+    const { role, term } = objectOf(played, 'wake', played.described);
     return role === 'leader' && term === count(n);
   },
   'confirm this with a majority, it learns of term {n}': (played, n) => objectOf(played, 'wake').term === count(n),

@@ -5,9 +5,9 @@ import { splitVote } from '../../demo/lessons/first-lessons.ts';
 import { exactlyOnce, sleepingTabs } from '../../demo/lessons/further-lessons.ts';
 import { faultsOf } from './lesson-claims.ts';
 
-const [told, figures] = lessonGroups.map((group) => group.lessons.map((lesson) => [lesson.id, lesson] as const));
+const [described, figures] = lessonGroups.map((group) => group.lessons.map((lesson) => [lesson.id, lesson] as const));
 
-it.each(told ?? [])('the statements in the lesson %s match its simulated run', (_, lesson) => {
+it.each(described ?? [])('the statements in the lesson %s match its simulated run', (_, lesson) => {
   expect(faultsOf(lesson)).toEqual([]);
 });
 

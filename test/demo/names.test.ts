@@ -2,7 +2,7 @@
 import { type NodeId, readTrace } from 'flotilla/devtools';
 import { expect, test } from 'vitest';
 import { idOf } from '../../demo/live/class-presence.ts';
-import { initialsOf, letterOf, lookOf, plainName, withLetters } from '../../demo/view/names.ts';
+import { initialsOf, letterOf, styleOf, plainName, withLetters } from '../../demo/view/names.ts';
 
 const id = (name: string): NodeId => name as NodeId;
 
@@ -25,8 +25,8 @@ test('ids outside n1 to n26 are not converted to letters', () => {
 
 test('n1 and n2 are not converted to letters in a trace from another implementation', () => {
   const { records } = readTrace(JSON.stringify({ process: 'n1', event: 'votes for n2', clock: {} }));
-  const told = records.flatMap((record) => (record.name === 'Note' ? [withLetters(record.text)] : []));
-  expect(told).toEqual(['\u2068n1\u2069: \u2068votes for n2\u2069']);
+  const described = records.flatMap((record) => (record.name === 'Note' ? [withLetters(record.text)] : []));
+  expect(described).toEqual(['\u2068n1\u2069: \u2068votes for n2\u2069']);
   expect(withLetters('n1 votes for n2')).toBe('A votes for B');
 });
 
@@ -34,6 +34,6 @@ test('an event text from another implementation is shown as text, even if it mat
   const sent = { process: 'a', event: 'AppendEntries', clock: { a: 1 } };
   const lines = [sent, { ...sent, process: 'b', clock: { a: 1, b: 1 } }].map((line) => JSON.stringify(line));
   const { records } = readTrace(lines.join('\n'));
-  const texts = records.flatMap((record) => (record.name === 'Flight' ? [lookOf(record.msg)?.text] : []));
+  const texts = records.flatMap((record) => (record.name === 'Flight' ? [styleOf(record.msg)?.text] : []));
   expect(texts).toEqual(['a says: AppendEntries']);
 });

@@ -8,9 +8,9 @@ import { Timeline } from '../../demo/view/timeline.ts';
 /** A step of a lesson, and what happens in it. */
 export interface Played extends Scene {
   readonly step: Step;
-  /** The cluster before the step's actions. `told` is the cluster at the start of the step, and `shown` at its end. */
+  /** The cluster before the step's actions. `described` is the cluster at the start of the step, and `shown` at its end. */
   readonly was: Picture;
-  readonly told: Picture;
+  readonly described: Picture;
   readonly shown: Picture;
   readonly actions: readonly ClusterAction[];
   /** The headlines of this step. */
@@ -44,15 +44,15 @@ export function play(lesson: Lesson): readonly Played[] {
     const step = lesson.steps[place];
     if (step === undefined) return;
     const before = step.setup === undefined ? all[step.from ?? place - 1] : undefined;
-    const told = recording.pictureAt(scene.begin);
-    const { headlines } = new Timeline(recording);
-    const story = headlines.slice(heard.get(recording)).map(({ text }) => text);
-    heard.set(recording, headlines.length);
+    const described = recording.pictureAt(scene.begin);
+    const { events } = new Timeline(recording);
+    const story = events.slice(heard.get(recording)).map(({ text }) => text);
+    heard.set(recording, events.length);
     all.push({
       ...scene,
       step,
-      was: before?.shown ?? told,
-      told,
+      was: before?.shown ?? described,
+      described,
       shown: recording.pictureAt(scene.end),
       actions: scene.run.actions.slice(before?.run.actions.length).map(([, action]) => action),
       story,

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { snapshots } from '../../demo/lessons/first-lessons.ts';
 import type { Lesson } from '../../demo/lessons/lesson.ts';
 import { figure7 } from '../../demo/lessons/paper-figures.ts';
-import { lookOf } from '../../demo/view/names.ts';
+import { styleOf } from '../../demo/view/names.ts';
 import { describeRpc } from '../../demo/view/rpc-fields.ts';
 import { play } from './played-lesson.ts';
 
@@ -48,7 +48,7 @@ test.each(['AppendEntries', 'AppendEntriesResponse', 'RequestVote', 'RequestVote
     const message = { ...ends, kind, prevIndex: {}, snapshot: null, reject: 'no' };
     const known = Object.values(valuesOf(message)).filter((value) => value !== null && value !== 'A');
     expect(known).toEqual([]);
-    expect(lookOf(message)?.text).not.toMatch(/undefined|NaN|object/);
+    expect(styleOf(message)?.text).not.toMatch(/undefined|NaN|object/);
   },
 );
 

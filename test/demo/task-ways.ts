@@ -6,9 +6,9 @@ import { Attempt, firstAct, type Task } from '../../demo/tasks/task.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
 
 /** The timeout of every wait, in simulated milliseconds. */
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
-type Deed = Exclude<
+type ScriptedAction = Exclude<
   Extract<ClusterAction, { readonly member: unknown }>['kind'],
   'write' | 'append' | 'read' | 'replace'
 >;
@@ -51,7 +51,7 @@ export class Student {
     this.#take();
   }
 
-  to(kind: Deed, ...members: readonly (NodeId | undefined)[]): void {
+  to(kind: ScriptedAction, ...members: readonly (NodeId | undefined)[]): void {
     for (const member of members) this.act({ kind, member: member ?? this.leader });
   }
 
@@ -74,9 +74,9 @@ export class Student {
   }
 
   until(holds: (picture: Picture) => boolean): void {
-    const end = this.#cluster.now + patienceMs;
+    const end = this.#cluster.now + timeoutMs;
     while (!holds(this.picture)) {
-      if (this.#cluster.now > end) throw new Error(`it does not happen: ${this.told}`);
+      if (this.#cluster.now > end) throw new Error(`it does not happen: ${this.described}`);
       this.wait(50);
     }
   }
@@ -106,7 +106,7 @@ export class Student {
     return this.#attempt.doneBy(this.#cluster.now) !== null;
   }
 
-  get told(): string {
+  get described(): string {
     const goals = this.#attempt.goalsAt(this.#cluster.now);
     return goals.map(({ text, isDone }) => `${isDone ? '✓' : '✗'} ${text}`).join('; ');
   }

@@ -9,13 +9,13 @@ describe.each(tasks.map((task) => [task.id, task] as const))('the task %s', (id,
   it.each(Object.entries(right))('is solved when %s', (_, way) => {
     const student = new Student(task);
     way(student);
-    expect(student.isDone, student.told).toBe(true);
+    expect(student.isDone, student.described).toBe(true);
   });
 
   it.each(Object.entries(wrong))('is not solved when %s', (_, way) => {
     const student = new Student(task);
     way(student);
-    expect(student.isDone, student.told).toBe(false);
+    expect(student.isDone, student.described).toBe(false);
   });
 
   it('is not solved by its initial scenario or by waiting', () => {
@@ -25,7 +25,7 @@ describe.each(tasks.map((task) => [task.id, task] as const))('the task %s', (id,
     // A read counts as the student's first action, but does not affect the cluster.
     if (member !== undefined) student.act({ kind: 'read', member, key: 'x' });
     student.wait(20_000);
-    expect(student.isDone, student.told).toBe(false);
+    expect(student.isDone, student.described).toBe(false);
   });
 
   it('is no longer solved after rewinding and taking a different action', () => {
@@ -35,6 +35,6 @@ describe.each(tasks.map((task) => [task.id, task] as const))('the task %s', (id,
     const [member] = student.picture.members.keys();
     if (member !== undefined) student.act({ kind: 'read', member, key: 'x' });
     student.wait(5000);
-    expect(student.isDone, student.told).toBe(false);
+    expect(student.isDone, student.described).toBe(false);
   });
 });

@@ -14,7 +14,7 @@ it.each(tasks.map((task) => [task.id, task] as const))(
       const [[name, way] = []] = Object.entries(ways[id]?.[isRight ? 'right' : 'wrong'] ?? {});
       const student = new Student(task);
       way?.(student);
-      expect(student.isDone, `${name}: ${student.told}`).toBe(isRight);
+      expect(student.isDone, `${name}: ${student.described}`).toBe(isRight);
     }
   },
 );

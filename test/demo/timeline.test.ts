@@ -5,15 +5,15 @@ import { expect, it } from 'vitest';
 import { Timeline } from '../../demo/view/timeline.ts';
 
 /** Applies the actions to n1, the leader of term 1, and returns the timeline's headlines about n1 from 5 s onwards. */
-function toldOfLeader(...deeds: readonly (readonly [at: number, kind: ClusterAction['kind']])[]): readonly string[] {
-  const actions = deeds.map(([at, kind]) => [at, readAction({ kind, member: 'n1' })] as const);
+function toldOfLeader(...script: readonly (readonly [at: number, kind: ClusterAction['kind']])[]): readonly string[] {
+  const actions = script.map(([at, kind]) => [at, readAction({ kind, member: 'n1' })] as const);
   const cluster = SimulatedCluster.play({ setup: { ...defaultClusterSetup, seed: 7 }, actions }, 7000);
   const recording = new Recording();
   recording.add(cluster.take(), cluster.now);
-  const told = new Timeline(recording).headlines.filter(
+  const described = new Timeline(recording).events.filter(
     ({ at, nodes }) => at >= 5000 && nodes.includes('n1' as NodeId),
   );
-  return told.map(({ text }) => text);
+  return described.map(({ text }) => text);
 }
 
 it('a leader that crashes and restarts is reported once as down and once as back', () => {
@@ -32,7 +32,7 @@ it('the lane of a follower shows it as down from its crash onwards, and not befo
   const cluster = SimulatedCluster.play({ setup: { ...defaultClusterSetup, seed: 7 }, actions }, 6000);
   const recording = new Recording();
   recording.add(cluster.take(), cluster.now);
-  expect(new Timeline(recording).stretches.get('n2' as NodeId)?.at(-1)).toMatchObject({
+  expect(new Timeline(recording).intervals.get('n2' as NodeId)?.at(-1)).toMatchObject({
     condition: 'gone',
     from: 5000,
   });
