@@ -25,7 +25,9 @@ test('ids outside n1 to n26 are not converted to letters', () => {
 
 test('n1 and n2 are not converted to letters in a trace from another implementation', () => {
   const { records } = readTrace(JSON.stringify({ process: 'n1', event: 'votes for n2', clock: {} }));
-  const described = records.flatMap((record) => (record.name === 'Note' ? [withLetters(record.text)] : []));
+  const described = records.flatMap((record) =>
+    record.name === 'Note' && !record.isRemark ? [withLetters(record.text)] : [],
+  );
   expect(described).toEqual(['\u2068n1\u2069: \u2068votes for n2\u2069']);
   expect(withLetters('n1 votes for n2')).toBe('A votes for B');
 });
