@@ -90,14 +90,14 @@ export const commit: Measure = async (report, rounds = 10) => {
 /** Measures signed commands, which each of three tabs verifies. The baseline is a group without access control. */
 export const authors: Measure = async (report, rounds = 10) => {
   const signaling = await createSignalingServer({ port: 0 });
-  const times = { people: [] as number[], plain: [] as number[] };
-  const rates = { people: [] as number[], plain: [] as number[] };
+  const times = { signed: [] as number[], plain: [] as number[] };
+  const rates = { signed: [] as number[], plain: [] as number[] };
   await withBrowsers({ name: 'commit', count: 3 }, async (openTab, browsers) => {
     const pages = await Promise.all(browsers.map(openTab));
-    const groups = { people: await gather(pages, signaling.url, 'people'), plain: await gather(pages, signaling.url) };
+    const groups = { signed: await gather(pages, signaling.url, 'signed'), plain: await gather(pages, signaling.url) };
     for (let round = 1; round <= rounds; round++) {
       progress(`round ${round} of ${rounds}`);
-      for (const kind of ['people', 'plain'] as const) {
+      for (const kind of ['signed', 'plain'] as const) {
         const { leader } = groups[kind];
         await leader.evaluate((name) => bench.choose(name), kind);
         times[kind].push(...(await leader.evaluate((n) => bench.commits(n), commits)));
@@ -108,11 +108,11 @@ export const authors: Measure = async (report, rounds = 10) => {
   });
   await signaling.close();
   for (const share of [0.5, 0.99]) {
-    const value = quantile(times.people, share);
+    const value = quantile(times.signed, share);
     const floor = quantile(times.plain, share);
-    report({ name: `authors.leader.p${share * 100}`, value, floor, unit: 'ms', n: times.people.length });
+    report({ name: `authors.leader.p${share * 100}`, value, floor, unit: 'ms', n: times.signed.length });
   }
-  const value = quantile(rates.people, 0.5);
+  const value = quantile(rates.signed, 0.5);
   const floor = quantile(rates.plain, 0.5);
   report({ name: 'authors.leader.throughput', value, floor, unit: 'commands/s', n: rounds * signed });
 };

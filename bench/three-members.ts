@@ -8,8 +8,8 @@ import { memberId } from '../src/ids.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { Member } from '../src/member/member.ts';
 import { newProposals } from '../src/member/commands/proposals.ts';
-import type { PeopleInit } from '../src/features/access-control/member/signed-commands.ts';
-import { PeopleTable } from '../src/features/access-control/table/access-table.ts';
+import type { AccessPolicyInit } from '../src/features/access-control/member/signed-commands.ts';
+import { AccessTable } from '../src/features/access-control/table/access-table.ts';
 import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
@@ -21,8 +21,8 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 const clock = systemClock;
 
-const peopleOf = (signer: HostSigner): PeopleInit => ({
-  table: new PeopleTable(),
+const usersOf = (signer: HostSigner): AccessPolicyInit => ({
+  table: new AccessTable(),
   keys: new WebCryptoKeys(signer),
   group: 'group',
   generationAt: () => '',
@@ -71,7 +71,7 @@ export class ThreeMembers<State, Command> {
       const persistent = emptyState(ids);
       const limits = { ...defaultProposalLimits, maxPending: 1_000_000, maxPendingBytes: 2 ** 30 };
       const random = seededRandom(i + 1);
-      const people = machine.hasPeople && peopleOf(signer);
+      const accessControl = machine.hasPeople && usersOf(signer);
       const member = new Member({
         id,
         persistent,
@@ -79,8 +79,8 @@ export class ThreeMembers<State, Command> {
         clock,
         random,
         machine,
-        proposals: newProposals<unknown>(random, clock, limits, null, people?.keys.device),
-        policy: people && accessPolicy(people),
+        proposals: newProposals<unknown>(random, clock, limits, null, accessControl?.keys.device),
+        policy: accessControl && accessPolicy(accessControl),
         listener: silent,
         transport: {
           send: (to, message) => {

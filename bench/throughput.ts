@@ -71,7 +71,7 @@ export const throughput: Measure = async (report, rounds = 7) => {
 
 /** Measures the cost of authenticating authors: each command is signed once, and verified by the other two members. */
 export const signed: Measure = async (report, rounds = 5) => {
-  const withPeople = defineMachine({ name: 'notes', initial: makeNote(0), may: 'editor', apply: keepNote });
+  const withAccessControl = defineMachine({ name: 'notes', initial: makeNote(0), may: 'editor', apply: keepNote });
   const commands = Array.from({ length: 5000 }, (_, i) => makeNote(i));
   const measured = async (machine: MachineDefinition<unknown, Note, number>): Promise<number> => {
     const group = await ThreeMembers.found(machine);
@@ -82,7 +82,7 @@ export const signed: Measure = async (report, rounds = 5) => {
     group.close();
     return quantile(times.slice(1), 0.5);
   };
-  const value = await measured(withPeople);
+  const value = await measured(withAccessControl);
   const floor = await measured(notes);
   report({ name: 'signed', value, floor, unit: 'µs', n: rounds });
 };

@@ -6,10 +6,10 @@ import type { JSHandle } from 'playwright';
 import type { Group, PersonId } from '../src/index.ts';
 import type { ClusterOptions, TabMember } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
-import type { PeoplePage } from './pages/access-control.ts';
+import type { AccessControlPage } from './pages/access-control.ts';
 import { type Game, game, type Line, page } from './access-control.ts';
 
-declare const peoplePage: PeoplePage;
+declare const accessControlPage: AccessControlPage;
 
 type Player = TabMember<Game, number, null>;
 type Writer = TabMember<readonly Line[], string, number>;
@@ -22,7 +22,7 @@ const at = (name: 'game' | 'page'): Pick<ClusterOptions<never, never, never>, 'u
   enter: (tab, to) =>
     tab.evaluate(
       async ([signaling, invite, machineName]) => {
-        const { flotilla, machines } = peoplePage;
+        const { flotilla, machines } = accessControlPage;
         const options = { machine: machines[machineName] as never, iceServers: [], autopilot: { stableMs: 100 } };
         if (invite === null) await flotilla.createGroup({ ...options, signaling });
         else await flotilla.joinGroup({ ...options, invite });
@@ -33,7 +33,7 @@ const at = (name: 'game' | 'page'): Pick<ClusterOptions<never, never, never>, 'u
 
 const idOf = (member: Player | Writer): Promise<PersonId | null> => member.evaluate(({ me }) => me?.id ?? null);
 
-async function personOf(member: Player | Writer): Promise<PersonId> {
+async function userOf(member: Player | Writer): Promise<PersonId> {
   await expect.poll(() => idOf(member)).not.toBeNull();
   return (await idOf(member)) ?? ('' as PersonId);
 }
@@ -46,14 +46,14 @@ test('neither of two players can forge a move for the other, even as the leader 
 }) => {
   const group = await cluster({ members: 2, machine: game, ...at('game') });
   const [ann, ben] = group.members;
-  const one = await personOf(ann);
-  const two = await personOf(ben);
+  const one = await userOf(ann);
+  const two = await userOf(ben);
   await ann.propose(0);
   await ben.propose(1);
 
   /** Has `cheater` forge `move` while it is the victim's turn, and checks that the move is rejected. */
   const cheat = async (cheater: Player, victim: PersonId, move: number): Promise<void> => {
-    await cheater.page.evaluate((given) => peoplePage.forge(...given), [victim, move] as const);
+    await cheater.page.evaluate((given) => accessControlPage.forge(...given), [victim, move] as const);
     // The forged command is ignored. The page then retries it in its own session, where it is out of turn.
     await expect(cheater.propose(move)).rejects.toMatchObject({ code: 'NOT_ALLOWED', outcome: 'not-done' });
   };
@@ -83,7 +83,7 @@ test('a reader who writes continuously has commands applied only between promoti
   const [owner] = group.members;
   const invite = await owner.evaluate(({ invites }) => invites.create({ role: 'reader', timeoutMs: Infinity }));
   const guest = await group.join({ invite });
-  const person = await personOf(guest);
+  const user = await userOf(guest);
   await expect(guest.propose('too early')).rejects.toMatchObject({ code: 'READ_ONLY' });
 
   /** Proposes until write access has been granted and revoked. Resolves to the accepted lines and the error code. */
@@ -101,7 +101,7 @@ test('a reader who writes continuously has commands applied only between promoti
     }
   });
   const setRole = (role: string): Promise<unknown> =>
-    owner.evaluate(({ users }, given) => users.setRole(...given, { timeoutMs: Infinity }), [person, role] as const);
+    owner.evaluate(({ users }, given) => users.setRole(...given, { timeoutMs: Infinity }), [user, role] as const);
   await setRole('editor');
   await expect.poll(async () => (await owner.state()).length).toBeGreaterThan(3);
   await setRole('reader');
@@ -110,9 +110,9 @@ test('a reader who writes continuously has commands applied only between promoti
   const { written, refusal } = await typing;
   // The command was rejected either when it was applied, or locally before it was sent.
   expect(['NOT_ALLOWED', 'READ_ONLY']).toContain(refusal);
-  expect(lines).toEqual(written.map((text) => ({ by: person, text })));
+  expect(lines).toEqual(written.map((text) => ({ by: user, text })));
   await group.untilConverged();
-  expect(await guest.state()).toEqual([...lines, { by: await personOf(owner), text: 'end' }]);
+  expect(await guest.state()).toEqual([...lines, { by: await userOf(owner), text: 'end' }]);
 });
 
 test('when an invite is revoked while three users are joining, all members agree on who was admitted @long', async ({
@@ -127,7 +127,7 @@ test('when an invite is revoked while three users are joining, all members agree
     const tab = await openTab(address.href);
     return tab.evaluateHandle(
       ([url, given]) => {
-        const { flotilla, machines } = peoplePage;
+        const { flotilla, machines } = accessControlPage;
         const options = { machine: machines.page, iceServers: [] };
         return given === null
           ? flotilla.createGroup({ ...options, signaling: url })
@@ -143,7 +143,7 @@ test('when an invite is revoked while three users are joining, all members agree
     await expect.poll(look).not.toBeNull();
     return (await look()) ?? '';
   };
-  const peopleIn = (member: JSHandle<Page>): Promise<readonly string[]> =>
+  const usersIn = (member: JSHandle<Page>): Promise<readonly string[]> =>
     member.evaluate(({ users }) => users.list.map(({ id }) => id).sort());
 
   const owner = await enter('owner', null);
@@ -165,13 +165,13 @@ test('when an invite is revoked while three users are joining, all members agree
   const here = guests.filter((_, i) => answers[i] !== 'INVITE_ENDED');
   const users = [await answerTo(owner), ...answers.filter((answer) => answer !== 'INVITE_ENDED')].sort();
   expect(here.length).toBeGreaterThan(0);
-  for (const member of [owner, ...here]) await expect.poll(() => peopleIn(member)).toEqual(users);
+  for (const member of [owner, ...here]) await expect.poll(() => usersIn(member)).toEqual(users);
   for (const [i, member] of here.entries()) {
     expect(await member.evaluate((group) => group.propose('in', { timeoutMs: Infinity }))).toBe(i);
   }
 
   expect(await answerTo(await enter('late', link))).toBe('INVITE_ENDED');
-  expect(await peopleIn(owner)).toEqual(users);
+  expect(await usersIn(owner)).toEqual(users);
 });
 
 test('removing a user revokes the old invites, and a member that was offline learns of the removal @long', async ({
@@ -180,10 +180,10 @@ test('removing a user revokes the old invites, and a member that was offline lea
   const group = await cluster({ members: 5, machine: page, ...at('page') });
   const [owner, removed, away, ...others] = group.members;
   await group.untilConverged();
-  const person = await personOf(removed);
+  const user = await userOf(removed);
   expect(await removed.propose('before')).toBe(0);
   await away.close();
-  const ended = await owner.evaluate(({ users }, id) => users.remove(id, { timeoutMs: Infinity }), person);
+  const ended = await owner.evaluate(({ users }, id) => users.remove(id, { timeoutMs: Infinity }), user);
   expect(ended.map(({ role }) => role).sort()).toEqual(['editor', 'reader']);
   await expect.poll(async () => (await removed.status()).stopped).toMatchObject({ code: 'REMOVED' });
   expect(await owner.propose('after')).toBe(1);
@@ -191,7 +191,7 @@ test('removing a user revokes the old invites, and a member that was offline lea
   // The invites that the removed user may know are revoked, and their replacements admit new users.
   for (const { link } of ended) {
     const answer = await removed.page.evaluate(async (invite) => {
-      const { flotilla, machines } = peoplePage;
+      const { flotilla, machines } = accessControlPage;
       try {
         const group = await flotilla.joinGroup({ machine: machines.page, invite: invite ?? '', iceServers: [] });
         return await new Promise<string>((resolve) => {
@@ -210,7 +210,7 @@ test('removing a user revokes the old invites, and a member that was offline lea
   }
   const { newLink = null } = ended.find(({ role }) => role === 'editor') ?? {};
   const newcomer = await group.join({ invite: newLink ?? '' });
-  await personOf(newcomer);
+  await userOf(newcomer);
   expect(await newcomer.propose('new')).toBe(2);
 
   await away.reopen();
@@ -218,6 +218,6 @@ test('removing a user revokes the old invites, and a member that was offline lea
   expect(await away.propose('back')).toBe(3);
   for (const member of [owner, away, newcomer, ...others]) {
     await expect.poll(async () => (await member.state()).length).toBe(4);
-    expect(await namesIn(member)).not.toContain(person);
+    expect(await namesIn(member)).not.toContain(user);
   }
 });

@@ -5,7 +5,7 @@ import { createSignalingServer } from '../signaling-server/index.ts';
 import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
 
-type Person = Pick<TabMember<never, never, never>, 'page' | 'crash' | 'reload' | 'reopen'>;
+type User = Pick<TabMember<never, never, never>, 'page' | 'crash' | 'reload' | 'reopen'>;
 
 /** Returns `cluster` options for three users who open the given application. */
 function threeAt(application: string): { readonly members: 3; readonly url: (to: PageAddress) => string } {
@@ -15,7 +15,7 @@ function threeAt(application: string): { readonly members: 3; readonly url: (to:
   };
 }
 
-const pagesOf = (people: readonly Person[]): Page[] => people.map(({ page }) => page);
+const pagesOf = (users: readonly User[]): Page[] => users.map(({ page }) => page);
 
 async function addCard(page: Page, title: string): Promise<void> {
   const text = page.getByLabel('New card in To do');
@@ -33,10 +33,10 @@ async function callMe(page: Page, name: string): Promise<void> {
  * applied exactly once after the other two tabs reopen.
  */
 async function changeOffline(
-  people: readonly [Person, Person, Person, ...Person[]],
+  users: readonly [User, User, User, ...User[]],
   { act, shows }: { readonly act: (page: Page) => Promise<void>; readonly shows: (page: Page) => Locator },
 ): Promise<void> {
-  const [leader, one, other] = people;
+  const [leader, one, other] = users;
   // The tabs crash without a graceful shutdown, so the group has no quorum.
   await Promise.all([leader.crash(), other.crash()]);
   const connection = one.page.getByLabel('Connection');
@@ -48,7 +48,7 @@ async function changeOffline(
   await expect(connection).toContainText('1 waiting to be sent');
   await expect(shows(one.page)).toHaveCount(1);
   await Promise.all([leader.reopen(), other.reopen()]);
-  for (const page of pagesOf(people)) {
+  for (const page of pagesOf(users)) {
     await expect(page.getByLabel('Connection')).toContainText('Connected');
     await expect(shows(page)).toHaveCount(1);
   }
@@ -76,8 +76,8 @@ test('two tabs of one user share a board, and a card added offline is sent after
   cluster,
   demo,
 }) => {
-  const { members: people } = await cluster(threeAt(`${demo}board/`));
-  const [{ page: first }, ...friends] = people;
+  const { members: users } = await cluster(threeAt(`${demo}board/`));
+  const [{ page: first }, ...friends] = users;
   const address = first.url();
   const open = async (): Promise<Page> => {
     const page = await first.context().newPage();
@@ -87,7 +87,7 @@ test('two tabs of one user share a board, and a card added offline is sent after
   const second = await open();
   const toDo = (page: Page): Locator => page.getByRole('region', { name: 'To do' });
   await addCard(second, 'Buy paint');
-  for (const page of [second, ...pagesOf(people)]) await expect(toDo(page)).toContainText('Buy paint');
+  for (const page of [second, ...pagesOf(users)]) await expect(toDo(page)).toContainText('Buy paint');
 
   await Promise.all(friends.map((friend) => friend.crash()));
   await expect(second.getByLabel('Connection')).toContainText('Your changes are waiting');
@@ -107,9 +107,9 @@ test('a card added or moved in one tab appears in all tabs, and offline changes 
   cluster,
   demo,
 }) => {
-  const { members: people } = await cluster(threeAt(`${demo}board/`));
-  const pages = pagesOf(people);
-  const [{ page: one }, { page: two }, { page: three }] = people;
+  const { members: users } = await cluster(threeAt(`${demo}board/`));
+  const pages = pagesOf(users);
+  const [{ page: one }, { page: two }, { page: three }] = users;
   await addCard(one, 'Buy paint');
   for (const page of pages) await expect(page.getByRole('region', { name: 'To do' })).toContainText('Buy paint');
   await two.getByRole('button', { name: 'Move Buy paint' }).press('ArrowRight');
@@ -117,7 +117,7 @@ test('a card added or moved in one tab appears in all tabs, and offline changes 
   await three.getByText('Buy paint').dragTo(three.getByRole('region', { name: 'Done' }));
   for (const page of pages) await expect(page.getByRole('region', { name: 'Done' })).toContainText('Buy paint');
 
-  await changeOffline(people, {
+  await changeOffline(users, {
     act: (page) => addCard(page, 'Repair the net'),
     shows: (page) => page.getByRole('region', { name: 'To do' }).getByText('Repair the net'),
   });
@@ -165,12 +165,12 @@ test('when two boards have the same room name, a user picks one, and the room th
 }) => {
   const elsewhere = await createSignalingServer({ port: 0 });
   /** Opens the board on a separate origin for each user, so that each user has separate storage. */
-  const open = async (person: string, room: string, server = signaling): Promise<Page> => {
+  const open = async (user: string, room: string, server = signaling): Promise<Page> => {
     const address = new URL(`${demo}board/`);
-    address.hostname = `${person.toLowerCase()}.${address.hostname}`;
+    address.hostname = `${user.toLowerCase()}.${address.hostname}`;
     address.search = String(new URLSearchParams({ room, signaling: server.url }));
     const page = await browserContext.newPage();
-    await page.addInitScript((name) => localStorage.setItem('flotilla-demo-name', name), person);
+    await page.addInitScript((name) => localStorage.setItem('flotilla-demo-name', name), user);
     await page.goto(address.href);
     return page;
   };
@@ -211,11 +211,11 @@ test('only one of three concurrent bookings gets a seat, and an offline booking 
   demo,
 }) => {
   const group = await cluster(threeAt(`${demo}booking/`));
-  const people = group.members;
-  const pages = pagesOf(people);
+  const users = group.members;
+  const pages = pagesOf(users);
   for (const [i, page] of pages.entries()) await callMe(page, `Guest ${i}`);
   // The partition makes each tab book the seat before it sees the other bookings.
-  const partition = await group.partition(...people.map((member) => [member]));
+  const partition = await group.partition(...users.map((member) => [member]));
   for (const page of pages) await page.getByRole('button', { name: 'Seat B3' }).click();
   await partition.undo();
   for (const page of pages) await expect(page.getByText('1 of 40 seats are sold.')).toBeVisible();
@@ -226,7 +226,7 @@ test('only one of three concurrent bookings gets a seat, and an offline booking 
   await expect.poll(() => saying(/^Seat B3 was just booked by Guest \d/)).toHaveLength(2);
   for (const page of pages) await expect(page.getByRole('button', { name: /^Seat B3, taken by Guest/ })).toBeVisible();
 
-  await changeOffline(people, {
+  await changeOffline(users, {
     act: async (page) => {
       await callMe(page, 'Ann');
       await page.getByRole('button', { name: 'Seat C4' }).click();
@@ -292,8 +292,8 @@ test('all chat tabs show each message, including one written offline, and show w
   cluster,
   demo,
 }) => {
-  const { members: people } = await cluster(threeAt(`${demo}chat/`));
-  const [{ page: one }, { page: two }] = people;
+  const { members: users } = await cluster(threeAt(`${demo}chat/`));
+  const [{ page: one }, { page: two }] = users;
   await expect(two.getByLabel('Who is online').getByRole('listitem')).toHaveCount(3);
   await one.getByLabel('Message', { exact: true }).fill('Ahoy');
   await expect(two.getByText('is typing…')).toBeVisible();
@@ -305,19 +305,19 @@ test('all chat tabs show each message, including one written offline, and show w
     }, isHidden);
   await look(true);
   await one.getByRole('button', { name: 'Send' }).click();
-  for (const page of pagesOf(people)) await expect(page.getByLabel('Messages')).toContainText('Ahoy');
+  for (const page of pagesOf(users)) await expect(page.getByLabel('Messages')).toContainText('Ahoy');
   await expect(two).toHaveTitle(/^\(1\) /);
   await look(false);
   await expect(two).not.toHaveTitle(/^\(/);
 
-  await changeOffline(people, {
+  await changeOffline(users, {
     act: async (page) => {
       await page.getByLabel('Message', { exact: true }).fill('Land in sight');
       await page.getByRole('button', { name: 'Send' }).click();
     },
     shows: (page) => page.getByLabel('Messages').getByText('Land in sight'),
   });
-  const [left, , leaving] = people;
+  const [left, , leaving] = users;
   await expect(left.page.getByLabel('Who is online').getByRole('listitem')).toHaveCount(3);
   await leaving.close();
   await expect(left.page.getByLabel('Who is online').getByRole('listitem')).toHaveCount(2);

@@ -5,14 +5,14 @@ import type { DeployedPage } from './pages/deployed.ts';
 
 declare const deployed: DeployedPage;
 
-/** The calls that are refused by design: a group with a quorum needs no recovery, and only `may` enables people. */
+/** The calls that are refused by design: a group with a quorum needs no recovery, and access control needs `may`. */
 const cases = [
   {
     kind: 'a group',
     query: '',
     refusals: { recover: 'NOT_RECOVERABLE', users: 'NOT_SUPPORTED', people: 'NOT_SUPPORTED', invites: 'NOT_SUPPORTED' },
   },
-  { kind: 'a group with access control', query: '?people', refusals: { recover: 'NOT_RECOVERABLE' } },
+  { kind: 'a group with access control', query: '?access-control', refusals: { recover: 'NOT_RECOVERABLE' } },
 ];
 
 const propose = (page: Page): Promise<number> => page.evaluate(() => deployed.group().propose('+1'));

@@ -69,7 +69,7 @@ test('the Next.js example signs users in, renders on the server and mirrors each
     const board = await createBoard(ann, 'Sprint 12');
     const [annAgain, bob] = await Promise.all([signIn(browser, board, 'Ann'), signIn(browser, board, 'Bob')]);
 
-    await test.step('one account is one person in two browsers', async () => {
+    await test.step('one account is one user in two browsers', async () => {
       await startRound(ann, 'Checkout');
       await expect(bob.getByRole('heading', { name: 'Checkout' })).toBeVisible();
       await play(ann, '3');

@@ -14,11 +14,11 @@ const definition = {
   apply: (count: number, _command: Uint8Array) => ({ state: count + 1, result: count + 1 }),
 };
 
-export type GroupKind = 'plain' | 'people';
+export type GroupKind = 'plain' | 'signed';
 
 const machines: Readonly<Record<GroupKind, MachineDefinition<number, Uint8Array, number>>> = {
   plain: defineMachine(definition),
-  people: defineMachine({ ...definition, may: 'editor' }),
+  signed: defineMachine({ ...definition, may: 'editor' }),
 };
 
 export interface CommitBench {

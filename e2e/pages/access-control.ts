@@ -16,7 +16,7 @@ import { type ProposalBatch, ProposalQueue } from '../../src/member/commands/pro
 import { deviceOf } from '../../src/features/access-control/table/operations.ts';
 import { game, page } from '../access-control.ts';
 
-export interface PeoplePage {
+export interface AccessControlPage {
   readonly flotilla: typeof flotilla;
   readonly machines: { readonly game: typeof game; readonly page: typeof page };
   /**
@@ -50,7 +50,7 @@ function lastOf(victim: flotilla.PersonId): Place {
     const { session, sequence, payloadAt } = decodeHeader(data);
     if (deviceOf(session) === (victim as string)) return { session, sequence, data, payloadAt };
   }
-  throw new Error('this person has done nothing yet');
+  throw new Error('this user has done nothing yet');
 }
 
 /**
@@ -72,7 +72,7 @@ function sendNextAs(place: Pick<ProposalBatch, 'session' | 'sequence' | 'known'>
   };
 }
 
-const peoplePage: PeoplePage = {
+const accessControlPage: AccessControlPage = {
   flotilla,
   machines: { game, page },
   forge(victim, move) {
@@ -87,4 +87,4 @@ const peoplePage: PeoplePage = {
   },
 };
 
-Object.assign(globalThis, { peoplePage });
+Object.assign(globalThis, { accessControlPage });

@@ -1,4 +1,7 @@
-/** A test page that opens a group and can use every public member of it. With `?people`, the machine defines `may`. */
+/**
+ * A test page that opens a group and can use every public member of it. With `?access-control`, the machine defines
+ * `may`.
+ */
 import {
   createGroup,
   defineMachine,
@@ -19,7 +22,8 @@ const counter = {
   initial: 0,
   apply: (count: number, _command: string) => ({ state: count + 1, result: count + 1 }),
 };
-const machine = location.search === '?people' ? defineMachine({ ...counter, may: 'editor' }) : defineMachine(counter);
+const machine =
+  location.search === '?access-control' ? defineMachine({ ...counter, may: 'editor' }) : defineMachine(counter);
 // Without the autopilot, the creator remains the only voter and therefore the leader.
 const options = { machine, iceServers: [], autopilot: false, snapshots: { retain: 3 } } as const;
 

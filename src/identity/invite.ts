@@ -27,7 +27,7 @@ import { type AccessSecret, isAccessSecret, isFullAccess, secretsOf } from './de
 import { type InviteKey, isInviteKey, splitKey } from './stored-keys.ts';
 
 const inviteVersion = '2';
-const peopleVersion = '3';
+const accessControlVersion = '3';
 /** The address field of an invite without a signaling server. It is not valid base64url, so it is unambiguous. */
 const noAddress = '-';
 
@@ -40,7 +40,7 @@ const whole = (secret: string): RegExp =>
   new RegExp(`^(${more('{22}')}) ?\\.(${more('+')}) ?\\.( ?${secret})(?: ?\\.-(${more('{0,6}')}))?`);
 const forms = new Map([
   [inviteVersion, whole(`(?:f${more('{43}')}|r${more('{86}')})`)],
-  [peopleVersion, whole(`f${more('{65}')}`)],
+  [accessControlVersion, whole(`f${more('{65}')}`)],
 ]);
 
 const limitedSuffix = '.limited';
@@ -87,7 +87,7 @@ export function inspectInvite(invite: string): InviteInfo {
 export function encodeInvite({ group, access, signaling, key, hasLimitedUses }: DecodedInvite): string {
   const address = signaling === null ? noAddress : toBase64Url(new TextEncoder().encode(signaling));
   const isKeyInSecret = key !== undefined && isFullAccess(access);
-  const text = `${isKeyInSecret ? peopleVersion : inviteVersion}.${group}.${address}.${access}${isKeyInSecret ? key : ''}`;
+  const text = `${isKeyInSecret ? accessControlVersion : inviteVersion}.${group}.${address}.${access}${isKeyInSecret ? key : ''}`;
   const keySuffix = key === undefined || isKeyInSecret ? '' : `.key-${key}`;
   return `#flotilla=${text}.-${checksumOf(text)}${keySuffix}${hasLimitedUses ? limitedSuffix : ''}`;
 }
@@ -129,7 +129,7 @@ function decodeAt(version: string, text: string): DecodedInvite {
   if (form === undefined) {
     throw new RaftError(
       'INVALID_INVITE',
-      `the invite has version ${version}; this code supports up to ${peopleVersion}`,
+      `the invite has version ${version}; this code supports up to ${accessControlVersion}`,
       { userMessage: 'This link may need a newer version of the app. Reload the page, or ask for a new link.' },
     );
   }

@@ -39,7 +39,7 @@ export class AccessControlStart {
    * @param version the machine version that the group runs, or would start with
    */
   isRequiredFor(version: number, head: DecodedHeader, payload: DecodedPayload | null): boolean | null | RaftError {
-    const system = payload?.kind === 'people' && !head.isSigned ? payload : null;
+    const system = payload?.kind === 'access-control' && !head.isSigned ? payload : null;
     // A proposer that has applied nothing yet can send the command too early, for the version that the leader allows.
     const isAtStart = system !== null && this.#isVersionNew && Math.max(system.version, head.versionLimit) <= version;
     if (isLogOnly(this.#definition.version)) {

@@ -181,14 +181,14 @@ export const isLogOnly = (machineVersion: number | null | undefined): boolean =>
 export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
   /** An access-control operation, which the library applies instead of the machine (`access-control/table/operations.ts`). */
-  | { readonly kind: 'people'; readonly version: number; readonly body: Uint8Array }
+  | { readonly kind: 'access-control'; readonly version: number; readonly body: Uint8Array }
   /** Upgrades the group to this machine version. */
   | { readonly kind: 'upgrade'; readonly version: number };
 
 /** The size of a payload's header: one byte for the kind and two for the machine version. */
 const headerBytes = 3;
 /** The first byte of each kind of payload. The value 3 is reserved for `signedMarker`, and 5 for `duePayload`. */
-const codes = { command: 1, upgrade: 2, people: 4 } as const;
+const codes = { command: 1, upgrade: 2, 'access-control': 4 } as const;
 
 export function isVersion(version: number): boolean {
   return Number.isInteger(version) && version >= 1 && version <= maxVersion;
@@ -268,8 +268,8 @@ export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
   const version = versionAt(bytes, start + 1);
   const length = bytes.length - start - headerBytes;
   if (length < 0 || !isVersion(version)) throw new RangeError('malformed command payload: no valid machine version');
-  if (code === codes.command || code === codes.people) {
-    return { kind: code === codes.command ? 'command' : 'people', version, body: bodyAt(bytes, start) };
+  if (code === codes.command || code === codes['access-control']) {
+    return { kind: code === codes.command ? 'command' : 'access-control', version, body: bodyAt(bytes, start) };
   }
   if (code === codes.upgrade && length === 0) return { kind: 'upgrade', version };
   throw new RangeError(`malformed command payload of kind ${code}`);

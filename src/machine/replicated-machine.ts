@@ -285,8 +285,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
       proof === 'recovery' ||
       this.accessControlStart.isRequiredFor(this.#version ?? versionLimit, head, read);
     if (isRequired instanceof RaftError) return cannotApply(isRequired);
-    const validity = policy.classify(head, read?.kind === 'people', this.#lastOpenedAt, proof, isRequired);
-    if (validity === 'replaces' && read?.kind === 'people') return this.#replacePolicyState(read.body, head);
+    const validity = policy.classify(head, read?.kind === 'access-control', this.#lastOpenedAt, proof, isRequired);
+    if (validity === 'replaces' && read?.kind === 'access-control') return this.#replacePolicyState(read.body, head);
     const payload = validity === 'invalid' ? null : read;
     const check = validity === 'stale-session' ? staleSession : this.#sessions.checkSequence(session, sequence);
     const author = policy.authorIn(session);
@@ -305,7 +305,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     if (session === dueSession && isDuePayload(entry.data.subarray(head.payloadAt)))
       return this.#applyDue(entry, head, time);
     if (payload === null) return null;
-    if (validity === 'enables' && payload.kind === 'people') {
+    if (validity === 'enables' && payload.kind === 'access-control') {
       if (policy.enableWith(payload.body, { index: entry.index, time, wallTime }))
         this.#initializeVersion(versionLimit);
       return null;
@@ -407,7 +407,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   ): CommandResult<Result> {
     const { version: running, author } = context;
     if (author !== undefined) {
-      if (payload.kind === 'people')
+      if (payload.kind === 'access-control')
         return this.policy.applySystem(payload.body, author, context, proof) as CommandResult<Result>;
       this.policy.authorize(author, payload.kind === 'upgrade' ? 'manage' : 'write', context);
     }

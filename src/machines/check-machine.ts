@@ -186,9 +186,9 @@ class History {
     const { index, term, wallTime, proposer: member } = positionOf(at);
     const sequence = (this.#turns.get(member) ?? 0) + 1;
     this.#turns.set(member, sequence);
-    const hasPeople = this.#machine.hasPeople !== undefined;
-    const session = sessionId(hasPeople ? `${member}.check` : `check by ${member}`, 0);
-    const proposer = hasPeople ? memberId(member as string as HostId, '1') : member;
+    const hasAccessControl = this.#machine.hasPeople !== undefined;
+    const session = sessionId(hasAccessControl ? `${member}.check` : `check by ${member}`, 0);
+    const proposer = hasAccessControl ? memberId(member as string as HostId, '1') : member;
     const { version: versionLimit } = this.#machine;
     const stamp = { elapsedMs: stepMs - this.#countedMs, wallTime, versionLimit };
     this.#countedMs = 0;

@@ -323,7 +323,7 @@ export class Driver<State, Command, Result> implements TickTarget {
   #notify(): void {
     const { raft, policy, applier, proposals, peerServices, meter, due, timeEstimate } = this.#deps;
     meter.observeLeader(raft.contact?.leader ?? null, raft.term);
-    // The host also reads these through `Member`: `hasQuorum`, `exclusion`, `proposals`, `people`, `awaitsVote`,
+    // The host also reads these through `Member`: `hasQuorum`, `exclusion`, `proposals`, `awaitsVote`,
     // `stallProblem`, `disks`, `due` and `timePausedAt`. Fields of `MemberStatus` need no entry here.
     const others = [
       raft.upstream,

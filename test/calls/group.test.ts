@@ -5,7 +5,7 @@ import type { Host } from '../../src/host/host.ts';
 import { Browsers, sayings } from '../features/access-control/browsers.ts';
 import { type List, signalingUrl, Tabs } from '../host/tabs.ts';
 import { argumentsLike, callsOf, given, Judge, valuesOf } from './hostile.ts';
-import { ofGroup, ofHost, ofPeople, type Subject } from './subjects.ts';
+import { ofGroup, ofHost, ofUsers, type Subject } from './subjects.ts';
 import { cases } from '../cases.ts';
 
 interface World {
@@ -16,11 +16,11 @@ interface World {
 }
 
 async function open(name: string): Promise<World> {
-  if (peoplesNames.includes(name)) {
+  if (accessControlNames.includes(name)) {
     const tabs = new Browsers();
     const host = await tabs.browser(0);
     const group = await tabs.opened(host.create(sayings, signalingUrl));
-    return { tabs, host, group, subjects: ofPeople(group) };
+    return { tabs, host, group, subjects: ofUsers(group) };
   }
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(1);
@@ -30,8 +30,8 @@ async function open(name: string): Promise<World> {
   return { tabs, host, group, subjects: [...ofGroup(group), ofHost(host, group)] };
 }
 
-const peoplesNames = ['People', 'Invites'];
-const names = ['Group', 'Members', 'Presence', 'a store', 'commands', 'Host', ...peoplesNames];
+const accessControlNames = ['Users', 'Invites'];
+const names = ['Group', 'Members', 'Presence', 'a store', 'commands', 'Host', ...accessControlNames];
 
 function subjectOf({ subjects }: World, name: string): Subject {
   const subject = subjects.find((one) => one.name === name);

@@ -90,11 +90,11 @@ export function ofGroup(group: List): Subject[] {
 }
 
 /** Returns the additional API objects of an access-controlled group. */
-export function ofPeople({ users, invites, me }: Sayings): Subject[] {
+export function ofUsers({ users, invites, me }: Sayings): Subject[] {
   const [{ id: invite }] = invites.list as [(typeof invites.list)[0]];
   return [
     {
-      name: 'People',
+      name: 'Users',
       object: users,
       // The last owner cannot be removed or demoted, so these calls leave the group usable.
       calls: {

@@ -57,7 +57,7 @@ const untilHosted = (group: Pick<Sayings, 'status'>): Promise<void> =>
 const untilStopped = (group: Pick<Sayings, 'status'>, code: string): Promise<void> =>
   expect.poll(() => group.status().stopped?.code, patiently).toBe(code);
 
-function personOf({ me }: Sayings): PersonId {
+function userOf({ me }: Sayings): PersonId {
   if (me === null) throw new Error('this browser has not been admitted');
   return me.id;
 }
@@ -96,10 +96,10 @@ describe('--restore FILE', () => {
     const file = await deployment.firstBackup(owner);
     const firstLink = owner.invite;
     const removed = await written(eve, firstLink, 'damage');
-    await owner.users.remove(personOf(removed), untilDone);
+    await owner.users.remove(userOf(removed), untilDone);
     const once = await owner.invites.create({ uses: 1 });
     const later = await written(ben, once, 'later');
-    const benId = personOf(later);
+    const benId = userOf(later);
     await owner.users.setRole(benId, 'reader', untilDone);
     const current = await owner.invites.create();
 
@@ -155,7 +155,7 @@ describe('after a lost disk', () => {
     await deployment.firstBackup(owner);
     const link = await owner.invites.create();
     const removed = await written(eve, link, 'damage');
-    await owner.users.remove(personOf(removed), untilDone);
+    await owner.users.remove(userOf(removed), untilDone);
     // The removal revoked the room's invite. Listing the room again creates a new invite.
     const invites = owner.invites.list.length;
     await owner.setFindable(true);

@@ -62,7 +62,7 @@ describe('the board', () => {
     await groups.value(ben.propose(two));
     expect(cardsOf(ben.state)).toEqual(['Buy paint: To do', 'Repair the net: To do']);
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
-    await groups.until(() => ben.me !== null, 'people');
+    await groups.until(() => ben.me !== null, 'access control');
     await groups.value(ben.propose(toDone, { timeoutMs: 60_000 }));
     expect(cardsOf(ben.state)).toEqual(['Repair the net: To do', 'Buy paint: Done']);
     expect(ben.state.cards.map(({ by }) => by)).toEqual([null, 'B']);
@@ -123,7 +123,7 @@ describe('the booking sheet', () => {
     const ben = groups.group('B.1');
     const cleo = groups.group('C.1');
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
-    await groups.until(() => [ann, ben, cleo].every(({ me }) => me !== null), 'people');
+    await groups.until(() => [ann, ben, cleo].every(({ me }) => me !== null), 'access control');
     for (const { me } of [ben, cleo]) if (me !== null) await groups.value(ann.users.setRole(me.id, 'editor'));
 
     await groups.value(ben.propose(book('A2', 'Ben'), { timeoutMs: 60_000 }));

@@ -86,7 +86,7 @@ test('another version of the app is not reported as another app or as a broken l
 
 test('with access control, a newcomer is not told to wait for a member who is online', async () => {
   const browsers = new Browsers();
-  const [first, second] = await browsers.people(2);
+  const [first, second] = await browsers.users(2);
   assert(first && second);
   second.close();
   await browsers.pass(1000);

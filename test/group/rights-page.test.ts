@@ -34,7 +34,7 @@ const seats = (await run(machineCode, { defineMachine }, 'seats')) as PeopleMach
 
 async function group(): Promise<Groups<Seats, Command, PersonId>> {
   const groups = new Groups<Seats, Command, PersonId>(seats, ['A.1', 'B.1']);
-  await groups.until(() => ['A.1', 'B.1'].every((name) => groups.group(name).me !== null), 'people');
+  await groups.until(() => ['A.1', 'B.1'].every((name) => groups.group(name).me !== null), 'access control');
   return groups;
 }
 
@@ -60,7 +60,7 @@ test('the remaining examples of the guide run in order', async () => {
   const shown: string[] = [];
   const names = {
     group: groups.group('A.1'),
-    person: 'B',
+    user: 'B',
     inspectInvite,
     location: {
       href: `https://seats.example/#flotilla=2.${'G'.repeat(22)}.${btoa('wss://a.example')}.f${'A'.repeat(43)}`,

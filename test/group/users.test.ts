@@ -7,7 +7,7 @@ import { Groups } from './groups.ts';
 type Seats = Readonly<Record<string, PersonId>>;
 type Command = { readonly take: string } | { readonly free: string };
 
-/** A person may free only their own seat. An owner may free any seat. */
+/** A user may free only their own seat. An owner may free any seat. */
 const seats = defineMachine({
   name: 'seats',
   initial: {},
@@ -32,12 +32,12 @@ async function refused(groups: Groups<Seats, Command, string>, call: Promise<unk
 
 async function seated(): Promise<Groups<Seats, Command, string>> {
   const groups = new Groups<Seats, Command, string>(seats, ['A.1', 'B.1', 'C.1']);
-  await groups.until(() => ['A.1', 'B.1', 'C.1'].every((name) => groups.group(name).me !== null), 'people');
+  await groups.until(() => ['A.1', 'B.1', 'C.1'].every((name) => groups.group(name).me !== null), 'access control');
   return groups;
 }
 
-describe('people', () => {
-  test('group.me identifies the local person, and people.list lists all people with their devices', async () => {
+describe('users', () => {
+  test('group.me identifies the local user, and users.list lists all users with their devices', async () => {
     const groups = await seated();
     const group = groups.group('B.1');
     expect(group.me).toEqual({ id: 'B', role: 'owner', device: 'B' });
@@ -62,7 +62,7 @@ describe('people', () => {
     expect(ben.state).toEqual({ window: 'A', door: 'B' });
   });
 
-  test('people.remove() returns the revoked invites and their replacement links', async () => {
+  test('users.remove() returns the revoked invites and their replacement links', async () => {
     const groups = await seated();
     const group = groups.group('A.1');
     const link = await groups.value(group.invites.create({ role: 'reader', uses: 3, label: 'for the class' }));
@@ -94,7 +94,7 @@ describe('people', () => {
     await expect(group.invites.create({ uses: 0 })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 
-  test('the presence name is copied to people.list, debounced while it is being typed', async () => {
+  test('the presence name is copied to users.list, debounced while it is being typed', async () => {
     const groups = await seated();
     const group = groups.group('B.1');
     for (const name of ['B', 'Be', 'Ben']) {
@@ -109,7 +109,7 @@ describe('people', () => {
     const groups = await seated();
     const ada = groups.group('A.1');
     const ben = groups.group('B.1');
-    for (const person of [B, C]) await groups.value(ada.users.setRole(person, 'editor'));
+    for (const user of [B, C]) await groups.value(ada.users.setRole(user, 'editor'));
     await refused(groups, ben.users.takeOver(), /30 days/);
     await refused(groups, ada.users.removeDevice('A' as HostId), /last owner/);
   });

@@ -117,11 +117,11 @@ test('P16 commands that are held while a removed browser still votes have a caus
   const browsers = new Browsers();
   const disk = new BlockingDatabase(await makeIdentity());
   browsers.databases[2] = disk;
-  const [owner] = (await browsers.people(3)) as [Sayings];
+  const [owner] = (await browsers.users(3)) as [Sayings];
   await browsers.until(() => votersIn(owner) === 3, 'three voters');
   await browsers.outcome(owner.propose('before'));
   const unblock = disk.block();
-  await browsers.outcome(owner.users.remove(browsers.person(1)));
+  await browsers.outcome(owner.users.remove(browsers.user(1)));
   const write = owner.propose('held', patiently);
   await browsers.until(() => causeOf(owner) !== null, 'a cause');
   expect(causeOf(owner)).toMatch(/someone was removed/);

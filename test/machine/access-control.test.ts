@@ -8,7 +8,7 @@ import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { type Operation, encodeOperation } from '../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../src/features/access-control/table/access-table.ts';
 import { callEntry } from './log.ts';
 
 const counter = defineMachine({
@@ -43,17 +43,17 @@ class Counter<Command = number, Result = PersonId> extends ReplicatedMachine<num
   index = 0;
 
   constructor(machine = counter as unknown as MachineDefinition<number, Command, Result>) {
-    super(machine, undefined, new PeopleTable());
+    super(machine, undefined, new AccessTable());
     this.#machine = machine;
   }
 
   begin(): void {
-    const people = [
+    const users = [
       { device: 'A' as HostId, role: 'owner' },
       { device: 'B' as HostId, role: 'editor' },
       { device: 'C' as HostId, role: 'reader' },
     ];
-    this.does('', { kind: 'begin', people, invites: [] }, 'none');
+    this.does('', { kind: 'begin', users, invites: [] }, 'none');
   }
 
   /** Applies a payload from `device` as the first command of a new session. */
@@ -77,7 +77,7 @@ class Counter<Command = number, Result = PersonId> extends ReplicatedMachine<num
 
   does(device: string, operation: Operation, proof: Parameters<Counter['apply']>[1] = 'device'): unknown {
     const body = encodeOperation(operation);
-    return this.#apply(device, encodePayload({ kind: 'people', version: 1, body }), proof);
+    return this.#apply(device, encodePayload({ kind: 'access-control', version: 1, body }), proof);
   }
 
   upgrades(device: string): unknown {
@@ -161,7 +161,7 @@ test('a machine without `may` ignores signed commands and access-control operati
   const machine = new ReplicatedMachine(without);
   const body = encodeOperation({ kind: 'recover' });
   const signed = Uint8Array.of(3, ...new Uint8Array(96), ...encodeCommand(without, 1));
-  for (const payload of [encodePayload({ kind: 'people', version: 1, body }), signed]) {
+  for (const payload of [encodePayload({ kind: 'access-control', version: 1, body }), signed]) {
     expect(machine.apply(callEntry(payload, { index: 1, versionLimit: 1 }))).toBeNull();
   }
   expect(machine.apply(callEntry(encodeCommand(without, 1), { index: 1 }))).toMatchObject(applied(1));

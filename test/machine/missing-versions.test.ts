@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { NodeId } from '../../src/core/types.ts';
 import { founding } from '../../src/machine/access-control-start.ts';
 import { encodeOperation } from '../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../src/features/access-control/table/access-table.ts';
 import type { HostId } from '../../src/ids.ts';
 import { encodePayload, proofBytes, sessionId, signedMarker } from '../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
@@ -24,13 +24,13 @@ const signed = ({ payload }: Step): Step => ({
 });
 
 function begin(versionLimit: number): Step {
-  const body = encodeOperation({ kind: 'begin', people: [{ device: 'A' as HostId, role: 'owner' }], invites: [] });
-  return { payload: encodePayload({ kind: 'people', version: 1, body }), session: founding, versionLimit };
+  const body = encodeOperation({ kind: 'begin', users: [{ device: 'A' as HostId, role: 'owner' }], invites: [] });
+  return { payload: encodePayload({ kind: 'access-control', version: 1, body }), session: founding, versionLimit };
 }
 
 /** Returns the state after a log, or the message with which the machine has halted. */
 function replay(definition: MachineDefinition<unknown, unknown, unknown>, ...steps: Step[]): unknown {
-  const machine = new ReplicatedMachine(definition, undefined, definition.hasPeople && new PeopleTable());
+  const machine = new ReplicatedMachine(definition, undefined, definition.hasPeople && new AccessTable());
   for (const [i, { payload, ...more }] of steps.entries()) {
     const place = { index: i + 1, sequence: 1, session: sessionId('A.tab', i), proposer: 'A.1' as NodeId, ...more };
     const effect = machine.apply(callEntry(payload, place), payload[0] === signedMarker ? 'device' : 'none');

@@ -11,8 +11,8 @@ import {
 } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { commandStatement, type Operation } from '../../src/features/access-control/table/operations.ts';
-import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
-import { simKeys, simPeople } from '../../toolkit/world/sim-access-control.ts';
+import type { DeviceKeys, AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
+import { simKeys, simAccessControl } from '../../toolkit/world/sim-access-control.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';
 import { proposeOperation, tableOf } from '../../src/features/access-control/member/access-policy.ts';
@@ -36,21 +36,23 @@ class Talk extends World<string[], string, string> {
   /** Returns the duration of each signature verification in milliseconds. Null means synchronous. */
   checkMs: (() => number) | null = null;
 
-  protected override peopleOf(id: NodeId, clock: VirtualClock): PeopleInit {
-    const people = simPeople(id, { generationAt: (index) => (index > (this.recoveredAt ?? Infinity) ? 'later' : '') });
-    const { keys } = people;
+  protected override usersOf(id: NodeId, clock: VirtualClock): AccessPolicyInit {
+    const accessControl = simAccessControl(id, {
+      generationAt: (index) => (index > (this.recoveredAt ?? Infinity) ? 'later' : ''),
+    });
+    const { keys } = accessControl;
     const check: DeviceKeys['check'] = (key, signature, statement, checked) => {
       const ms = this.checkMs?.() ?? 0;
       const later = (signer: HostId | null): void => void clock.after(ms, () => checked(signer));
       keys.check(key, signature, statement, ms === 0 ? checked : later);
     };
-    return { ...people, keys: { ...keys, check } };
+    return { ...accessControl, keys: { ...keys, check } };
   }
 
   /** Elects a leader, waits until access control is enabled with all members as owners, and returns the leader. */
   begin(): string {
     const leader = this.elect();
-    this.clock.until(() => this.tables.every((table) => table?.isEnabled === true), 'people');
+    this.clock.until(() => this.tables.every((table) => table?.isEnabled === true), 'access control');
     return leader;
   }
 
@@ -84,7 +86,7 @@ class Talk extends World<string[], string, string> {
   }
 }
 
-const person = (id: string): PersonId => id as PersonId;
+const user = (id: string): PersonId => id as PersonId;
 
 describe('access control', () => {
   test('P2 each command has its author, on every member', () => {
@@ -186,22 +188,22 @@ describe('access control', () => {
     expect(group.agree()).toHaveLength(37);
   });
 
-  test('P4 the commands of a person demoted to reader are refused from that entry on', () => {
+  test('P4 the commands of a user demoted to reader are refused from that entry on', () => {
     const group = new Talk();
     group.begin();
-    expect(group.does('A.1', { kind: 'role', person: person('B'), role: 'reader' })).toEqual([]);
+    expect(group.does('A.1', { kind: 'role', user: user('B'), role: 'reader' })).toEqual([]);
     expect(group.says('B.1', 'x')).toBe('NOT_ALLOWED');
-    group.does('A.1', { kind: 'role', person: person('B'), role: 'editor' });
+    group.does('A.1', { kind: 'role', user: user('B'), role: 'editor' });
     expect(group.says('B.1', 'y')).toBe('editor');
-    expect(group.does('B.1', { kind: 'remove', person: person('C') })).toMatch('the role editor may not do this');
+    expect(group.does('B.1', { kind: 'remove', user: user('C') })).toMatch('the role editor may not do this');
     expect(group.agree()).toEqual(['B: y']);
   });
 
-  test('P5 commands of a person who was removed are not sent, and can be withdrawn', () => {
+  test('P5 commands of a user who was removed are not sent, and can be withdrawn', () => {
     const group = new Talk();
     group.begin();
-    group.does('A.1', { kind: 'remove', person: person('C') });
-    group.clock.until(() => tableOf(group.member('C.1'))?.person(person('C')) === null, 'it to know');
+    group.does('A.1', { kind: 'remove', user: user('C') });
+    group.clock.until(() => tableOf(group.member('C.1'))?.user(user('C')) === null, 'it to know');
     const proposal = group.propose('C.1', 'still here');
     group.clock.pass(2000);
     expect(proposal.sequence).toBeNull();
@@ -209,19 +211,19 @@ describe('access control', () => {
     expect(group.member('A.1').state).toEqual([]);
   });
 
-  test('the optimistic state includes only commands that the local person may run, with that person as author', () => {
+  test('the optimistic state includes only commands that the local user may run, with that user as author', () => {
     const group = new Talk();
     group.begin();
-    group.does('A.1', { kind: 'role', person: person('B'), role: 'reader' });
+    group.does('A.1', { kind: 'role', user: user('B'), role: 'reader' });
     group.agree();
     for (const name of ['A.1', 'B.1']) group.propose(name, 'x');
     expect([group.member('A.1').optimistic, group.member('B.1').optimistic]).toEqual([['A: x'], []]);
   });
 
-  test('K5 people and roles are restored from a snapshot after a restart', () => {
+  test('K5 users and roles are restored from a snapshot after a restart', () => {
     const group = new Talk(['A.1', 'B.1', 'C.1'], { snapshots: { entries: 10, bytes: 1_000_000 } });
     group.begin();
-    group.does('A.1', { kind: 'role', person: person('C'), role: 'judge' });
+    group.does('A.1', { kind: 'role', user: user('C'), role: 'judge' });
     for (let i = 0; i < 30; i++) group.says('A.1', `${i}`);
     group.close('C.1');
     for (let i = 30; i < 60; i++) group.says('A.1', `${i}`);
@@ -231,7 +233,7 @@ describe('access control', () => {
     for (const table of group.tables) expect(table?.encode()).toEqual(group.tables[0]?.encode());
   });
 
-  test('a command from a device that is not in the people table stays pending', () => {
+  test('a command from a device that is not in the access-control table stays pending', () => {
     const group = new Talk();
     group.begin();
     const payload = encodePayload({ kind: 'command', version: 1, body: Uint8Array.of(0) });

@@ -135,7 +135,7 @@ function peersOf(
   id: NodeId,
   machineVersion: number,
   voterPolicy: VoterPolicy | null,
-  withoutPeople: number = anyVersion,
+  withoutAccessControl: number = anyVersion,
   raft: Raft = new Raft({ id: server, persistent: emptyState([server, page]), random: seededRandom(1) }),
 ): PeerReports {
   return new PeerReports({
@@ -143,7 +143,7 @@ function peersOf(
     raft,
     machine: { version: 1 },
     machineVersion,
-    newestWithoutAccessControl: withoutPeople,
+    newestWithoutAccessControl: withoutAccessControl,
     clock: new VirtualClock(),
     votersToSpare: () => null,
     page: () => visiblePage,

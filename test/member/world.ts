@@ -9,7 +9,7 @@ import { RaftError } from '../../src/errors.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
-import type { PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
+import type { AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { highWaterBytes } from '../../src/transport/link.ts';
 import type { Lane, LinkProgress } from '../../src/transport/transport.ts';
@@ -94,7 +94,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     if (persistent === null) throw new Error('the disk is empty');
     const id = name as NodeId;
     const news = { statusChanges: 0, changed: () => undefined };
-    const people = this.peopleOf(id, clock);
+    const accessControl = this.usersOf(id, clock);
     const member = new SimMember<State, Command, Result>({
       id,
       persistent,
@@ -104,7 +104,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
       random: seededRandom(++this.#runs),
       keepsCommands: this.keepsCommands,
       machine: this.codeOf(name),
-      ...(people && { people }),
+      ...(accessControl && { accessControl }),
       options: this.#options,
       page: () => ({ isHidden: this.hidden.has(name), isPhone: false }),
       transport: {
@@ -126,7 +126,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
   }
 
   /** Returns the access-control dependencies of a member, or null for the defaults. */
-  protected peopleOf(_id: NodeId, _clock: VirtualClock): PeopleInit | null {
+  protected usersOf(_id: NodeId, _clock: VirtualClock): AccessPolicyInit | null {
     return null;
   }
 

@@ -46,7 +46,7 @@ const idOf = async (group: Page): Promise<PersonId> => {
   return group.me?.id ?? ('' as PersonId);
 };
 
-test('people join by invite, are recorded as authors, link a device and are removed', async () => {
+test('users join by invite, are recorded as authors, link a device and are removed', async () => {
   const owner: Page = await (await open()).create(page, signaling.url);
   const ann = await idOf(owner);
   const guest = await join(owner.invite);

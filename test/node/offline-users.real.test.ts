@@ -31,7 +31,7 @@ afterAll(async () => {
 
 const polling = { timeout: 60_000 };
 
-/** Opens a person's host with its previously stored data. */
+/** Opens a user's host with its previously stored data. */
 async function laptop(name: string): Promise<Host> {
   const database = disks.get(name) ?? new MemoryDatabase(await makeIdentity());
   disks.set(name, database);
@@ -48,7 +48,7 @@ async function enter(name: string, invite: string): Promise<Page> {
   return (await laptop(name)).join(page, invite);
 }
 
-async function personOf(group: Page): Promise<PersonId> {
+async function userOf(group: Page): Promise<PersonId> {
   await expect.poll(() => group.me?.id ?? null, polling).not.toBeNull();
   return group.me?.id ?? ('' as PersonId);
 }
@@ -58,17 +58,17 @@ test('a removed owner cannot take over the group by recovering from a stale stor
   const { invite } = ann;
   const ben = await enter('ben', invite);
   const cleo = await enter('cleo', invite);
-  const person = await personOf(ben);
-  await personOf(cleo);
-  await ann.users.setRole(person, 'owner');
+  const user = await userOf(ben);
+  await userOf(cleo);
+  await ann.users.setRole(user, 'owner');
   expect(await ben.propose('all are here')).toBe(0);
   await expect.poll(() => cleo.state.length, polling).toBe(1);
   shut('ben');
 
-  const [ended] = await ann.users.remove(person, { timeoutMs: 60_000 });
+  const [ended] = await ann.users.remove(user, { timeoutMs: 60_000 });
   const link = ended?.newLink ?? expect.fail();
   const dora = await enter('dora', link);
-  await personOf(dora);
+  await userOf(dora);
   expect(await dora.propose('new here')).toBe(1);
   shut('ann', 'cleo', 'dora');
 
@@ -89,17 +89,17 @@ test('a removed owner cannot take over the group by recovering from a stale stor
   shut('ann', 'ben', 'cleo', 'dora');
 });
 
-test('a person removed while offline rejoins with a new invite on the first attempt, and the group admits more after a restart', async () => {
+test('a user removed while offline rejoins with a new invite on the first attempt, and the group admits more after a restart', async () => {
   const fay: Page = await (await laptop('fay')).create(page, signaling.url);
   const gil = await enter('gil', fay.invite);
-  const person = await personOf(gil);
+  const user = await userOf(gil);
   expect(await gil.propose('hello')).toBe(0);
   shut('gil');
-  await fay.users.remove(person, { timeoutMs: 60_000 });
+  await fay.users.remove(user, { timeoutMs: 60_000 });
   expect(await fay.propose('without him')).toBe(1);
   const { invite } = fay;
   const again = await enter('gil', invite);
-  await expect.poll(() => [again.status().stopped, again.me?.id === person], polling).toEqual([null, false]);
+  await expect.poll(() => [again.status().stopped, again.me?.id === user], polling).toEqual([null, false]);
   expect(await again.propose('back', { timeoutMs: 60_000 })).toBe(2);
   await expect.poll(() => fay.members.list.filter(({ kind }) => kind === 'voter').length, polling).toBe(2);
   shut('gil', 'fay');
@@ -113,6 +113,6 @@ test('a person removed while offline rejoins with a new invite on the first atte
   // Until it has caught up, the group may return an invite from before the removal.
   await expect.poll(() => restarted.state.length, polling).toBe(3);
   const hal = await enter('hal', restarted.invite);
-  await personOf(hal);
+  await userOf(hal);
   expect(await hal.propose('in the new generation', { timeoutMs: 60_000 })).toBe(3);
 });

@@ -13,7 +13,7 @@ test.each([{ forPeople: 'Sold out' }, { userMessage: 'Sold out' }])('an error wi
 });
 
 test('`people` and `unfit` are `users` and `invalid`', async () => {
-  const [group = expect.fail()] = await new Browsers().people(1);
+  const [group = expect.fail()] = await new Browsers().users(1);
   expect(group.people).toBe(group.users);
   expect(group.presence.unfit).toBe(group.presence.invalid);
 });

@@ -128,12 +128,12 @@ export function writeInBackend(stage: Stage, site: Site, at?: ServerProcess | nu
 
 /** Creates the group, or opens the one that an earlier attempt has left. Resolves with the links that it hands out. */
 export function createInBackend(stage: Stage, site: Site): Promise<{ founder: Link; entrance: Link } | null> {
-  const hasPeople = site.plan.accessControlFrom === 1;
+  const hasAccessControl = site.plan.accessControlFrom === 1;
   const link = (text: string, role: Link['role']): Link =>
     site.rights.addLink({ text, role, isSingleUse: false, until: Infinity, knownAt: stage.scheduler.now });
   return handle(stage, site, async (group) => {
-    const owner = hasPeople ? await group.invites.create({ role: 'owner' }) : null;
-    const entrance = link(group.invite, hasPeople ? 'editor' : 'owner');
+    const owner = hasAccessControl ? await group.invites.create({ role: 'owner' }) : null;
+    const entrance = link(group.invite, hasAccessControl ? 'editor' : 'owner');
     link(group.readOnlyInvite, 'reader');
     stage.report.count('group created by the backend');
     return { entrance, founder: owner === null ? entrance : link(owner, 'owner') };

@@ -3,7 +3,7 @@
  * device has, or with a higher role from `authorize` than that link or a later request has got.
  */
 import { tableAtLogEndOf, tableOf } from '../../src/features/access-control/member/access-policy.ts';
-import type { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../src/features/access-control/table/access-table.ts';
 import type { FeatureContext } from '../../src/host/feature-context.ts';
 import { type HostId, hostOf } from '../../src/ids.ts';
 import type { AuthorizedAccount } from '../../src/server/hosting/connections/page-connections.ts';
@@ -78,7 +78,7 @@ export class LinkWatch {
     this.#report.fail('rights', `the server accepts a command of ${fault}`);
   }
 
-  #faultOf(table: PeopleTable | null, device: HostId, answer: Answer | undefined): string | null {
+  #faultOf(table: AccessTable | null, device: HostId, answer: Answer | undefined): string | null {
     const user = table?.accountOf(device) ?? null;
     if (user === null) return null;
     if (answer?.account?.user !== user) return `${user} over a link of ${answer?.account?.user ?? 'nobody'}`;

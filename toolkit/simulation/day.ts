@@ -23,27 +23,27 @@ export function drawDay(seed: number, { hours = dayHours }: DayOptions = {}): Pl
   const oneOf = <Value>(values: readonly [Value, ...Value[]]): Value =>
     values[random.below(values.length)] ?? values[0];
   const visitMinutes = oneOf([3, 10, 30]);
-  const people = 100 + random.below(150);
+  const userCount = 100 + random.below(150);
   const atOnce = oneOf([3, 5, 8]);
   const isLecture = random.below(5) === 0;
   const habits: Habits = {
     // In a lecture all users arrive at once; otherwise arrivals are spread over the morning.
     ...(!isLecture && { morningMinutes: 240 }),
     visitMinutes,
-    awayMinutes: visitMinutes * (people / atOnce),
+    awayMinutes: visitMinutes * (userCount / atOnce),
     lookMinutes: visitMinutes / 3,
     hiddenMinutes: visitMinutes / 6,
     lidShare: oneOf([0, 0.05, 0.3]),
     lidMinutes: visitMinutes / 3,
     politeShare: oneOf([0.5, 0.9, 1]),
   };
-  const presence = drawPresence(random, people, habits, 1);
+  const presence = drawPresence(random, userCount, habits, 1);
   const begins = presence[0]?.at ?? 0;
   const end = begins + (hours * hourMs) / 1_000;
   const drawn = drawPlan(seed, { members: 1, faults: [], chaosMs: hours * hourMs, clients: 2 });
   return {
     ...drawn,
-    people: presence.filter(({ at }) => at < end),
+    presenceChanges: presence.filter(({ at }) => at < end),
     endsAlone: false,
     thinkMs: 10_000,
     patienceMs: 20_000,

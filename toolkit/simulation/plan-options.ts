@@ -8,7 +8,7 @@ export interface PlanOptions {
   readonly chaosMs?: number | undefined;
   readonly clients?: number | undefined;
   /** Whether the group has access control. Default: chosen by the seed. */
-  readonly people?: boolean | undefined;
+  readonly accessControl?: boolean | undefined;
   /** Whether links have limited bandwidth, and some commands are large. Default: false. */
   readonly slowLinks?: boolean | undefined;
   /** Whether the group sets and changes `minDurableCopies`. Default: false. */

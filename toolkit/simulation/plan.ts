@@ -16,7 +16,7 @@ import {
 import { highWaterBytes } from '../../src/transport/link.ts';
 import type { NetworkOptions } from './cluster/network.ts';
 import type { DiskOptions } from './cluster/sim-group.ts';
-import { allFaultKinds, type FaultKind, faultKinds, isOfPeople } from './faults/fault-kinds.ts';
+import { allFaultKinds, type FaultKind, faultKinds, isAccessControlFault } from './faults/fault-kinds.ts';
 import { withMixedTiming } from './mixed-timing.ts';
 import type { PresenceChange } from './user-habits.ts';
 import type { PlanOptions } from './plan-options.ts';
@@ -62,7 +62,7 @@ export interface Plan {
   /** The limits at which sessions expire. If omitted, the defaults apply, which no run is long enough to reach. */
   readonly sessions?: SessionLimits;
   /** The schedule of users joining and leaving. Only plans from `drawDay` have it. */
-  readonly people?: readonly PresenceChange[];
+  readonly presenceChanges?: readonly PresenceChange[];
   /** The maximum size to which some commands are padded, in bytes. Only plans with slow links have it. */
   readonly paddingBytes?: number;
   /** Whether the group sets and changes `minDurableCopies`. Default: false. */
@@ -79,7 +79,7 @@ const choicesPerFault = 6;
 const pairStream = 6;
 const hiddenStream = 7;
 /** The random stream for access control. It is separate, so that it changes no other choice of a seed. */
-const peopleStream = 21;
+const accessControlStream = 21;
 const bandwidthStream = 22;
 const readyStream = 23;
 const minVotersStream = 24;
@@ -88,8 +88,8 @@ const restStream = 25;
 const linkRates = [8_000, 16_000, 16_000, 64_000, 250_000, 12_500_000];
 const runsForHidden = 4;
 const runsForLateReady = 3;
-const runsForPeople = 8;
-const faultsOfAnyGroup = allFaultKinds.filter((kind) => !isOfPeople(kind));
+const runsForAccessControl = 8;
+const faultsOfAnyGroup = allFaultKinds.filter((kind) => !isAccessControlFault(kind));
 const runsForAPair = 6;
 const pairMs = 60_000;
 /** The interval between two faults in a two-voter run, in election timeouts. */
@@ -105,10 +105,11 @@ export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
   const drawn = given.faults === undefined ? withLateReady(drawAnyPlan(seed, given)) : drawAnyPlan(seed, given);
   const isHidden = given.faults === undefined && seededRandom(seed, hiddenStream).below(runsForHidden) === 0;
   const plan = isHidden ? { ...drawn, isHidden } : drawn;
-  const isFree = given.members === undefined && given.faults === undefined && given.people === undefined;
+  const isFree = given.members === undefined && given.faults === undefined && given.accessControl === undefined;
   if (isFree && seededRandom(seed, pairStream).below(runsForAPair) === 0) return ofTwoVoters(plan);
-  const hasPeople = given.people ?? (isFree && seededRandom(seed, peopleStream).below(runsForPeople) === 0);
-  return hasPeople ? withPeople(plan) : plan;
+  const hasAccessControl =
+    given.accessControl ?? (isFree && seededRandom(seed, accessControlStream).below(runsForAccessControl) === 0);
+  return hasAccessControl ? withAccessControl(plan) : plan;
 }
 
 /** Makes the drivers of some plans late in calling `Raft.ready`. */
@@ -136,9 +137,9 @@ function withSlowLinks(plan: Plan): Plan {
 }
 
 /** Adds access control faults to a plan, in addition to its other faults. */
-function withPeople(plan: Plan): Plan {
-  const kinds = allFaultKinds.filter(isOfPeople);
-  const random = seededRandom(plan.seed, peopleStream, 1);
+function withAccessControl(plan: Plan): Plan {
+  const kinds = allFaultKinds.filter(isAccessControlFault);
+  const random = seededRandom(plan.seed, accessControlStream, 1);
   const faults = drawFaults(random, kinds, plan.chaosMs, (min, max) => min + random.below(max - min + 1));
   return { ...plan, kinds: [...plan.kinds, ...kinds], faults: [...plan.faults, ...faults] };
 }

@@ -11,12 +11,17 @@ import { ResendChecker } from './checkers/resend-checker.ts';
 import { checkSlowTransfer } from './checkers/slow-transfer.ts';
 import { type Violation, violationOf } from './checkers/violation.ts';
 import { padded, PaddedScript } from './clients/padded-script.ts';
-import { type RegisterCommand, registers, type Registers, registersOfPeople } from './clients/register-machine.ts';
+import {
+  type RegisterCommand,
+  registers,
+  type Registers,
+  accessControlledRegisters,
+} from './clients/register-machine.ts';
 import { RegisterScript } from './clients/register-script.ts';
 import { type Script, Workload } from './clients/workload.ts';
 import { SimGroup } from './cluster/sim-group.ts';
 import type { AnyGroup } from './faults/fault-context.ts';
-import { isOfPeople } from './faults/fault-kinds.ts';
+import { isAccessControlFault } from './faults/fault-kinds.ts';
 import { Faults, type FaultCounts } from './faults/faults.ts';
 import { heal, type WorkloadClients } from './faults/healing.ts';
 import { Operator } from './faults/operator.ts';
@@ -106,7 +111,7 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RegisterReport {
     padded({ id: 0, key: 'large', input: { operation: 'put', value: 0 } }, bytes);
   const describe = ({ id }: RegisterCommand): string => String(id);
   const verdict = (): ReturnType<typeof checkHistory> => checkHistory(history);
-  const machine = plan.kinds.some(isOfPeople) ? registersOfPeople : registers;
+  const machine = plan.kinds.some(isAccessControlFault) ? accessControlledRegisters : registers;
   const application = { machine, digest: ({ digest }: Registers) => digest, describe, script, verdict, largeCommand };
   return { ...runApplication(plan, application, options), history };
 }
@@ -166,8 +171,8 @@ export function runApplication<State, Command, Result>(
       workload.onWritten = (index) => minimum.acknowledged(index);
     }
     application.prepare?.(group);
-    if (plan.people === undefined) group.pass(plan.chaosMs);
-    else passWith(plan.people, anyGroup, plan.chaosMs);
+    if (plan.presenceChanges === undefined) group.pass(plan.chaosMs);
+    else passWith(plan.presenceChanges, anyGroup, plan.chaosMs);
     while (group.steps < minSteps) group.pass(1_000);
     heal({ group: anyGroup, operator, plan }, workload, faults, digest);
     if (application.largeCommand) checkSlowTransfer({ group: anyGroup, operator, plan }, application.largeCommand);
@@ -180,8 +185,8 @@ export function runApplication<State, Command, Result>(
 }
 
 /** Simulates users joining and leaving for `milliseconds`, while checking availability (L9). */
-function passWith(people: NonNullable<Plan['people']>, group: AnyGroup, milliseconds: number): void {
-  const visitors = new Visitors(group, people);
+function passWith(changes: NonNullable<Plan['presenceChanges']>, group: AnyGroup, milliseconds: number): void {
+  const visitors = new Visitors(group, changes);
   const availability = new Availability((invariant, message) => group.fail(invariant, message));
   const { queue, watcher } = group;
   const end = queue.now + milliseconds;

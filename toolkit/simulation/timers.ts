@@ -8,7 +8,7 @@ import { type KeyValueOutput, keyValueModel } from '../linearizability/key-value
 import type { RegisterCommand, Registers } from './clients/register-machine.ts';
 import { RegisterScript } from './clients/register-script.ts';
 import type { SimGroup } from './cluster/sim-group.ts';
-import { isOfPeople } from './faults/fault-kinds.ts';
+import { isAccessControlFault } from './faults/fault-kinds.ts';
 import type { Plan } from './plan.ts';
 import { checkHistory, runApplication, type RunOptions, type RunReport } from './run.ts';
 
@@ -62,7 +62,9 @@ export function runWithTimers(plan: Plan, runOptions: RunOptions = {}): RunRepor
   const report = runApplication<State, RegisterCommand, KeyValueOutput>(
     plan,
     {
-      machine: plan.kinds.some(isOfPeople) ? defineMachine({ ...options, may: 'editor' }) : defineMachine(options),
+      machine: plan.kinds.some(isAccessControlFault)
+        ? defineMachine({ ...options, may: 'editor' })
+        : defineMachine(options),
       digest: ({ digest, fired, timers }) => `${digest} ${fired} ${timers[0]?.at}`,
       describe: ({ id }) => String(id),
       script,

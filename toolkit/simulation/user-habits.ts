@@ -27,7 +27,7 @@ export type Presence = 'looking' | 'hidden' | 'asleep' | 'left' | 'vanished';
 export interface PresenceChange {
   /** Seconds since the start. */
   readonly at: number;
-  readonly person: number;
+  readonly user: number;
   readonly presence: Presence;
 }
 
@@ -41,7 +41,7 @@ function drawSeconds(random: Random, meanMinutes: number): number {
 }
 
 /** Generates one user's presence changes in chronological order, until `until` seconds. */
-function* live(random: Random, person: number, habits: Habits, until: number): Generator<PresenceChange> {
+function* live(random: Random, user: number, habits: Habits, until: number): Generator<PresenceChange> {
   let at = 0;
   while (at < until) {
     at += drawSeconds(random, habits.awayMinutes);
@@ -51,21 +51,21 @@ function* live(random: Random, person: number, habits: Habits, until: number): G
     }
     const end = at + drawSeconds(random, habits.visitMinutes);
     while (at < end) {
-      yield { at, person, presence: 'looking' };
+      yield { at, user, presence: 'looking' };
       at += drawSeconds(random, habits.lookMinutes);
       if (at >= end) break;
       const closesLid = random.below(1000) < 1000 * habits.lidShare;
-      yield { at, person, presence: closesLid ? 'asleep' : 'hidden' };
+      yield { at, user, presence: closesLid ? 'asleep' : 'hidden' };
       at += drawSeconds(random, closesLid ? habits.lidMinutes : habits.hiddenMinutes);
     }
     at = Math.max(at, end);
-    yield { at, person, presence: random.below(1000) < 1000 * habits.politeShare ? 'left' : 'vanished' };
+    yield { at, user, presence: random.below(1000) < 1000 * habits.politeShare ? 'left' : 'vanished' };
   }
 }
 
-/** Generates the presence changes of `people` users over `days` days, in chronological order. */
-export function drawPresence(random: Random, people: number, habits: Habits, days: number): PresenceChange[] {
-  return Array.from({ length: people }, (_, person) => [...live(random, person, habits, days * day)])
+/** Generates the presence changes of `userCount` users over `days` days, in chronological order. */
+export function drawPresence(random: Random, userCount: number, habits: Habits, days: number): PresenceChange[] {
+  return Array.from({ length: userCount }, (_, user) => [...live(random, user, habits, days * day)])
     .flat()
     .sort((a, b) => a.at - b.at);
 }

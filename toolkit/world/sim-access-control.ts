@@ -5,9 +5,9 @@
 import type { Index } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type HostId, hostOf, type NodeId } from '../../src/ids.ts';
-import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/member/signed-commands.ts';
-import { type PeopleRules, standardPeopleRules } from '../../src/features/access-control/table/rules.ts';
-import { PeopleTable } from '../../src/features/access-control/table/access-table.ts';
+import type { DeviceKeys, AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
+import { type AccessRules, standardAccessRules } from '../../src/features/access-control/table/rules.ts';
+import { AccessTable } from '../../src/features/access-control/table/access-table.ts';
 
 /** The id of the simulated group, which is included in signed statements. */
 export const simGroup = 'group';
@@ -56,26 +56,26 @@ export function simKeys(device: HostId, isLenient = false): DeviceKeys {
   };
 }
 
-export interface SimPeopleOptions {
-  readonly rules?: PeopleRules;
-  readonly table?: PeopleTable;
+export interface SimAccessControlOptions {
+  readonly rules?: AccessRules;
+  readonly table?: AccessTable;
   readonly isLenient?: boolean;
   readonly generationAt?: (index: Index) => string;
 }
 
 /**
- * Returns the `PeopleInit` for a simulated member.
+ * Returns the `AccessPolicyInit` for a simulated member.
  * @param member the member's id, in the form `DEVICE.NUMBER`
  */
-export function simPeople(
+export function simAccessControl(
   member: NodeId,
   {
-    rules = standardPeopleRules,
-    table = new PeopleTable(rules),
+    rules = standardAccessRules,
+    table = new AccessTable(rules),
     isLenient = false,
     generationAt = () => '',
-  }: SimPeopleOptions = {},
-): PeopleInit {
+  }: SimAccessControlOptions = {},
+): AccessPolicyInit {
   return {
     table,
     keys: simKeys(hostOf(member), isLenient),

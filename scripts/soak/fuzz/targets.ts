@@ -16,7 +16,7 @@ import { defineMachine } from '../../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import type { InviteTerms } from '../../../src/group/users.ts';
 import { encodeOperation, NotAllowed } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { PresenceReceiver } from '../../../src/features/presence/receiver.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
@@ -185,18 +185,18 @@ const terms: InviteTerms = {
 
 /** Access control commands from an owner: the resulting table must survive a snapshot round trip. */
 const operations: Decoder = {
-  name: 'commands about people',
+  name: 'access-control operations',
   samples: [
-    { kind: 'role', person: guest as string as PersonId, role: 'reader' } as const,
+    { kind: 'role', user: guest as string as PersonId, role: 'reader' } as const,
     { kind: 'invite', invite: { ...terms, id: 'friends' as InviteId, until: 5 } } as const,
     { kind: 'join', invite: terms.id, device: 'C' as HostId, name: 'Cleo', proof: new Uint8Array(64) } as const,
     { kind: 'remove-device', device: guest } as const,
   ].map(encodeOperation),
   check: (body) => {
-    const live = new PeopleTable();
-    const restored = new PeopleTable();
-    const people = [owner, guest].map((device) => ({ device, role: 'owner' }));
-    live.enable({ people, invites: [terms] }, at);
+    const live = new AccessTable();
+    const restored = new AccessTable();
+    const users = [owner, guest].map((device) => ({ device, role: 'owner' }));
+    live.enable({ users, invites: [terms] }, at);
     try {
       live.applySystem(body, { id: owner as string as PersonId, role: 'owner' }, at, 'device-and-invite');
     } catch (error) {
@@ -204,7 +204,7 @@ const operations: Decoder = {
       throw error;
     }
     restored.restore(live.encode());
-    return isDeepStrictEqual(restored.encode(), live.encode()) && isDeepStrictEqual(restored.people, live.people);
+    return isDeepStrictEqual(restored.encode(), live.encode()) && isDeepStrictEqual(restored.users, live.users);
   },
 };
 

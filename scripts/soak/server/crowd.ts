@@ -103,12 +103,12 @@ export class Crowd {
   }
 
   /** Checks each group with a new visitor. */
-  async visitAll(people: number): Promise<void> {
+  async visitAll(userCount: number): Promise<void> {
     const left = [...this.#places];
     const visitLeft = async (): Promise<void> => {
       for (let place = left.pop(); place !== undefined; place = left.pop()) await this.#visit(place);
     };
-    await Promise.all(Array.from({ length: people }, visitLeft));
+    await Promise.all(Array.from({ length: userCount }, visitLeft));
   }
 
   async #visit(known: Place | null): Promise<void> {

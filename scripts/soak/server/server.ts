@@ -16,7 +16,7 @@ import { compileServe, ServeProcess } from '../../shared/serve-process.ts';
 import { Crowd } from './crowd.ts';
 import { Proxy } from './proxy.ts';
 
-const people = 24;
+const userCount = 24;
 const calmMs = 5000;
 const longestFullMs = 8000;
 const defaultMinutes = 2;
@@ -89,8 +89,8 @@ export async function playServer(
   };
   const telling = json ? undefined : setInterval(tell, tellEveryMs);
   try {
-    await Promise.all([disturb(), ...Array.from({ length: people }, () => crowd.live(groups, isOver))]);
-    await crowd.visitAll(people);
+    await Promise.all([disturb(), ...Array.from({ length: userCount }, () => crowd.live(groups, isOver))]);
+    await crowd.visitAll(userCount);
     const { losses, acknowledged, unknown } = crowd;
     const waits = crowd.waits.map(({ ms }) => ms);
     const longest = (fault: string): number =>

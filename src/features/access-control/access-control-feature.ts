@@ -10,11 +10,11 @@ import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
 import type { HostId, PersonId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
-import { GroupPeople } from './group-users.ts';
+import { GroupUsers } from './group-users.ts';
 import { readOnlyLinkKeys } from './keys/invite-key.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms } from '../../group/users.ts';
-import { PeopleAccess } from './access-control.ts';
+import { AccessControl } from './access-control.ts';
 import { tableOf } from './member/access-policy.ts';
 import { encodeOperation } from './table/operations.ts';
 
@@ -49,9 +49,9 @@ const leftOutMessage =
   'export what you need, call forgetGroup, and join again with a valid invite';
 
 export class AccessControlFeature implements GroupFeature {
-  readonly access: PeopleAccess;
+  readonly access: AccessControl;
   /** The implementation of `group.me`, `group.users` and `group.invites`. Null for a log-only member. */
-  readonly people: GroupPeople | null;
+  readonly users: GroupUsers | null;
   readonly #context: FeatureContext;
 
   /** @param generation returns the generation of the group that this tab currently belongs to */
@@ -59,7 +59,7 @@ export class AccessControlFeature implements GroupFeature {
     const { machine, record, credentials, platform, connector } = context;
     const hasMay = machine.hasPeople !== undefined;
     this.#context = context;
-    this.access = new PeopleAccess({
+    this.access = new AccessControl({
       record,
       ...keys,
       credentials,
@@ -76,8 +76,8 @@ export class AccessControlFeature implements GroupFeature {
       features: () => context.features,
       replicas: () => context.replicas,
     });
-    this.people = hasMay
-      ? new GroupPeople({
+    this.users = hasMay
+      ? new GroupUsers({
           ...this.access.forGroup(),
           table: () => tableOf(context.replicas.visible.member),
           time: () => context.replicas.visible.member.time,
@@ -113,7 +113,7 @@ export class AccessControlFeature implements GroupFeature {
   }
 
   onGroupChanged(): void {
-    this.people?.changed();
+    this.users?.changed();
   }
 
   onMemberChanged(): void {

@@ -21,7 +21,7 @@ import { AdmissionGate } from './admission-gate.ts';
 import { AdmissionRecheck } from './admission-recheck.ts';
 import { Calendar, stampedAtIn } from './calendar.ts';
 import { type CryptoFailures, WebCryptoKeys } from './keys/device-keys.ts';
-import type { PeopleHost } from './group-users.ts';
+import type { UsersHost } from './group-users.ts';
 import type { GroupSecret } from '../../identity/stored-keys.ts';
 import { GroupSecrets } from './group-secrets.ts';
 import { inviteKeys, linkKeys } from './keys/invite-key.ts';
@@ -31,7 +31,7 @@ import { MissedUpgradeGate } from './missed-upgrade-gate.ts';
 import { KeyStore } from './key-store.ts';
 import type { InviteTerms } from '../../group/users.ts';
 import { accessByRole } from './member/role-link-policy.ts';
-import { PeopleTable } from './table/access-table.ts';
+import { AccessTable } from './table/access-table.ts';
 import { RecoveryPolicy } from './recovery-policy.ts';
 import { type Replicas, ReplicaView } from './replica-view.ts';
 import { RoomInvites } from './room-invites.ts';
@@ -40,7 +40,7 @@ import { isOtherUser } from './member/signed-commands.ts';
 import { StandbyInvite } from './standby-invite.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 
-export interface PeopleAccessInit {
+export interface AccessControlInit {
   readonly record: GroupRecord;
   readonly credentials: Credentials;
   readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom' | 'isGuest' | 'isOwner'>;
@@ -63,7 +63,7 @@ export interface PeopleAccessInit {
   readonly replicas: () => Replicas;
 }
 
-export class PeopleAccess {
+export class AccessControl {
   readonly recovery: RecoveryPolicy;
   readonly serverInvite: ServerInvite;
   readonly roomInvites: RoomInvites;
@@ -75,12 +75,12 @@ export class PeopleAccess {
   readonly #replica: ReplicaView;
   readonly #invites: InviteLinks;
   readonly #standby: StandbyInvite;
-  readonly #init: PeopleAccessInit;
+  readonly #init: AccessControlInit;
   readonly #calendar: Calendar;
   readonly #gate: AdmissionGate;
   readonly #secrets: GroupSecrets;
 
-  constructor(init: PeopleAccessInit) {
+  constructor(init: AccessControlInit) {
     const { record, platform, browser, connector, generation, hasMay } = init;
     const { group } = record;
     const { clock } = platform;
@@ -142,7 +142,7 @@ export class PeopleAccess {
       device: browser.id,
       random,
       store: (change) => store.update(change),
-      people: () => replica.table,
+      table: () => replica.table,
       isOpen: ({ id, endedBy, uses }) => endedBy === null && uses !== 0 && !this.#calendar.hasExpired(id),
     });
     this.missedUpgradeGate = new MissedUpgradeGate(this.#gate);
@@ -178,7 +178,7 @@ export class PeopleAccess {
   forMember(): MemberPolicy {
     const { record, credentials, generation, firstInvites, platform } = this.#init;
     return accessPolicy({
-      table: new PeopleTable(),
+      table: new AccessTable(),
       keys: this.keys,
       group: signedGroup(record.group, record.generation),
       generationAt: (index) => recoveryBefore(generation(), index),
@@ -191,13 +191,13 @@ export class PeopleAccess {
   }
 
   /** Returns the dependencies of the public `group.users` API. */
-  forGroup(): PeopleHost {
-    const prepare: PeopleHost['invites']['prepare'] = async (terms) => {
+  forGroup(): UsersHost {
+    const prepare: UsersHost['invites']['prepare'] = async (terms) => {
       // Store no keys before access control is on: on reopening, a record with keys makes admission wait for it.
       if (this.#replica.table?.isEnabled === true) return this.#invites.prepare(terms);
       throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
     };
-    const invites: PeopleHost['invites'] = {
+    const invites: UsersHost['invites'] = {
       prepare,
       linkOf: (id) => this.#invites.linkOf(id),
       linkFor: (role) => this.#invites.linkFor(role),
@@ -254,18 +254,18 @@ export class PeopleAccess {
    * `GroupEntry.accessOf`.
    */
   accessOf(browser: HostId): AccessKind | null | undefined {
-    const { table: people, stale, device } = this.#replica;
+    const { table, stale, device } = this.#replica;
     const isAdmitted = browser === device || this.gate === null ? undefined : this.#isAdmittedByFeature(browser);
     if (isAdmitted !== undefined) return isAdmitted ? 'full' : null;
     // A stale store still restricts other browsers. It grants nothing, because the group may have revoked that since.
     const stored = stale === null || browser === device ? null : tableOf(stale.member);
     if (stored?.wasRemoved(browser) === true) return null;
-    if (accessByRole(stored, browser) === 'read-only' && people?.wasRemoved(browser) !== true) return 'read-only';
-    const right = accessByRole(people, browser);
-    // A removed voter stays connected until it is demoted (P17). `PeopleLinks` limits what it receives.
-    if (right === null && people?.wasRemoved(browser) === true && this.#gate.isVoter(browser)) return 'full';
+    if (accessByRole(stored, browser) === 'read-only' && table?.wasRemoved(browser) !== true) return 'read-only';
+    const right = accessByRole(table, browser);
+    // A removed voter stays connected until it is demoted (P17). `RoleLinkPolicy` limits what it receives.
+    if (right === null && table?.wasRemoved(browser) === true && this.#gate.isVoter(browser)) return 'full';
     const isKnown = this.#gate.trusts(browser) || this.#gate.isInConfiguration(browser);
-    const isTrusted = right === null && people?.wasRemoved(browser) === false && isKnown;
+    const isTrusted = right === null && table?.wasRemoved(browser) === false && isKnown;
     return isTrusted ? undefined : right;
   }
 

@@ -1,8 +1,8 @@
 /**
  * Admission control for access-controlled groups: decides which browsers may connect. It is loaded lazily, with
- * `PeopleAccess`.
+ * `AccessControl`.
  *
- * - A device in the replicated `PeopleTable` is admitted by its public key.
+ * - A device in the replicated `AccessTable` is admitted by its public key.
  * - An unknown device presents a signature made with an invite key. We propose a `join` for it, and admit it when that
  *   command is applied. Until then it receives no group data.
  * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
@@ -29,7 +29,7 @@ import { SignalGate } from '../../transport/mesh/signal-gate.ts';
 import type { Gate, GatedSignal, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
 import type { ChangeSignal } from './change-signal.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 
 export interface AdmissionGateInit {
   readonly group: GroupId;
@@ -54,7 +54,7 @@ export interface AdmissionGateInit {
   /** Whether this browser has created the group with access control. */
   readonly isCreator: boolean;
   /** Returns the table as it would be after applying the whole local log, or null while that is not known yet. */
-  readonly tableAtLogEnd: () => PeopleTable | null;
+  readonly tableAtLogEnd: () => AccessTable | null;
   /**
    * Returns whether the full invite link from before access control was enabled is still valid. If so, a browser with
    * older code is admitted without a token, so that it can learn that it must upgrade.
@@ -65,7 +65,7 @@ export interface AdmissionGateInit {
   readonly onUnsignedRecovery?: (() => void) | undefined;
   readonly member: () => AdmissionMember;
   /** Returns the access-control table of `member()`. */
-  readonly table: () => PeopleTable | null;
+  readonly table: () => AccessTable | null;
   /** Tracks invite expiry on this host. If omitted, only the replicated rule decides whether an invite has expired. */
   readonly calendar?: Pick<Calendar, 'update' | 'hasExpired'>;
   /**
@@ -181,13 +181,13 @@ export class AdmissionGate implements Gate {
     const { browser, linkHost, invite, member, secrets, isRejoining, fallbackInvite } = this.#init;
     const signature = await browser.sign(this.#statement(linkHost));
     await this.#init.changes.until(() => this.#expectsTable() !== null);
-    const hasPeople = this.#expectsTable() !== false;
+    const hasAccessControl = this.#expectsTable() !== false;
     // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
     // group that enabled access control later, a device that the table does not list presents its old link. So does
     // one that has missed the upgrade: it may have lost its place in the configuration before that.
     const { isEmpty } = member();
-    const people = this.#init.table();
-    const isAdmitted = hasPeople ? !isEmpty : people?.isEnabled === true && people.authorOf(browser.id) !== null;
+    const table = this.#init.table();
+    const isAdmitted = hasAccessControl ? !isEmpty : table?.isEnabled === true && table.authorOf(browser.id) !== null;
     const keys = isAdmitted && !isRejoining() && !(await this.#offersInvite()) ? null : await invite();
     const join = keys && (await this.#join(keys));
     const fallback = join && fallbackInvite ? await this.#join(fallbackInvite) : null;
@@ -343,21 +343,21 @@ export class AdmissionGate implements Gate {
     const isAdmitted =
       pass === null || hasQuorum ? undefined : this.#init.askFeatures?.(pass.browser, pass.join === null);
     if (isAdmitted !== undefined) return isAdmitted ? null : 'not-yet';
-    const people = this.#init.table();
-    if (people?.isEnabled !== true) {
-      const hasPeople = this.#expectsTable() !== false;
+    const table = this.#init.table();
+    if (table?.isEnabled !== true) {
+      const hasAccessControl = this.#expectsTable() !== false;
       // Our member has just started and has not replayed its log yet.
-      if (hasPeople && !isEmpty) return 'not-yet';
+      if (hasAccessControl && !isEmpty) return 'not-yet';
       // We have no table to check against yet, so accept any peer that is not itself joining with an invite.
-      return pass?.join && hasPeople ? unavailable : null;
+      return pass?.join && hasAccessControl ? unavailable : null;
     }
-    if (pass !== null && people.device(pass.browser) !== null) return null;
+    if (pass !== null && table.device(pass.browser) !== null) return null;
     if (pass !== null && this.isInConfiguration(pass.browser)) return this.#admitUnlistedMember(pass);
     // Without a leader, the group may need a removed voter in order to commit that voter's demotion (P17).
     if (pass !== null && !hasQuorum && this.isVoter(pass.browser)) return null;
     if (pass !== null && pass.join !== null) return this.#requestAdmission(pass.browser, pass.join, pass.fallback);
     if (text === undefined && hasOldLinks()) return null;
-    if (hasQuorum) return pass !== null && people.wasRemoved(pass.browser) ? removed : uninvited;
+    if (hasQuorum) return pass !== null && table.wasRemoved(pass.browser) ? removed : uninvited;
     return (await this.#knowsOurSecret(linkHost, pass)) ? null : 'not-yet';
   }
 
@@ -381,8 +381,8 @@ export class AdmissionGate implements Gate {
    */
   isInConfiguration(browser: HostId): boolean {
     const { configuration } = this.#init.member();
-    const people = this.#init.table();
-    return people?.wasRemoved(browser) !== true && membersOf(configuration).some((id) => hostOf(id) === browser);
+    const table = this.#init.table();
+    return table?.wasRemoved(browser) !== true && membersOf(configuration).some((id) => hostOf(id) === browser);
   }
 
   /** Returns whether a member of `browser` is a voter in our configuration. */
@@ -431,13 +431,13 @@ export class AdmissionGate implements Gate {
       if (changes.isClosed) return unavailable;
       if (isListed()) return null;
       const { time, hasQuorum, role } = member();
-      const people = table();
-      if (people === null || !hasQuorum) continue;
+      const currentTable = table();
+      if (currentTable === null || !hasQuorum) continue;
       try {
         calendar?.update();
         // Only the leader's wall clock counts (P9), and only for an invite that has not been seen to expire.
         const wallTime = calendar?.hasExpired(join.invite) ? Infinity : role === 'leader' ? clock.wallTime() : 0;
-        people.checkInvite(join.invite, { time: time ?? 0, wallTime });
+        currentTable.checkInvite(join.invite, { time: time ?? 0, wallTime });
         await act(join);
         return null;
       } catch (error) {

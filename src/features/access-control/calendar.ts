@@ -14,8 +14,8 @@ import { hostOf, type InviteId, type PersonId } from '../../ids.ts';
 import { proposalIn } from '../../machine/command-ids.ts';
 import type { MissedTime } from './member/command-gate.ts';
 import type { Member } from '../../member/member.ts';
-import type { Person } from './table/records.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { UserRecord } from './table/records.ts';
+import type { AccessTable } from './table/access-table.ts';
 import type { GroupTimes, TimeAnchor } from '../../storage/group-times.ts';
 import { InviteDeadlines } from './invite-deadlines.ts';
 
@@ -40,7 +40,7 @@ export interface CalendarInit {
   readonly isServer: boolean;
   readonly member: () => Pick<Member<unknown, never, unknown>, 'role' | 'time' | 'lastCommandAt' | 'clocks'>;
   /** Returns the access-control table of `member()`. */
-  readonly table: () => PeopleTable | null;
+  readonly table: () => AccessTable | null;
   /** In a group with `due`, returns the leader's wall-clock time in the last applied command; otherwise null. */
   readonly stampedAt?: () => number | null;
   readonly stored: GroupTimes | undefined;
@@ -65,7 +65,7 @@ export class Calendar implements MissedTime {
    * log-only member records the last command, so this is 0 in a browser.
    */
   #closedMs: number;
-  #owners: { readonly table: PeopleTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
+  #owners: { readonly table: AccessTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
   /** For each part with unsaved changes, the monotonic time at which it must be saved. */
   readonly #saveAt = new Map<keyof GroupTimes, number>();
   #cancelSave: (() => void) | null = null;
@@ -95,22 +95,22 @@ export class Calendar implements MissedTime {
   update(isSettled = false): void {
     const { clock, isServer, member } = this.#init;
     const { role, time, lastCommandAt } = member();
-    const people = this.#init.table();
+    const table = this.#init.table();
     if (time === null || lastCommandAt === null) return;
     const isOutdated = (anchor: TimeAnchor | null, now: number): boolean =>
       anchor === null || (isSettled ? anchor.time !== now : anchor.time < now);
     if (isServer && (isOutdated(this.#lastCommand, lastCommandAt) || this.#isLaterAtSameTime(lastCommandAt)))
       this.#anchorCommand(lastCommandAt);
-    if (people?.isEnabled !== true) return;
-    if (this.#deadlines.update(people, time, role === 'leader')) this.#saveSoon('inviteDeadlines');
-    const owner = this.#lastActiveOwner(people);
+    if (table?.isEnabled !== true) return;
+    if (this.#deadlines.update(table, time, role === 'leader')) this.#saveSoon('inviteDeadlines');
+    const owner = this.#lastActiveOwner(table);
     if (owner !== null && isOutdated(this.#lastOwnerCommand, owner.seen)) {
       // Use the latest of all clocks, so that a slow clock that is corrected later cannot make the owner look inactive.
       this.#anchorOwner(owner.seen, Math.max(owner.lastSeen, ...member().clocks.values()));
     } else if (this.#lastOwnerCommand !== null && this.#lastOwnerCommand.wallTime > clock.wallTime() + minuteMs) {
       // The anchor is in the future, so its clock may have been fast. Correct it with the clocks of two users.
       const { time: seen, wallTime } = this.#lastOwnerCommand;
-      const latest = this.#clockRange(people)?.latest ?? wallTime;
+      const latest = this.#clockRange(table)?.latest ?? wallTime;
       if (latest + minuteMs < wallTime) this.#anchorOwner(seen, latest);
     }
   }
@@ -123,12 +123,12 @@ export class Calendar implements MissedTime {
   beforeTakeOver(proposer: NodeId): number {
     const closedMs = this.beforeCommand();
     const { time } = this.#init.member();
-    const people = this.#init.table();
+    const table = this.#init.table();
     const anchor = this.#lastOwnerCommand;
-    const role = people?.authorOf(hostOf(proposer))?.role;
-    const clocks = people && this.#clockRange(people);
-    if (people === null || time === null || anchor === null || role === undefined || clocks === null) return closedMs;
-    if (!people.rules.mayTakeOver({ role, silentMs: clocks.earliest - anchor.wallTime - minuteMs })) return closedMs;
+    const role = table?.authorOf(hostOf(proposer))?.role;
+    const clocks = table && this.#clockRange(table);
+    if (table === null || time === null || anchor === null || role === undefined || clocks === null) return closedMs;
+    if (!table.rules.mayTakeOver({ role, silentMs: clocks.earliest - anchor.wallTime - minuteMs })) return closedMs;
     return Math.max(closedMs, takeOverMs - (time - anchor.time));
   }
 
@@ -136,24 +136,24 @@ export class Calendar implements MissedTime {
    * Returns the earliest and latest wall clock of the connected members, excluding readers. Returns null unless these
    * clocks belong to at least two users.
    */
-  #clockRange(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
+  #clockRange(table: AccessTable): { readonly earliest: number; readonly latest: number } | null {
     const witnesses = [...this.#init.member().clocks].flatMap(([id, wallTime]) => {
-      const author = people.authorOf(hostOf(id));
-      return author === null || author.role === 'reader' ? [] : [{ person: author.id, wallTime }];
+      const author = table.authorOf(hostOf(id));
+      return author === null || author.role === 'reader' ? [] : [{ user: author.id, wallTime }];
     });
-    if (new Set(witnesses.map(({ person }) => person)).size < 2) return null;
+    if (new Set(witnesses.map(({ user }) => user)).size < 2) return null;
     const dates = witnesses.map(({ wallTime }) => wallTime);
     return { earliest: Math.min(...dates), latest: Math.max(...dates) };
   }
 
-  #lastActiveOwner(table: PeopleTable): Person | null {
+  #lastActiveOwner(table: AccessTable): UserRecord | null {
     const { changes } = table;
     if (this.#owners?.table !== table || this.#owners.changes !== changes) {
-      this.#owners = { table, changes, ids: table.people.filter(({ role }) => role === 'owner').map(({ id }) => id) };
+      this.#owners = { table, changes, ids: table.users.filter(({ role }) => role === 'owner').map(({ id }) => id) };
     }
-    let last: Person | null = null;
+    let last: UserRecord | null = null;
     for (const id of this.#owners.ids) {
-      const owner = table.person(id);
+      const owner = table.user(id);
       if (owner !== null && (last === null || owner.seen > last.seen)) last = owner;
     }
     return last;

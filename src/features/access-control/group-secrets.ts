@@ -9,7 +9,7 @@ import { type GroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
 import { nameOf, newGroupSecret, privateTopicOf, proofOf } from './keys/group-secret.ts';
 import { type HostId, hostOf, type RandomBytes } from '../../ids.ts';
 import type { SecretName } from './table/operations.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import type { Rendezvous, SignalingTopic, PeerLink } from '../../transport/transport.ts';
 import type { AdmissionGateInit } from './admission-gate.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
@@ -67,14 +67,14 @@ export class GroupSecrets {
   }
 
   /** Returns the name of the newest committed secret that we hold, or null if we hold none. */
-  #newest({ secrets }: Pick<PeopleTable, 'secrets'>): SecretName | null {
+  #newest({ secrets }: Pick<AccessTable, 'secrets'>): SecretName | null {
     return secrets.findLast((name) => this.#known.has(name)) ?? null;
   }
 
   /** The name (hash) of the newest committed secret that we hold, or null. Peers prove that they know this secret. */
   get last(): SecretName | null {
-    const people = this.#init.table();
-    return people && this.#newest(people);
+    const table = this.#init.table();
+    return table && this.#newest(table);
   }
 
   /**
@@ -91,17 +91,17 @@ export class GroupSecrets {
    */
   reconcile(): void {
     const { id, hasQuorum, configuration } = this.#init.member();
-    const people = this.#init.table();
-    if (people?.isEnabled !== true) return;
-    const named = people.secrets.at(-1) ?? null;
+    const table = this.#init.table();
+    if (table?.isEnabled !== true) return;
+    const named = table.secrets.at(-1) ?? null;
     const lacks = named === null || !this.#known.has(named);
     const isVoter = configuration.voters.includes(id);
-    this.#setOnPublicTopic(people.rules.isOnPublicTopic({ isVoter, hasQuorum, hasSecret: !lacks }));
-    this.#distribute(people);
+    this.#setOnPublicTopic(table.rules.isOnPublicTopic({ isVoter, hasQuorum, hasSecret: !lacks }));
+    this.#distribute(table);
     if (lacks) this.#startWait();
     else this.#endWait();
     // While a new replica replays its log, the table may name no secret yet. The topic then stays as it is.
-    const newest = this.#newest(people);
+    const newest = this.#newest(table);
     if (newest !== null && newest !== this.#privateTopic?.name) this.#attempt(() => this.#updatePrivateTopic());
     else if (this.#leaderStep() !== null) this.#attempt(() => this.#runLeaderStep());
   }
@@ -110,12 +110,12 @@ export class GroupSecrets {
   #leaderStep(): Step | null {
     const { member, table, recoveredAt, act } = this.#init;
     const { role, hasQuorum } = member();
-    const people = table();
-    if (role !== 'leader' || !hasQuorum || people?.isEnabled !== true) return null;
+    const currentTable = table();
+    if (role !== 'leader' || !hasQuorum || currentTable?.isEnabled !== true) return null;
     // A recovery rotates the secret, because the devices that it left behind may be lost or stolen (P10).
-    if (people.recoveryNotedAt <= (recoveredAt() ?? -2)) return () => act({ kind: 'recover' });
+    if (currentTable.recoveryNotedAt <= (recoveredAt() ?? -2)) return () => act({ kind: 'recover' });
     const isLost = this.#wait?.hasTimedOut === true;
-    return people.isSecretDue || isLost ? () => this.#rotate() : null;
+    return currentTable.isSecretDue || isLost ? () => this.#rotate() : null;
   }
 
   /** Catches up first, because a new leader's log may already contain the step's entry. */
@@ -213,12 +213,12 @@ export class GroupSecrets {
    * Sends each peer the secrets not yet sent over its link, at most the newest `maxSecrets`. Only secrets whose entry
    * is applied here are sent, and only to devices that our table lists (P11).
    */
-  #distribute(people: PeopleTable): void {
+  #distribute(table: AccessTable): void {
     const { linked, send } = this.#init;
     for (const { link, admission } of linked()) {
-      if (!people.rules.getsSecret({ isListed: people.device(hostOf(admission.member)) !== null })) continue;
+      if (!table.rules.getsSecret({ isListed: table.device(hostOf(admission.member)) !== null })) continue;
       const given = this.#sent.get(link) ?? new Set<SecretName>();
-      const unsent = people.secrets.filter((name) => this.#known.has(name) && !given.has(name));
+      const unsent = table.secrets.filter((name) => this.#known.has(name) && !given.has(name));
       const sent = unsent.slice(-maxSecrets);
       if (
         unsent.length === 0 ||

@@ -6,10 +6,10 @@ import { callOptions, validator, type Validator, text, integerInRange } from '..
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
-import { isPerson, isRole, type Operation, peopleLimits } from './table/operations.ts';
+import { isUserId, isRole, type Operation, tableLimits } from './table/operations.ts';
 import type { Role } from '../../machine/author.ts';
 import { ranksBelow } from './table/rules.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import { nameIn } from '../../group/presence.ts';
 import { type CallOptions, callValidators, validateCallOptions } from '../../group/calls.ts';
 import { readGroupDate, toGroupDate } from './invite-expiry.ts';
@@ -28,16 +28,16 @@ import { Opaque } from '../../group/opaque.ts';
 
 const validateRole = validator('a role: up to 40 characters', (given) => typeof given === 'string' && isRole(given));
 const validateId = text(64);
-export const validatePerson: Validator = validator(
-  `a user id of 1 to ${peopleLimits.userId} characters`,
-  (given) => typeof given === 'string' && isPerson(given),
+export const validateUserId: Validator = validator(
+  `a user id of 1 to ${tableLimits.userId} characters`,
+  (given) => typeof given === 'string' && isUserId(given),
 );
 const validateInviteOptions = callOptions<NewInviteOptions>({
   ...callValidators,
   role: validateRole,
-  uses: integerInRange(1, peopleLimits.uses),
-  until: integerInRange(0, peopleLimits.until),
-  label: text(peopleLimits.text),
+  uses: integerInRange(1, tableLimits.uses),
+  until: integerInRange(0, tableLimits.until),
+  label: text(tableLimits.text),
 });
 
 /** The maximum number of replacement invites per removal or demotion. Each needs a newly generated key. */
@@ -56,7 +56,7 @@ const deviceLinkMs = 10 * 60 * 1000;
 const nameDebounceMs = 2000;
 
 /** The access-control dependencies that the host provides to a `Group`. */
-export interface PeopleHost {
+export interface UsersHost {
   readonly device: HostId;
   readonly invites: {
     /** Generates and stores the key of a new invite, and returns the invite's id and link. */
@@ -72,8 +72,8 @@ export interface PeopleHost {
   };
 }
 
-interface GroupPeopleInit extends PeopleHost {
-  readonly table: () => PeopleTable | null;
+interface GroupUsersInit extends UsersHost {
+  readonly table: () => AccessTable | null;
   /** Returns the group's time, or null before the first command. */
   readonly time: () => number | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
@@ -87,12 +87,12 @@ interface GroupPeopleInit extends PeopleHost {
  * @param isStale detects changes that `table.changes` does not count
  */
 function memoizeByChange<Value>(
-  table: () => PeopleTable | null,
-  make: (table: PeopleTable) => Value,
+  table: () => AccessTable | null,
+  make: (table: AccessTable) => Value,
   none: Value,
-  isStale?: (table: PeopleTable, value: Value) => boolean,
+  isStale?: (table: AccessTable, value: Value) => boolean,
 ): () => Value {
-  let of: PeopleTable | null = null;
+  let of: AccessTable | null = null;
   let changes = 0;
   let value = none;
   return () => {
@@ -105,10 +105,10 @@ function memoizeByChange<Value>(
   };
 }
 
-export class GroupPeople {
-  readonly people: Users;
+export class GroupUsers {
+  readonly users: Users;
   readonly invites: Invites;
-  readonly #init: GroupPeopleInit;
+  readonly #init: GroupUsersInit;
   readonly #me: () => Me | null;
   /**
    * The name that this tab last proposed. It is not proposed again, so tabs with different names do not keep
@@ -117,17 +117,17 @@ export class GroupPeople {
   #named: string | null = null;
   #isNaming = false;
 
-  constructor(init: GroupPeopleInit) {
+  constructor(init: GroupUsersInit) {
     this.#init = init;
     const { table, device } = init;
-    const find = (people: PeopleTable): Me | null => {
-      const author = people.authorOf(device);
+    const find = (current: AccessTable): Me | null => {
+      const author = current.authorOf(device);
       return author && { ...author, device };
     };
     this.#me = memoizeByChange<Me | null>(table, find, null);
     const invites = new GroupInvites(init);
     this.invites = invites;
-    this.people = new PeopleApi(init, invites);
+    this.users = new UsersApi(init, invites);
   }
 
   get me(): Me | null {
@@ -153,21 +153,21 @@ export class GroupPeople {
 
   #isNameNew(name: string | null): name is string {
     const { me } = this;
-    return name !== null && me !== null && name !== this.#named && this.#init.table()?.person(me.id)?.name !== name;
+    return name !== null && me !== null && name !== this.#named && this.#init.table()?.user(me.id)?.name !== name;
   }
 }
 
-class PeopleApi extends Opaque implements Users {
-  readonly #init: GroupPeopleInit;
+class UsersApi extends Opaque implements Users {
+  readonly #init: GroupUsersInit;
   readonly #invites: GroupInvites;
   readonly #list: () => readonly UserEntry[];
 
-  constructor(init: GroupPeopleInit, invites: GroupInvites) {
+  constructor(init: GroupUsersInit, invites: GroupInvites) {
     super();
     this.#init = init;
     this.#invites = invites;
-    const describe = (table: PeopleTable): readonly UserEntry[] =>
-      table.people.map(({ id, role, name, invitedBy, cameBy, lastSeen }) => ({
+    const describe = (table: AccessTable): readonly UserEntry[] =>
+      table.users.map(({ id, role, name, invitedBy, cameBy, lastSeen }) => ({
         id,
         role,
         name,
@@ -178,11 +178,11 @@ class PeopleApi extends Opaque implements Users {
       }));
     // `table.changes` does not count small steps of `lastSeen`, which add up for a constantly active user.
     let checkedInterval = 0;
-    const isStale = (table: PeopleTable, list: readonly UserEntry[]): boolean => {
+    const isStale = (table: AccessTable, list: readonly UserEntry[]): boolean => {
       const interval = Math.floor((init.time() ?? 0) / lastSeenIntervalMs);
       if (interval === checkedInterval) return false;
       checkedInterval = interval;
-      return list.some(({ id, lastSeen }) => table.person(id)?.lastSeen !== lastSeen);
+      return list.some(({ id, lastSeen }) => table.user(id)?.lastSeen !== lastSeen);
     };
     this.#list = memoizeByChange(init.table, describe, [], isStale);
   }
@@ -191,35 +191,35 @@ class PeopleApi extends Opaque implements Users {
     return this.#list();
   }
 
-  async setRole(person: string, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
+  async setRole(user: string, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     const table = this.#init.table();
-    const before = table?.person(person as PersonId);
+    const before = table?.user(user as PersonId);
     // Only its invite shows that a user with another role is the server, which may recover the group (P14).
     const isGrant = before?.role === 'server' && !['owner', 'reader', 'server'].includes(role);
     if (isGrant && !table?.isServer({ ...before, role })) {
       throw new RaftError('NOT_ALLOWED', 'with that role, this server could not recover the group: make it an owner');
     }
     return this.#revokeAndReplace(
-      { kind: 'role', person: validatePerson(person as PersonId, 'person'), role: validateRole(role, 'role') },
+      { kind: 'role', user: validateUserId(user as PersonId, 'person'), role: validateRole(role, 'role') },
       options,
     );
   }
 
-  async remove(person: string, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
-    return this.#revokeAndReplace({ kind: 'remove', person: this.#storedId(person) }, options);
+  async remove(user: string, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
+    return this.#revokeAndReplace({ kind: 'remove', user: this.#storedId(user) }, options);
   }
 
-  async erase(person: string, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
-    return this.#revokeAndReplace({ kind: 'erase', person: validatePerson(person as PersonId, 'person') }, options);
+  async erase(user: string, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
+    return this.#revokeAndReplace({ kind: 'erase', user: validateUserId(user as PersonId, 'person') }, options);
   }
 
-  #storedId(person: string): PersonId {
-    const id = validatePerson(person as PersonId, 'person');
+  #storedId(user: string): PersonId {
+    const id = validateUserId(user as PersonId, 'person');
     return this.#init.table()?.storedId(id) ?? id;
   }
 
-  async readmit(person: string, options: CallOptions = {}): Promise<void> {
-    const operation = { kind: 'readmit', person: this.#storedId(person) } as const;
+  async readmit(user: string, options: CallOptions = {}): Promise<void> {
+    const operation = { kind: 'readmit', user: this.#storedId(user) } as const;
     await this.#init.act(operation, validateCallOptions(options));
   }
 
@@ -243,10 +243,7 @@ class PeopleApi extends Opaque implements Users {
       endedBy === null && !isForDevice && uses !== 0 && invites.hasExpired?.(id) !== true;
     const isDemotion =
       operation.kind !== 'role' ||
-      ranksBelow(
-        operation.role,
-        (table()?.person(operation.person) ?? table()?.account(operation.person))?.role ?? null,
-      );
+      ranksBelow(operation.role, (table()?.user(operation.user) ?? table()?.account(operation.user))?.role ?? null);
     const open = isDemotion ? (table()?.invites.filter(isOpen).slice(-maxSuccessors) ?? []) : [];
     const made = await Promise.all(open.map(async (invite) => [invite.id, await invites.prepare(invite)] as const));
     const ended = await act({ ...operation, successors: made.map(([id, next]) => [id, next.id]) }, call);
@@ -263,16 +260,16 @@ class PeopleApi extends Opaque implements Users {
 }
 
 class GroupInvites extends Opaque implements Invites {
-  readonly #init: GroupPeopleInit;
+  readonly #init: GroupUsersInit;
   readonly #list: () => readonly InviteEntry[];
 
-  constructor(init: GroupPeopleInit) {
+  constructor(init: GroupUsersInit) {
     super();
     this.#init = init;
-    const describe = (table: PeopleTable): readonly InviteEntry[] =>
+    const describe = (table: AccessTable): readonly InviteEntry[] =>
       table.invites.map((invite) => {
         // A device link is stored with the role `reader`, but grants the role of the user who created it.
-        const maker = invite.isForDevice && invite.by !== null ? table.person(invite.by) : null;
+        const maker = invite.isForDevice && invite.by !== null ? table.user(invite.by) : null;
         return { ...invite, role: maker?.role ?? invite.role, link: init.invites.linkOf(invite.id) };
       });
     this.#list = memoizeByChange(init.table, describe, []);

@@ -8,7 +8,7 @@
 import type { Clock } from '../../clock.ts';
 import type { InviteId } from '../../ids.ts';
 import type { Invite } from '../../group/users.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import type { GroupTimes } from '../../storage/group-times.ts';
 
 const expired = Number.NEGATIVE_INFINITY;
@@ -19,7 +19,7 @@ export class InviteDeadlines {
   readonly #deadlines = new Map<string, number>();
   /** The invites that have a lifetime and have not expired. */
   #running: readonly Invite[] = [];
-  #lastChecked: readonly [table: PeopleTable, changes: number] | null = null;
+  #lastChecked: readonly [table: AccessTable, changes: number] | null = null;
 
   constructor(clock: Pick<Clock, 'now' | 'wallTime'>, stored: GroupTimes['inviteDeadlines']) {
     this.#clock = clock;
@@ -46,9 +46,9 @@ export class InviteDeadlines {
    * @param isLeader whether this member is the leader, whose wall clock decides invite expiry (P9)
    * @returns whether `stored` has changed
    */
-  update(people: PeopleTable, time: number, isLeader: boolean): boolean {
-    const isNew = this.#lastChecked?.[0] !== people || this.#lastChecked[1] !== people.changes;
-    const hasStarted = isNew && this.#start(people, time);
+  update(table: AccessTable, time: number, isLeader: boolean): boolean {
+    const isNew = this.#lastChecked?.[0] !== table || this.#lastChecked[1] !== table.changes;
+    const hasStarted = isNew && this.#start(table, time);
     const date = Math.max(time, isLeader ? this.#clock.wallTime() : 0);
     const over = this.#running.filter(({ id, until }) => this.hasExpired(id) || (until !== null && until <= date));
     if (over.length === 0) return hasStarted;
@@ -57,21 +57,21 @@ export class InviteDeadlines {
     return true;
   }
 
-  #start(people: PeopleTable, time: number): boolean {
-    this.#lastChecked = [people, people.changes];
-    const timed = people.invites.filter(({ until }) => until !== null);
+  #start(table: AccessTable, time: number): boolean {
+    this.#lastChecked = [table, table.changes];
+    const timed = table.invites.filter(({ until }) => until !== null);
     const unknown = timed.filter(({ id }) => !this.#deadlines.has(id));
     for (const { id, until, by } of unknown) {
       // Estimate the current date from the leader's date at the creator's last command, normally the one that created
       // the invite.
-      const creator = by === null ? null : people.person(by);
+      const creator = by === null ? null : table.user(by);
       const date = creator === null ? time : Math.max(time, creator.lastSeen + time - creator.seen);
       this.#deadlines.set(id, this.#clock.now() + (until ?? 0) - date);
     }
     this.#running = timed.filter(({ id }) => this.#deadlines.get(id) !== expired);
     // Drop only the oldest deadlines of unlisted invites: during log replay, the table does not list all invites yet.
     for (const id of [...this.#deadlines.keys()].slice(0, -maxDeadlines)) {
-      if (people.invite(id as InviteId) === null) this.#deadlines.delete(id);
+      if (table.invite(id as InviteId) === null) this.#deadlines.delete(id);
     }
     return unknown.length > 0;
   }

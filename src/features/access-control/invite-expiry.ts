@@ -5,8 +5,8 @@
  */
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId } from '../../ids.ts';
-import { type Operation, peopleLimits } from './table/operations.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import { type Operation, tableLimits } from './table/operations.ts';
+import type { AccessTable } from './table/access-table.ts';
 
 /**
  * Returns the date against which invite expiry is currently checked (P9); null if this device is not in the group. Only
@@ -15,7 +15,7 @@ import type { PeopleTable } from './table/access-table.ts';
  */
 export async function readGroupDate(
   act: (operation: Operation) => Promise<unknown>,
-  table: () => PeopleTable | null,
+  table: () => AccessTable | null,
   device: HostId,
   unused: InviteId,
 ): Promise<number | null> {
@@ -24,10 +24,10 @@ export async function readGroupDate(
   } catch (error) {
     if (!(error instanceof RaftError && error.code === 'NOT_ALLOWED')) throw error;
   }
-  const people = table();
-  const author = people?.authorOf(device);
-  const person = author && people?.person(author.id);
-  return person ? Math.max(person.seen, person.lastSeen) : null;
+  const currentTable = table();
+  const author = currentTable?.authorOf(device);
+  const user = author && currentTable?.user(author.id);
+  return user ? Math.max(user.seen, user.lastSeen) : null;
 }
 
 /** The clock skew within which `until` is committed unchanged. The group's date lags by the latency of a commit. */
@@ -40,5 +40,5 @@ const toleratedSkewMs = { behind: -60_000, ahead: 2000 };
  */
 export function toGroupDate(until: number, skewMs: number): number {
   if (skewMs > toleratedSkewMs.behind && skewMs < toleratedSkewMs.ahead) return until;
-  return Math.min(Math.max(0, Math.floor(until + skewMs)), peopleLimits.until);
+  return Math.min(Math.max(0, Math.floor(until + skewMs)), tableLimits.until);
 }

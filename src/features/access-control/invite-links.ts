@@ -1,6 +1,6 @@
 /**
  * Builds invite links from the keys that this browser holds: those of invites created here, and the one it joined with.
- * The group stores only public keys, so a link cannot be rebuilt from the group's data. `PeopleAccess` has one
+ * The group stores only public keys, so a link cannot be rebuilt from the group's data. `AccessControl` has one
  * `InviteLinks` per group.
  */
 import { toBase64Url } from '../../encoding/base64url.ts';
@@ -13,7 +13,7 @@ import type { GroupId, HostId, RandomBytes, InviteId } from '../../ids.ts';
 import type { InviteTerms, Invite } from '../../group/users.ts';
 import type { Role } from '../../machine/author.ts';
 import { ranksBelow } from './table/rules.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 
 type CreatedInvite = GroupKeys['made'][number];
@@ -76,7 +76,7 @@ export interface InviteLinksInit {
   readonly device: HostId;
   readonly random: RandomBytes;
   readonly store: ChangeKeys;
-  readonly people: () => PeopleTable | null;
+  readonly table: () => AccessTable | null;
   /** Returns whether an invite still admits new devices: it is not revoked, expired or used up. */
   readonly isOpen: (invite: Invite) => boolean;
 }
@@ -101,8 +101,8 @@ export class InviteLinks {
 
   /** Whether the full link from before access control was enabled is still valid. It admits its holder as an owner. */
   get isOldFullLinkOpen(): boolean {
-    const { credentials, people } = this.#init;
-    return people()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId)?.endedBy === null;
+    const { credentials, table } = this.#init;
+    return table()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId)?.endedBy === null;
   }
 
   #link(key: InviteKey, { role, uses, isForDevice }: LinkTerms): string {
@@ -130,7 +130,7 @@ export class InviteLinks {
   /** Returns the link of an invite; null if it was created in another browser, or the group does not list it. */
   linkOf(id: InviteId): string | null {
     const key = this.#created.get(id);
-    const invite = this.#init.people()?.invite(id);
+    const invite = this.#init.table()?.invite(id);
     return key && invite ? this.#link(key, invite) : null;
   }
 
@@ -139,8 +139,8 @@ export class InviteLinks {
    * one that this browser joined with. Returns null if there is none, or if our own role is lower than `role`.
    */
   linkFor(role: Role): string | null {
-    const { people, isOpen } = this.#init;
-    const table = people();
+    const { isOpen } = this.#init;
+    const table = this.#init.table();
     if (table === null || ranksBelow(this.#role, role)) return null;
     const held = [...(this.#joinedWith === null ? [] : byId([this.#joinedWith])), ...this.#created];
     for (const [id, key] of held.reverse()) {
@@ -151,8 +151,8 @@ export class InviteLinks {
   }
 
   get #role(): Role | null {
-    const { people, device } = this.#init;
-    return people()?.authorOf(device)?.role ?? null;
+    const { table, device } = this.#init;
+    return table()?.authorOf(device)?.role ?? null;
   }
 
   /**
@@ -161,14 +161,14 @@ export class InviteLinks {
    * before access control, or to `readOnlyInvite`.
    */
   get invite(): string {
-    const { record, people } = this.#init;
+    const { record, table } = this.#init;
     const role = this.#role;
     const joinedWithOwnRole = role !== null && role !== 'owner' && role !== 'server' ? this.#joinedAs(role) : null;
     const link = this.linkFor('editor') ?? joinedWithOwnRole ?? this.#joinedAs('editor');
     if (link !== null) return link;
     // A browser that joined without an invite key shares the group's secret, but only while it has full rights.
     const holdsSecret = (record.keys?.cameBy ?? null) === null;
-    return holdsSecret && (role === 'owner' || people()?.isEnabled !== true)
+    return holdsSecret && (role === 'owner' || table()?.isEnabled !== true)
       ? encodeInvite(record)
       : this.readOnlyInvite;
   }
@@ -190,7 +190,7 @@ export class InviteLinks {
    */
   #joinedAs(role: Role): string | null {
     if (this.#joinedWith === null || ranksBelow(this.#role, role)) return null;
-    const invite = this.#init.people()?.invite(this.#joinedWith.id);
+    const invite = this.#init.table()?.invite(this.#joinedWith.id);
     return invite?.role === role && !invite.isForDevice ? this.#link(this.#joinedWith.key, invite) : null;
   }
 }

@@ -6,7 +6,7 @@ import { isMember, isVoter, votersOf } from '../../core/configuration.ts';
 import type { HostId } from '../../ids.ts';
 import type { Member } from '../../member/member.ts';
 import type { ChangeSignal } from './change-signal.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import type { ReplicaView } from './replica-view.ts';
 
 /** The part of `ReplicaView` that shows a removal. */
@@ -16,8 +16,8 @@ interface WatchedReplica {
   readonly member: Pick<Member<unknown, never, unknown>, 'id' | 'hasQuorum' | 'configuration'> & {
     status(): { readonly applied: number };
   };
-  readonly table: Pick<PeopleTable, 'wasRemoved'> | null;
-  readonly tableAtLogEnd: Pick<PeopleTable, 'wasRemoved'> | null;
+  readonly table: Pick<AccessTable, 'wasRemoved'> | null;
+  readonly tableAtLogEnd: Pick<AccessTable, 'wasRemoved'> | null;
 }
 
 /** How long the member waits for a leader, whose log may readmit this browser. */

@@ -8,41 +8,41 @@ import { RaftError } from '../../errors.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import { decodeOperation, encodeOperation, type Operation } from './table/operations.ts';
 import { ranksBelow } from './table/rules.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 
 /**
  * Lists the restrictions in a table that a recovery may lack. Invites never reopen, so all ended ones are listed.
  * @param recoveredAt the last index of the log that the recovery started from
  */
 export function restrictionsIn(
-  people: PeopleTable,
+  table: AccessTable,
   recoveredAt: Index,
   isLost: (index: Index) => boolean,
 ): LostRestrictions {
-  const demoted = people.people.filter(({ demotedAt }) => demotedAt !== null && isLost(demotedAt));
-  const ended = people.invites.filter(({ endedBy, uses }) => endedBy !== null || uses === 0);
+  const demoted = table.users.filter(({ demotedAt }) => demotedAt !== null && isLost(demotedAt));
+  const ended = table.invites.filter(({ endedBy, uses }) => endedBy !== null || uses === 0);
   const operations: Operation[] = [
     ...ended.map(({ id }): Operation => ({ kind: 'revoke', invite: id })),
-    ...people.accountsRemovedBy(isLost).map((person): Operation => ({ kind: 'remove', person })),
-    ...people.removedBy(isLost).map((device): Operation => ({ kind: 'remove-device', device })),
-    ...demoted.map(({ id, role }): Operation => ({ kind: 'role', person: id, role })),
+    ...table.accountsRemovedBy(isLost).map((user): Operation => ({ kind: 'remove', user })),
+    ...table.removedBy(isLost).map((device): Operation => ({ kind: 'remove-device', device })),
+    ...demoted.map(({ id, role }): Operation => ({ kind: 'role', user: id, role })),
   ];
   return { recoveredAt, operations: operations.map(encodeOperation) };
 }
 
 /** Returns whether the current table still grants the access that `operation` takes away. */
-export function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index): boolean {
+export function isNeeded(operation: Operation, table: AccessTable, recoveredAt: Index): boolean {
   if (operation.kind === 'revoke') {
-    const invite = people.invite(operation.invite);
+    const invite = table.invite(operation.invite);
     return invite?.endedBy === null && invite.uses !== 0;
   }
   if (operation.kind === 'role') {
-    const user = people.person(operation.person) ?? people.account(operation.person);
+    const user = table.user(operation.user) ?? table.account(operation.user);
     return ranksBelow(operation.role, user?.role ?? null);
   }
-  if (operation.kind === 'remove') return (people.account(operation.person)?.removedAt ?? null) === null;
+  if (operation.kind === 'remove') return (table.account(operation.user)?.removedAt ?? null) === null;
   // Do not remove a device that was admitted after the recovery: it has joined with a new invite.
-  return operation.kind === 'remove-device' && (people.device(operation.device)?.since ?? Infinity) <= recoveredAt;
+  return operation.kind === 'remove-device' && (table.device(operation.device)?.since ?? Infinity) <= recoveredAt;
 }
 
 /**
@@ -51,12 +51,12 @@ export function isNeeded(operation: Operation, people: PeopleTable, recoveredAt:
  */
 export async function repeatRestrictions(
   { recoveredAt, operations }: LostRestrictions,
-  table: () => PeopleTable | null,
+  table: () => AccessTable | null,
   act: (operation: Operation) => Promise<unknown>,
 ): Promise<void> {
   for (const operation of operations.map((bytes) => decodeOperation(bytes))) {
-    const people = table();
-    if (people === null || !isNeeded(operation, people, recoveredAt)) continue;
+    const currentTable = table();
+    if (currentTable === null || !isNeeded(operation, currentTable, recoveredAt)) continue;
     await act(operation).catch((error: unknown) => {
       // For example, this user is not an owner in the recovered group.
       if (!(error instanceof RaftError) || error.code !== 'NOT_ALLOWED') throw error;

@@ -10,7 +10,7 @@ import type { GroupRecord } from '../../storage/database.ts';
 import { tableAtLogEndOf, tableOf } from './member/access-policy.ts';
 import type { KeyStore } from './key-store.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import { recoveredBy } from './recovered-by.ts';
 import type { ReplicaView } from './replica-view.ts';
 
@@ -36,8 +36,8 @@ export class RecoveryPolicy {
    * stops or the group closes first.
    * @param source has the member to read; by default, the one that owns the links
    */
-  async #tableAtLogEnd(source: Pick<ReplicaView, 'member'> = this.#replica): Promise<PeopleTable | null> {
-    let table: PeopleTable | null = null;
+  async #tableAtLogEnd(source: Pick<ReplicaView, 'member'> = this.#replica): Promise<AccessTable | null> {
+    let table: AccessTable | null = null;
     const isSettled = (): boolean =>
       (table = tableAtLogEndOf(source.member)) !== null || source.member.stopped !== null;
     await this.#replica.changes.until(isSettled);
@@ -51,14 +51,14 @@ export class RecoveryPolicy {
    */
   async checkMayRecover(source?: Pick<ReplicaView, 'member'>): Promise<void> {
     const { device } = this.#replica;
-    const people = await this.#tableAtLogEnd(source);
-    if (people?.isEnabled !== true || people.mayRecover(device)) return;
-    if (people.backend !== null) {
+    const table = await this.#tableAtLogEnd(source);
+    if (table?.isEnabled !== true || table.mayRecover(device)) return;
+    if (table.backend !== null) {
       throw new RaftError('NOT_ALLOWED', 'only its server can recover a group with accounts: ask the operator', {
         userMessage: 'This cannot be recovered from your device. Contact the people who run this site.',
       });
     }
-    people.check(people.authorOf(device)?.role ?? null, 'manage');
+    table.check(table.authorOf(device)?.role ?? null, 'manage');
   }
 
   /**
@@ -68,15 +68,15 @@ export class RecoveryPolicy {
    */
   async acceptsGeneration(theirs: Generation): Promise<boolean> {
     const { stale } = this.#replica;
-    const people = await this.#tableAtLogEnd(stale ?? this.#replica);
-    if (people?.isEnabled !== true) return true;
+    const table = await this.#tableAtLogEnd(stale ?? this.#replica);
+    if (table?.isEnabled !== true) return true;
     const [last = null] = this.#replica.member.logTail(1);
     for (let count = this.#generation().length + 1; count <= theirs.length; count++) {
       const began = theirs.slice(0, count);
       const browser = await recoveredBy(this.#record.group, began);
       const recovery = began.at(-1);
       const hasUnknownEntries = stale !== null || (last !== null && recovery !== undefined && isLostBy(last, recovery));
-      if (browser === null || !people.mayRecover(browser, hasUnknownEntries)) return false;
+      if (browser === null || !table.mayRecover(browser, hasUnknownEntries)) return false;
     }
     return true;
   }
@@ -103,9 +103,9 @@ export class RecoveryPolicy {
    * Returns a function that persists them.
    */
   retainLost(recovery: Recovery): () => Promise<void> {
-    const people = tableAtLogEndOf(this.#informed) ?? tableOf(this.#informed);
-    const isOwner = people?.authorOf(this.#replica.device)?.role === 'owner';
-    const found = isOwner ? restrictionsIn(people, recovery.index, this.#isLostBy(recovery)) : null;
+    const table = tableAtLogEndOf(this.#informed) ?? tableOf(this.#informed);
+    const isOwner = table?.authorOf(this.#replica.device)?.role === 'owner';
+    const found = isOwner ? restrictionsIn(table, recovery.index, this.#isLostBy(recovery)) : null;
     return async () => {
       if (found === null || found.operations.length === 0) return;
       const addedTo = (lost?: LostRestrictions | null): LostRestrictions => ({

@@ -9,7 +9,7 @@ import type { HostId } from '../../ids.ts';
 import { proposeOperation, tableAtLogEndOf, tableOf } from './member/access-policy.ts';
 import { ChangeSignal } from './change-signal.ts';
 import type { Operation } from './table/operations.ts';
-import type { PeopleTable } from './table/access-table.ts';
+import type { AccessTable } from './table/access-table.ts';
 import type { Role } from '../../machine/author.ts';
 
 /** The longest wait for committed entries to be applied. In a busy group, some may always be pending. */
@@ -61,7 +61,7 @@ export class ReplicaView {
   }
 
   /** The access-control table after the last applied entry. */
-  get table(): PeopleTable | null {
+  get table(): AccessTable | null {
     return tableOf(this.member);
   }
 
@@ -69,7 +69,7 @@ export class ReplicaView {
    * The access-control table as it would be after applying the whole local log. Null while signatures are being
    * verified or a snapshot is being restored.
    */
-  get tableAtLogEnd(): PeopleTable | null {
+  get tableAtLogEnd(): AccessTable | null {
     return tableAtLogEndOf(this.member);
   }
 

@@ -131,10 +131,10 @@ export class ServerInvite {
     return [...replica.links].some(({ admission: { member, machineVersion } }) => {
       const { table } = replica;
       const author = table?.authorOf(hostOf(member));
-      const person = author && table?.person(author.id);
+      const user = author && table?.user(author.id);
       // A server is an owner if its backend has created the group, or if the browser that enabled access control had
       // never been connected to it.
-      return person && (table?.isServer(person) === true || (person.role === 'owner' && isLogOnly(machineVersion)));
+      return user && (table?.isServer(user) === true || (user.role === 'owner' && isLogOnly(machineVersion)));
     });
   }
 
@@ -144,8 +144,7 @@ export class ServerInvite {
     const isOwningServer = (id: NodeId): boolean =>
       replica.roleOf(hostOf(id)) === 'owner' && current.lastSeen.wasServer(id);
     return (
-      table?.people.some((person) => table.isServer(person)) === true ||
-      member.configuration.voters.some(isOwningServer)
+      table?.users.some((user) => table.isServer(user)) === true || member.configuration.voters.some(isOwningServer)
     );
   }
 

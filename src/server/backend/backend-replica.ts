@@ -173,14 +173,14 @@ export class BackendReplica {
   }
 
   /**
-   * Enables accounts if an operation on `person` needs them, because that user has not joined the backend's group.
+   * Enables accounts if an operation on `user` needs them, because that user has not joined the backend's group.
    * Returns null if it does not.
    */
-  enableAccountsFor(person: PersonId, options: CallOptions): Promise<unknown> | null {
+  enableAccountsFor(user: PersonId, options: CallOptions): Promise<unknown> | null {
     const table = tableOf(this.#host.replicaOf(this.group.id)?.member);
     if (!this.#isOwned || table?.isEnabled !== true || table.backend !== null) return null;
     // A user who joined by invite has the id of their first device.
-    const isNeeded = table.person(person) === null && !table.wasRemoved(person as string as HostId);
+    const isNeeded = table.user(user) === null && !table.wasRemoved(user as string as HostId);
     return isNeeded ? this.#enableAccounts(options) : null;
   }
 

@@ -5,7 +5,7 @@
 import { validateFunction } from '../../arguments.ts';
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import { validatePerson } from '../../features/access-control/group-users.ts';
+import { validateUserId } from '../../features/access-control/group-users.ts';
 import { type CallOptions, unlessAborted, validateCallOptions } from '../../group/calls.ts';
 import type { Users } from '../../group/users.ts';
 import type { Proposed } from '../../group/proposing.ts';
@@ -55,21 +55,21 @@ function lackOfRole({ me }: AnyGroup, role: 'editor' | 'owner'): RaftError | nul
 /** Lets the backend name a user before the first account has joined, which is when a group enables accounts. */
 function withAccounts(users: Users, replica: BackendReplica): Users {
   const whenEnabled = async <Result>(
-    person: string,
+    user: string,
     options: CallOptions | undefined,
     call: () => Promise<Result>,
   ): Promise<Result> => {
     const { signal } = validateCallOptions(options ?? {});
-    const enabling = replica.enableAccountsFor(validatePerson(person as PersonId, 'person'), options ?? {});
+    const enabling = replica.enableAccountsFor(validateUserId(user as PersonId, 'person'), options ?? {});
     if (enabling !== null) await unlessAborted(signal, enabling);
     return call();
   };
   return overriding(users, {
-    setRole: (person, role, options) => whenEnabled(person, options, () => users.setRole(person, role, options)),
-    remove: (person, options) => whenEnabled(person, options, () => users.remove(person, options)),
-    readmit: (person, options) => whenEnabled(person, options, () => users.readmit(person, options)),
-    erase: async (person, options = {}) =>
-      replica.erase(validatePerson(person as PersonId, 'person'), validateCallOptions(options)),
+    setRole: (user, role, options) => whenEnabled(user, options, () => users.setRole(user, role, options)),
+    remove: (user, options) => whenEnabled(user, options, () => users.remove(user, options)),
+    readmit: (user, options) => whenEnabled(user, options, () => users.readmit(user, options)),
+    erase: async (user, options = {}) =>
+      replica.erase(validateUserId(user as PersonId, 'person'), validateCallOptions(options)),
   });
 }
 

@@ -40,7 +40,7 @@ export function finishErasure(deps: ServerDeps, { group, user }: ErasureRequest)
       return raft.snapshot?.index === raft.lastIndex ? 'entry' : 'snapshot';
     }
     await deps.database.updateGroup(group, { seen: lastSeen.forgetNames() });
-    await deps.index.rewriteCheckpoints(({ people, index }) => people && new CarriedRights(people).erase(user, index));
+    await deps.index.rewriteCheckpoints(({ table, index }) => table && new CarriedRights(table).erase(user, index));
     return 'done';
   });
 }

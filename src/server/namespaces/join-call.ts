@@ -7,8 +7,8 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { proposeAccounts, tableOf } from '../../features/access-control/member/access-policy.ts';
 import { noInviteKey, readOnlyLinkKeys } from '../../features/access-control/keys/invite-key.ts';
-import { encodeOperation, isPerson, isRole, type Operation } from '../../features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../features/access-control/table/access-table.ts';
+import { encodeOperation, isUserId, isRole, type Operation } from '../../features/access-control/table/operations.ts';
+import type { AccessTable } from '../../features/access-control/table/access-table.ts';
 import {
   type JoinAnswer,
   type OpenedJoinRequest,
@@ -38,7 +38,7 @@ interface CurrentGroup {
   readonly group: LogOnlyGroup;
   readonly replica: GroupReplica;
   /** Null without access control. */
-  readonly table: PeopleTable | null;
+  readonly table: AccessTable | null;
 }
 
 export async function join(deps: ServerDeps, name: string, { visitor, body }: PageRequest): Promise<PageResponse> {
@@ -49,7 +49,7 @@ export async function join(deps: ServerDeps, name: string, { visitor, body }: Pa
   if (request === null)
     return invalidRequest("the request was not sealed for this server: check the key in the server's address");
   const { user, role } = account;
-  if (!isPerson(user) || !isRole(role)) {
+  if (!isUserId(user) || !isRole(role)) {
     const rule = 'the user id must be well-formed Unicode, and the role at most 40 printable ASCII characters';
     return refusal(403, 'not-allowed', `\`authorize\` has returned an invalid account: ${rule}`);
   }
@@ -102,7 +102,7 @@ async function admit(
     const mustDiscard = member !== null && table.wasRemoved(device) && !table.wasEvicted(device, user);
     const signIn = {
       kind: 'sign-in',
-      person: user,
+      user,
       role,
       name: storedName(name),
       device: (openAs === null && !mustDiscard) || isUnknown ? device : null,
@@ -147,7 +147,7 @@ const act = (group: LogOnlyGroup, operation: Operation): Promise<unknown> =>
 async function switchToAccounts({ clock, host }: ServerDeps, { group, replica, table }: CurrentGroup): Promise<void> {
   if (table === null) return;
   const self = table.authorOf(host.id);
-  if (self?.role !== 'owner' || (table.backend ?? self.id) !== self.id || table.person(self.id)?.cameBy !== null) {
+  if (self?.role !== 'owner' || (table.backend ?? self.id) !== self.id || table.user(self.id)?.cameBy !== null) {
     throw new RaftError('NOT_ALLOWED', 'the backend is not an owner of this group, so it cannot admit accounts');
   }
   const isEnabled = (): boolean => table.backend !== null;

@@ -324,7 +324,7 @@ export const voterPolicy: Form<VoterPolicy | null | undefined> = {
   },
 };
 
-const maxPeople = 8;
+const maxUserNames = 8;
 const isName = atMostChars(60);
 
 function readAbout(id: GroupId, fields: FieldReader): Pick<RoomOffer, 'about'> {
@@ -332,7 +332,7 @@ function readAbout(id: GroupId, fields: FieldReader): Pick<RoomOffer, 'about'> {
   const members = fields.integer();
   const entries = fields.integer();
   const changedAt = fields.integerOrNull();
-  const people = fields.list((list) => list.text(isName)).slice(0, maxPeople);
+  const people = fields.list((list) => list.text(isName)).slice(0, maxUserNames);
   return { about: { id, members, people, changedAt, entries } };
 }
 
@@ -344,7 +344,7 @@ export const roomOffer: Form<RoomOffer | null> = nullOr(
   ({ group, access, signaling, about, key, hasRival }) => {
     if (about === undefined) return [group, access, signaling];
     const { members, entries, changedAt, people } = about;
-    const names = people.filter(isName).slice(0, maxPeople);
+    const names = people.filter(isName).slice(0, maxUserNames);
     const described = [group, access, signaling, members, entries, changedAt, names];
     if (hasRival) return [...described, key ?? null, true];
     return key ? [...described, key] : described;

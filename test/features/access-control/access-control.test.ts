@@ -54,11 +54,11 @@ test('a link without an invite key fails with INVITE_ENDED', async () => {
   expect(stopReasonOf(late)).toMatchObject({ code: 'INVITE_ENDED' });
 });
 
-test('P11 a removed person stops with REMOVED, and does not learn the new private topic', async () => {
+test('P11 a removed user stops with REMOVED, and does not learn the new private topic', async () => {
   const browsers = new Browsers();
-  const [first, second, third] = (await browsers.people(3)) as [Sayings, Sayings, Sayings];
+  const [first, second, third] = (await browsers.users(3)) as [Sayings, Sayings, Sayings];
   const before = browsers.topicOf(2);
-  await browsers.outcome(first.users.remove(browsers.person(2)));
+  await browsers.outcome(first.users.remove(browsers.user(2)));
   await browsers.until(() => stopReasonOf(third) !== null, 'the end');
   expect(stopReasonOf(third)).toMatchObject({ code: 'REMOVED' });
   await browsers.until(() => browsers.sharePrivateTopic(0, 1) && browsers.topicOf(0) !== before, 'the new place');
@@ -67,11 +67,11 @@ test('P11 a removed person stops with REMOVED, and does not learn the new privat
   await browsers.until(() => first.state.length === 1, 'the others to go on');
 });
 
-test('a removed person rejoins with a new invite, under a new member id', async () => {
+test('a removed user rejoins with a new invite, under a new member id', async () => {
   const browsers = new Browsers();
-  const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [first, second] = (await browsers.users(2)) as [Sayings, Sayings];
   await browsers.outcome(second.propose('before'));
-  await browsers.outcome(first.users.remove(browsers.person(1)));
+  await browsers.outcome(first.users.remove(browsers.user(1)));
   await browsers.until(() => stopReasonOf(second) !== null, 'the end');
   const back = await browsers.join(1, await browsers.outcome(first.invites.create()));
   expect(back.memberId).not.toBe(second.memberId);
@@ -83,7 +83,7 @@ test('a removed person rejoins with a new invite, under a new member id', async 
 describe('P2 when Web Crypto throws while verifying a command, the member', () => {
   const group = async (failures: number) => {
     const browsers = new Browsers();
-    const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
+    const [first, second] = (await browsers.users(2)) as [Sayings, Sayings];
     // The greetings on the private topic are verified too.
     await browsers.pass(1000);
     const check = vi.spyOn(crypto.subtle, 'verify');
@@ -116,15 +116,15 @@ describe('P2 when Web Crypto throws while verifying a command, the member', () =
   });
 });
 
-test('a person who was removed while offline rejoins with a new invite on the first attempt', async () => {
+test('a user who was removed while offline rejoins with a new invite on the first attempt', async () => {
   const browsers = new Browsers();
-  const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [first, second] = (await browsers.users(2)) as [Sayings, Sayings];
   await browsers.outcome(second.propose('before'));
   second.close();
-  await browsers.outcome(first.users.remove(browsers.person(1)));
+  await browsers.outcome(first.users.remove(browsers.user(1)));
   const invite = await browsers.outcome(first.invites.create());
   const back = await browsers.join(1, invite);
-  const isAnother = (): boolean => back.me !== null && back.me.id !== browsers.person(1);
+  const isAnother = (): boolean => back.me !== null && back.me.id !== browsers.user(1);
   await browsers.until(() => stopReasonOf(back) !== null || (isAnother() && isRunning(back)), 'it to be back');
   expect(stopReasonOf(back)).toBeNull();
   expect(await browsers.outcome(back.propose('after'))).toBe(2);
@@ -152,7 +152,7 @@ test('a reader can set a name, but cannot flood the log with name changes', asyn
 test('when a join races with the revocation of its invite, all members agree on the result', async () => {
   for (const delay of [0, 3, 6, 12]) {
     const browsers = new Browsers();
-    const [first] = (await browsers.people(2)) as [Sayings, Sayings];
+    const [first] = (await browsers.users(2)) as [Sayings, Sayings];
     const [invite = '' as InviteId] = openInvites(first);
     const guest = await browsers.join(2, first.invite);
     await browsers.pass(delay);
@@ -166,14 +166,14 @@ test('when a join races with the revocation of its invite, all members agree on 
 
 test('P12 P13 a member that was offline for three secret rotations reconnects to members who all joined later', async () => {
   const browsers = new Browsers();
-  const groups = await browsers.people(5);
+  const groups = await browsers.users(5);
   const [first, , , , away] = groups as [Sayings, Sayings, Sayings, Sayings, Sayings];
   away.close();
   const others = [await browsers.join(5, first.invite), await browsers.join(6, first.invite)] as [Sayings, Sayings];
   await browsers.until(() => others.every(isRunning), 'the newcomers to be in');
   const seen = new Set([browsers.topicOf(0)]);
   for (const number of [3, 2, 1]) {
-    await browsers.outcome(first.users.remove(browsers.person(number)));
+    await browsers.outcome(first.users.remove(browsers.user(number)));
     await browsers.until(() => !seen.has(browsers.topicOf(0)) && browsers.sharePrivateTopic(0, 5, 6), 'another secret');
     seen.add(browsers.topicOf(0));
   }
@@ -188,7 +188,7 @@ test('P12 P13 a member that was offline for three secret rotations reconnects to
 
 test('a pending admission check is denied when the checking member closes the group', async () => {
   const browsers = new Browsers();
-  const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [first, second] = (await browsers.users(2)) as [Sayings, Sayings];
   second.close();
   first.close();
   const alone = await browsers.join(1, first.invite);

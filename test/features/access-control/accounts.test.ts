@@ -6,7 +6,7 @@ import {
   encodeOperation,
   type Operation,
 } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import { CarriedRights } from '../../../src/server/hosting/recovery/carried-rights.ts';
 
@@ -16,12 +16,12 @@ const dayMs = 24 * 60 * 60 * 1000;
 
 /** A table that a backend has created, with one invite for owners. */
 class Board {
-  readonly table = new PeopleTable();
+  readonly table = new AccessTable();
   #index = 0;
 
   constructor(hasAccounts = true) {
-    const people = [{ device: 'backend' as HostId, role: 'owner' }];
-    this.table.enable({ people, invites: [link] }, { index: 0, time: 0, wallTime: 0 });
+    const users = [{ device: 'backend' as HostId, role: 'owner' }];
+    this.table.enable({ users, invites: [link] }, { index: 0, time: 0, wallTime: 0 });
     if (hasAccounts) this.act({ kind: 'accounts' });
   }
 
@@ -32,8 +32,8 @@ class Board {
     this.table.applySystem(encodeOperation(operation), author, at, 'device-and-invite');
   }
 
-  signIn(role: string, device: string, person: string = ann, by = 'backend'): string | undefined {
-    this.act({ kind: 'sign-in', person: person as PersonId, role, name: '', device: device as HostId }, by);
+  signIn(role: string, device: string, user: string = ann, by = 'backend'): string | undefined {
+    this.act({ kind: 'sign-in', user: user as PersonId, role, name: '', device: device as HostId }, by);
     return this.table.authorOf(device as HostId)?.role;
   }
 
@@ -46,9 +46,9 @@ test('P20 a table keeps its format and rejects accounts until its creator enable
   const board = new Board(false);
   board.joinAsGuest('guest');
   expect(() => board.signIn('editor', 'laptop')).toThrow('not in the group');
-  expect(() => board.act({ kind: 'remove', person: ann }, 'backend', dayMs)).toThrow('not in the group');
+  expect(() => board.act({ kind: 'remove', user: ann }, 'backend', dayMs)).toThrow('not in the group');
   expect(() => board.act({ kind: 'accounts' }, 'guest')).toThrow('only the creator');
-  expect(board.table.person(backend)?.seen).toBe(0);
+  expect(board.table.user(backend)?.seen).toBe(0);
   expect(decode(board.table.encode(), 4)).toMatchObject({ 0: 1, length: 8 });
 });
 
@@ -60,7 +60,7 @@ test('P21 only the backend admits accounts, and their ids never meet those of de
   for (const id of ['backend', 'guest', 'laptop']) expect(() => board.signIn('editor', 'x', id)).toThrow('no account');
   expect(() => board.signIn('editor', 'backend')).toThrow('cannot be removed');
   expect(() => board.signIn('server', 'phone')).toThrow('role server');
-  board.act({ kind: 'role', person: 'later' as PersonId, role: 'reader' });
+  board.act({ kind: 'role', user: 'later' as PersonId, role: 'reader' });
   board.joinAsGuest('later');
   expect(board.table.accountOf('later' as HostId)).toBeNull();
   expect(() =>
@@ -80,8 +80,8 @@ test('P30 a device counts as merely evicted only until its user is removed', () 
   for (let i = 0; i <= 32; i++) board.signIn('editor', `device${i}`);
   const evicted = (): string[] => ['device0', 'device1'].filter((id) => board.table.wasEvicted(id as HostId, ann));
   expect(evicted()).toEqual(['device0']);
-  board.act({ kind: 'remove', person: ann });
-  board.act({ kind: 'readmit', person: ann });
+  board.act({ kind: 'remove', user: ann });
+  board.act({ kind: 'readmit', user: ann });
   board.signIn('editor', 'device32');
   expect(evicted()).toEqual([]);
 });
@@ -89,9 +89,9 @@ test('P30 a device counts as merely evicted only until its user is removed', () 
 test('P22 a role that an owner has set outlasts a stale token and leaving, until `authorize` changes', () => {
   const board = new Board();
   board.signIn('owner', 'laptop');
-  board.act({ kind: 'role', person: ann, role: 'reader' });
+  board.act({ kind: 'role', user: ann, role: 'reader' });
   expect(board.signIn('owner', 'phone')).toBe('reader');
-  board.act({ kind: 'remove', person: ann }, 'phone');
+  board.act({ kind: 'remove', user: ann }, 'phone');
   expect([board.signIn('owner', 'phone'), board.signIn('editor', 'phone')]).toEqual(['reader', 'editor']);
 });
 
@@ -101,14 +101,14 @@ test.each(['stays', 'leaves'])(
     const board = new Board();
     board.signIn('owner', 'laptop');
     board.signIn('owner', 'other', 'ben');
-    if (how === 'leaves') board.act({ kind: 'remove', person: ann }, 'laptop');
-    board.act({ kind: 'remove', person: ann });
+    if (how === 'leaves') board.act({ kind: 'remove', user: ann }, 'laptop');
+    board.act({ kind: 'remove', user: ann });
     expect(() => board.signIn('owner', 'phone')).toThrow('was removed');
     expect(() => board.joinAsGuest('phone')).toThrow('revoked');
-    expect(() => board.act({ kind: 'readmit', person: ann }, 'other')).toThrow('only the application');
+    expect(() => board.act({ kind: 'readmit', user: ann }, 'other')).toThrow('only the application');
     const { operations } = restrictionsIn(board.table, 0, () => true);
-    expect(operations.map((bytes) => decodeOperation(bytes))).toContainEqual({ kind: 'remove', person: ann });
-    board.act({ kind: 'readmit', person: ann });
+    expect(operations.map((bytes) => decodeOperation(bytes))).toContainEqual({ kind: 'remove', user: ann });
+    board.act({ kind: 'readmit', user: ann });
     expect(board.signIn('owner', 'laptop')).toBe('owner');
   },
 );
@@ -116,8 +116,8 @@ test.each(['stays', 'leaves'])(
 test('P23 a restore notices the restrictions of accounts that have no device', () => {
   const board = new Board();
   for (const operation of [
-    { kind: 'role', person: ann, role: 'reader' },
-    { kind: 'remove', person: ann },
+    { kind: 'role', user: ann, role: 'reader' },
+    { kind: 'remove', user: ann },
   ] as const) {
     const before = new CarriedRights(board.table.encode());
     board.act(operation);
@@ -130,8 +130,8 @@ test('P24 pages cannot remove, demote or replace the backend', () => {
   const board = new Board();
   board.signIn('owner', 'laptop');
   const operations: Operation[] = [
-    { kind: 'remove', person: backend },
-    { kind: 'role', person: backend, role: 'editor' },
+    { kind: 'remove', user: backend },
+    { kind: 'role', user: backend, role: 'editor' },
     { kind: 'remove-device', device: 'backend' as HostId },
     { kind: 'accounts' },
   ];

@@ -1,4 +1,4 @@
-/** Admission to an access-controlled group. Operations are applied directly to a `PeopleTable`, without Raft. */
+/** Admission to an access-controlled group. Operations are applied directly to an `AccessTable`, without Raft. */
 import { beforeAll, expect, test, vi } from 'vitest';
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
@@ -18,7 +18,7 @@ import { nameOf, newGroupSecret, proofOf } from '../../../src/features/access-co
 import type { GroupId, HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
 import type { InviteTerms } from '../../../src/group/users.ts';
 import { NotAllowed, type SecretName } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { CountingClock } from '../../../toolkit/testing/counting-clock.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
@@ -45,7 +45,7 @@ const none = { last: null, proofOf: () => Promise.resolve(null) };
 const at = { index: 1, time: 0, wallTime: 0 };
 const clock = new VirtualClock();
 
-type Asked = AdmissionMember & Pick<AdmissionGateInit, 'act'> & { readonly people: PeopleTable | null };
+type Asked = AdmissionMember & Pick<AdmissionGateInit, 'act'> & { readonly table: AccessTable | null };
 
 /** The `read` of a member that has applied every committed entry. */
 const readAtOnce: AdmissionMember['read'] = (settle) => {
@@ -65,7 +65,7 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
     hasPeople: false,
     isCreator: false,
     generation: () => [],
-    tableAtLogEnd: () => member.people,
+    tableAtLogEnd: () => member.table,
     isRejoining: () => false,
     hasOldLinks: () => false,
     secrets: none,
@@ -73,14 +73,14 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
   return {
     links,
     changes: init.changes,
-    door: new AdmissionGate({ ...init, member: () => member, table: () => member.people, act: member.act, ...more }),
+    door: new AdmissionGate({ ...init, member: () => member, table: () => member.table, act: member.act, ...more }),
   };
 }
 
 /** Creates a group with one owner and one invite. */
-function withOwner(): { readonly people: PeopleTable; readonly member: Asked; readonly inside: Side } {
-  const people = new PeopleTable();
-  people.enable({ people: [{ device: owner.id, role: 'owner' }], invites: [terms] }, at);
+function withOwner(): { readonly table: AccessTable; readonly member: Asked; readonly inside: Side } {
+  const table = new AccessTable();
+  table.enable({ users: [{ device: owner.id, role: 'owner' }], invites: [terms] }, at);
   const author = { id: owner.id as string as PersonId, role: 'owner' };
   const member: Asked = {
     id: `${owner.id}.a` as NodeId,
@@ -89,17 +89,17 @@ function withOwner(): { readonly people: PeopleTable; readonly member: Asked; re
     configuration: bootstrapConfiguration([]),
     hasQuorum: true,
     time: 0,
-    people,
+    table,
     read: readAtOnce,
     act: async (operation) => {
       try {
-        return await Promise.resolve(people.act(operation, author, at));
+        return await Promise.resolve(table.act(operation, author, at));
       } catch (error) {
         throw error instanceof NotAllowed ? new RaftError('REJECTED', error.message) : error;
       }
     },
   };
-  return { people, member, inside: side(owner, member) };
+  return { table, member, inside: side(owner, member) };
 }
 
 const nobody: Asked = {
@@ -109,7 +109,7 @@ const nobody: Asked = {
   configuration: bootstrapConfiguration([]),
   hasQuorum: false,
   time: null,
-  people: null,
+  table: null,
   read: readAtOnce,
   act: () => Promise.reject(new Error()),
 };
@@ -119,10 +119,10 @@ const requestAdmission = async (outside: Side, { door }: Side) =>
   door.check(outside.links, await outside.door.createToken());
 
 test('a new browser is admitted with an invite, and afterwards by its device key', async () => {
-  const { people, inside } = withOwner();
+  const { table, inside } = withOwner();
   expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'invite-ended' });
   expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
-  expect(people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
+  expect(table.authorOf(guest.id)).toMatchObject({ role: 'editor' });
   expect(await requestAdmission(side(guest, nobody), inside)).toBeNull();
 });
 
@@ -130,15 +130,15 @@ test('a member that is behind its leader catches up before it refuses an admitte
   const leader = withOwner();
   const behind = withOwner();
   expect(await requestAdmission(withInvite(guest), leader.inside)).toBeNull();
-  let { people } = behind;
+  let { table } = behind;
   const follower: Asked = {
     ...behind.member,
     role: 'follower',
-    get people() {
-      return people;
+    get table() {
+      return table;
     },
     read: (settle) => {
-      ({ people } = leader);
+      ({ table } = leader);
       return readAtOnce(settle);
     },
   };
@@ -160,7 +160,7 @@ test('a revoked or unknown invite is refused, and the refusal says whom to ask f
 test('a removed browser is refused as removed, and cannot reuse its old invite', async () => {
   const { member, inside } = withOwner();
   expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
-  await member.act({ kind: 'remove', person: guest.id as string as PersonId });
+  await member.act({ kind: 'remove', user: guest.id as string as PersonId });
   expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'removed-incarnation' });
   expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({ reason: 'invite-ended' });
 });
@@ -209,7 +209,7 @@ test('P13 a returning member admits a browser that joined meanwhile if it proves
       return secret === undefined ? null : proofOf(group, secret, links);
     },
   });
-  const { people, member } = withOwner();
+  const { table, member } = withOwner();
   const returning = (): Side =>
     side(owner, { ...member, hasQuorum: false }, { secrets: knowing(before, [before, first]) });
   const away = returning();
@@ -223,7 +223,7 @@ test('P13 a returning member admits a browser that joined meanwhile if it proves
   expect(await answerAtLast(stranger, returning(), pass)).not.toBeNull();
   expect(await away.door.check(came.links, pass)).toBeNull();
   expect(away.door.trusts(guest.id)).toBe(true);
-  expect(people.device(guest.id)).toBeNull();
+  expect(table.device(guest.id)).toBeNull();
 });
 
 test('a joining browser accepts an existing member, but not another joining browser', async () => {
@@ -234,12 +234,12 @@ test('a joining browser accepts an existing member, but not another joining brow
 });
 
 test("an invite's public key does not admit a newcomer without its private key", async () => {
-  const { people, inside } = withOwner();
+  const { table, inside } = withOwner();
   const { privateKey } = await inviteKeys(group, newInviteKey(randomBytes));
   const mismatched = async () => ({ ...(await inviteKeys(group, key)), privateKey });
   const outside = side(guest, nobody, { invite: mismatched, hasPeople: true });
   expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
-  expect(people.device(guest.id)).toBeNull();
+  expect(table.device(guest.id)).toBeNull();
 });
 
 test('an invite whose countdown has expired is refused, whatever the wall clock says', async () => {
@@ -256,7 +256,7 @@ test('an invite whose countdown has expired is refused, whatever the wall clock 
 async function withRemovedGuest(): Promise<Asked> {
   const { member, inside } = withOwner();
   expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
-  await member.act({ kind: 'remove', person: guest.id as string as PersonId });
+  await member.act({ kind: 'remove', user: guest.id as string as PersonId });
   return member;
 }
 
@@ -322,12 +322,12 @@ test('a check that waits for a quorum runs no timer, and is decided as soon as t
 });
 
 test('a leader proposes a waiting join as soon as its quorum returns', async () => {
-  const { member, people } = withOwner();
+  const { member, table } = withOwner();
   const { answer, change, hasTimer } = await waitingCheck(withInvite(guest), { ...member, hasQuorum: false });
   expect(hasTimer()).toBe(false);
   change({ hasQuorum: true });
   expect(await answer).toBeNull();
-  expect(people.device(guest.id)).not.toBeNull();
+  expect(table.device(guest.id)).not.toBeNull();
 });
 
 test('a follower admits a new browser as soon as it applies the join that the leader proposed', async () => {
@@ -340,12 +340,12 @@ test('a follower admits a new browser as soon as it applies the join that the le
 });
 
 test('a follower proposes the join itself if the leader has not done so in time', async () => {
-  const { member, people } = withOwner();
+  const { member, table } = withOwner();
   const { answer, ownClock } = await waitingCheck(withInvite(guest), { ...member, role: 'follower' });
-  expect(people.device(guest.id)).toBeNull();
+  expect(table.device(guest.id)).toBeNull();
   ownClock.pass(2000);
   expect(await answer).toBeNull();
-  expect(people.device(guest.id)).not.toBeNull();
+  expect(table.device(guest.id)).not.toBeNull();
 });
 
 test('a change that happens while a check verifies a proof is not missed', async () => {
@@ -380,12 +380,12 @@ test.each<[string, boolean, Partial<Asked>]>([
   ['the leader to propose a join', true, { role: 'follower' }],
   ['the retry of a read', false, { read: failingRead }],
 ])('closing ends a check that waits for %s, and leaves no timer', async (_, hasInvite, state) => {
-  const { member, people } = withOwner();
+  const { member, table } = withOwner();
   const outside = hasInvite ? withInvite(guest) : side(guest, nobody);
   const { answer, changes, hasTimer } = await waitingCheck(outside, { ...member, ...state });
   changes.close();
   expect(await answer).toMatchObject({ reason: 'no-such-group' });
-  expect([changes.waiting, hasTimer(), people.device(guest.id)]).toEqual([0, false, null]);
+  expect([changes.waiting, hasTimer(), table.device(guest.id)]).toEqual([0, false, null]);
 });
 
 test('valid old links admit a browser without a token, but none with a malformed or uninvited one', async () => {
@@ -407,7 +407,7 @@ test.each([
   { isCreator: true, voters: ['nobody', 'other'], waits: false },
 ])('only a creator that votes alone waits for a table that is not in its log: %o', async (given) => {
   const configuration = bootstrapConfiguration(given.voters as NodeId[]);
-  const member = { ...nobody, configuration, isEmpty: false, people: new PeopleTable() };
+  const member = { ...nobody, configuration, isEmpty: false, table: new AccessTable() };
   const inside = side(owner, member, { hasPeople: true, isCreator: given.isCreator });
   const outside = side(guest, nobody);
   if (given.waits) expect(await answerAtLast(outside, inside, await outside.door.createToken())).not.toBeNull();
@@ -437,8 +437,8 @@ test.each([
 });
 
 test("P9 the leader's wall clock expires an invite, and a follower's does not", async () => {
-  const { member, people } = withOwner();
-  people.invitesById.set(terms.id, { ...terms, by: null, endedBy: null, until: clock.wallTime() });
+  const { member, table } = withOwner();
+  table.invitesById.set(terms.id, { ...terms, by: null, endedBy: null, until: clock.wallTime() });
   expect(await requestAdmission(withInvite(guest), side(owner, member))).toMatchObject({ reason: 'invite-ended' });
   const { answer, ownClock } = await waitingCheck(withInvite(guest), { ...member, role: 'follower' });
   ownClock.pass(2000);
@@ -551,7 +551,7 @@ test('P14 a member that a later generation does not know presents its invite aga
   for (const isRetried of [true, true, true, true, false])
     expect(await outside.door.retriesAfter(denial)).toBe(isRetried);
   expect(await requestAdmission(outside, inside)).toBeNull();
-  expect(later.people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
+  expect(later.table.authorOf(guest.id)).toMatchObject({ role: 'editor' });
 });
 
 test('P26 a member presents its invite again to a rolled-back host, but not to an earlier generation', async () => {
@@ -565,7 +565,7 @@ test('P26 a member presents its invite again to a rolled-back host, but not to a
 test('P14 a demoted member does not present its invite to a later generation', async () => {
   const { earlier, outside, inside, denial } = await admittedBeforeRecovery();
   expect(await outside.door.retriesAfter(denial)).toBe(true);
-  await earlier.member.act({ kind: 'role', person: guest.id as string as PersonId, role: 'reader' });
+  await earlier.member.act({ kind: 'role', user: guest.id as string as PersonId, role: 'reader' });
   expect(await outside.door.retriesAfter(denial)).toBe(false);
   expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
 });

@@ -4,7 +4,7 @@ import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { admitCommands } from '../../../src/features/access-control/member/command-gate.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import type { HostDeps } from '../../../src/host/host.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
@@ -52,9 +52,9 @@ async function enableAfterRecovery(server: Partial<HostDeps> = {}) {
 
 test('a browser that enables access control after a recovery lists the server, which is the only voter', async () => {
   const { browsers, owner } = await enableAfterRecovery();
-  expect(owner.users.list.map((person) => [person.id, person.role])).toEqual([
-    [browsers.person(2), 'owner'],
-    [browsers.person(1), 'server'],
+  expect(owner.users.list.map((user) => [user.id, user.role])).toEqual([
+    [browsers.user(2), 'owner'],
+    [browsers.user(1), 'server'],
   ]);
   await browsers.outcome(owner.propose(2));
   expect(owner.state).toBe(3);
@@ -62,7 +62,7 @@ test('a browser that enables access control after a recovery lists the server, w
 
 test("a browser that enables access control in a backend's group leaves the backend an owner", async () => {
   const { browsers, owner } = await enableAfterRecovery({ isOwner: () => true });
-  expect(owner.users.list.find(({ id }) => id === browsers.person(1))?.role).toBe('owner');
+  expect(owner.users.list.find(({ id }) => id === browsers.user(1))?.role).toBe('owner');
 });
 
 test('the leader refuses a `begin` operation that omits a voter or a connected server', async () => {
@@ -75,14 +75,14 @@ test('the leader refuses a `begin` operation that omits a voter or a connected s
   const configuration = { ...bootstrapConfiguration([voter]), learners: [server] };
   const leader = {
     raft: { configuration, entryAt: () => undefined, appliedIndex: 0, lastIndex: 0 },
-    table: new PeopleTable(),
+    table: new AccessTable(),
     machine: { version: 1 },
     peers: { isAwaitingReportOf: () => false, isAlwaysOn: (id: NodeId) => id === server },
   };
   const isAdmitted = (...members: NodeId[]): boolean => {
-    const people = members.map((id) => ({ device: hostOf(id), role: 'owner' as const }));
-    const body = encodeOperation({ kind: 'begin', people, invites: [] });
-    return admitCommands(leader, proposer, [encodePayload({ kind: 'people', version: 1, body })]) !== null;
+    const users = members.map((id) => ({ device: hostOf(id), role: 'owner' as const }));
+    const body = encodeOperation({ kind: 'begin', users, invites: [] });
+    return admitCommands(leader, proposer, [encodePayload({ kind: 'access-control', version: 1, body })]) !== null;
   };
   expect(isAdmitted(proposer, server)).toBe(false);
   expect(isAdmitted(proposer, voter)).toBe(false);
@@ -91,15 +91,15 @@ test('the leader refuses a `begin` operation that omits a voter or a connected s
 
 test('P15 the leader refuses a `begin` operation for a version that the group does not run yet', async () => {
   const proposer = newMemberId((await new Browsers().browser(0)).id, randomBytes);
-  const body = encodeOperation({ kind: 'begin', people: [{ device: hostOf(proposer), role: 'owner' }], invites: [] });
+  const body = encodeOperation({ kind: 'begin', users: [{ device: hostOf(proposer), role: 'owner' }], invites: [] });
   const isAdmitted = (version: number | null, lastIndex = 0): boolean => {
     const leader = {
       raft: { configuration: bootstrapConfiguration([proposer]), entryAt: () => undefined, appliedIndex: 0, lastIndex },
-      table: new PeopleTable(),
+      table: new AccessTable(),
       machine: { version },
       peers: { isAwaitingReportOf: () => false, isAlwaysOn: () => false },
     };
-    return admitCommands(leader, proposer, [encodePayload({ kind: 'people', version: 2, body })]) !== null;
+    return admitCommands(leader, proposer, [encodePayload({ kind: 'access-control', version: 2, body })]) !== null;
   };
   expect(isAdmitted(1)).toBe(false);
   expect(isAdmitted(2)).toBe(true);

@@ -94,7 +94,7 @@ export class Browsers extends Tabs {
   }
 
   /** Creates a group of `count` browsers, and waits until all are admitted and have the first group secret. */
-  async people(count: number): Promise<readonly Sayings[]> {
+  async users(count: number): Promise<readonly Sayings[]> {
     const first = await this.create();
     const groups = [first];
     for (let i = 1; i < count; i++) groups.push(await this.join(i, first.invite));
@@ -113,7 +113,7 @@ export class Browsers extends Tabs {
     return local.replicas.networked;
   }
 
-  person(number: number): PersonId {
+  user(number: number): PersonId {
     return this.host(number) as string as PersonId;
   }
 

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
-import { standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
+import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
 
 const prime = 2n ** 255n - 19n;
 const order = 2n ** 252n + 27742317777372353535851937790883648493n;
@@ -21,7 +21,7 @@ const scalar = signature.slice(32);
 const sign = 1n << 255n;
 
 test('P3 a canonical key and signature are accepted', () => {
-  expect(standardPeopleRules.isCanonical({ key, signature })).toBe(true);
+  expect(standardAccessRules.isCanonical({ key, signature })).toBe(true);
 });
 
 test.each<[string, Uint8Array, Uint8Array, Uint8Array]>([
@@ -35,5 +35,5 @@ test.each<[string, Uint8Array, Uint8Array, Uint8Array]>([
   ['a point that is not reduced in the signature', key, bytesOf(prime + 3n), scalar],
   ['a scalar that is not reduced', key, point, bytesOf(numberOf(scalar) + order)],
 ])('P3 %s is refused', (_, odd, first, second) => {
-  expect(standardPeopleRules.isCanonical({ key: odd, signature: Uint8Array.of(...first, ...second) })).toBe(false);
+  expect(standardAccessRules.isCanonical({ key: odd, signature: Uint8Array.of(...first, ...second) })).toBe(false);
 });

@@ -1,5 +1,5 @@
 /**
- * A randomized access-control scenario with one browser per person. People join with invites, go offline, return, are
+ * A randomized access-control scenario with one browser per user. Users join with invites, go offline, return, are
  * removed, and open revoked invites. Some runs end with a removed owner who force-recovers the group from a stale
  * store. At the end all current members must connect and have every command, and outsiders must have received nothing
  * new. A failing run reports its seed, which reproduces it.
@@ -113,7 +113,7 @@ class Life {
     if (!this.#members.has(number)) return;
     this.#members.delete(number);
     this.#ended.push(this.#link);
-    await this.#browsers.outcome(owner.users.remove(this.#browsers.person(number)));
+    await this.#browsers.outcome(owner.users.remove(this.#browsers.user(number)));
     this.#link = await this.#browsers.outcome(owner.invites.create());
     const member = (): boolean => owner.members.list.some(({ id }) => id.startsWith(this.#browsers.host(number)));
     await this.#until(() => !member(), `the member of ${number} to be removed`);
@@ -202,9 +202,9 @@ class Life {
     while (this.#members.size < 4) await this.#come();
     const [former = -1, deceived = -1, ...others] = [...this.#members].filter((number) => number > 0);
     const [first, second] = [former, deceived].map((number) => this.#open.get(number) ?? expect.fail());
-    await this.#browsers.outcome(owner.users.setRole(this.#browsers.person(former), 'owner'));
+    await this.#browsers.outcome(owner.users.setRole(this.#browsers.user(former), 'owner'));
     const isKnown = (group?: Sayings): boolean =>
-      group?.users.list.some(({ id, role }) => id === this.#browsers.person(former) && role === 'owner') === true;
+      group?.users.list.some(({ id, role }) => id === this.#browsers.user(former) && role === 'owner') === true;
     await this.#until(() => isKnown(first) && isKnown(second), 'the second owner');
     for (const number of [former, deceived]) await this.#goAway(owner, number);
     await this.#remove(owner, former);

@@ -1,6 +1,6 @@
 /** More seeds of the randomized scenario in `chaos-scenario.ts`, including forced recoveries by removed owners. */
 import { expect, test } from 'vitest';
-import { peopleMutants } from '../../server-simulation/mutants/host-mutants.ts';
+import { accessControlMutants } from '../../server-simulation/mutants/host-mutants.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { play, search } from './chaos-scenario.ts';
 
@@ -20,7 +20,7 @@ test.each<[rule: string, wrong: RegExp]>([
   ['P13', /who was away to be in/],
   ['P14', /to go on with their own/],
 ])('%s is broken by a mutant, and the randomized test detects it', mutantTest, (rule, wrong) => {
-  const { name, plant } = peopleMutants.find(({ breaks }) => breaks === rule) ?? expect.fail();
+  const { name, plant } = accessControlMutants.find(({ breaks }) => breaks === rule) ?? expect.fail();
   const failure = (seed: number): Promise<string> => failureOf(() => play(seed));
   return seeds.expectDetected(name, {
     detects: async (seed) => {

@@ -6,7 +6,7 @@ import { Browsers, sayings } from './browsers.ts';
 
 test('lastSeen follows a constantly active user, and the list is unchanged while nobody is active', async () => {
   const browsers = new Browsers();
-  const [owner = expect.fail()] = await browsers.people(1);
+  const [owner = expect.fail()] = await browsers.users(1);
   for (let i = 0; i < 10; i++) {
     await browsers.pass(20_000);
     await browsers.outcome(owner.propose('hello'));
@@ -21,7 +21,7 @@ test('lastSeen follows a constantly active user, and the list is unchanged while
 
 test("the date of an owner's last command is written once, after the commands have paused", async () => {
   const browsers = new Browsers();
-  const [owner = expect.fail()] = await browsers.people(1);
+  const [owner = expect.fail()] = await browsers.users(1);
   await browsers.pass(5000);
   const updates = vi.spyOn(browsers.databases[0] ?? expect.fail(), 'updateGroup');
   const writes = (): number => updates.mock.calls.filter(([, change]) => 'times' in change).length;
@@ -65,7 +65,7 @@ test('a server writes the date of the last command when the commands pause, and 
 
 test('an idle group replaces a secret that all members have lost', async () => {
   const browsers = new Browsers();
-  const groups = await browsers.people(3);
+  const groups = await browsers.users(3);
   const { id, invite } = groups[0] ?? expect.fail();
   const lost = browsers.topicOf(0);
   for (const group of groups) group.close();

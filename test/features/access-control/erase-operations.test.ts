@@ -1,14 +1,14 @@
 /** What the access-control table keeps of an erased user. */
 import { expect, test } from 'vitest';
 import { encodeOperation, type Operation } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 
 const eve = 'eve@example.org' as PersonId;
 
 /** Returns a backend's table in which Eve has invited a guest. */
 function start() {
-  const table = new PeopleTable();
+  const table = new AccessTable();
   let index = 0;
   const next = () => ({ index: index++, time: 0, wallTime: 0 });
   const act = (operation: Operation, device = 'backend'): void => {
@@ -20,8 +20,8 @@ function start() {
     act({ kind: 'invite', invite: { ...terms, id: id as InviteId, label } }, device);
   };
   const signIn = (device: string): void =>
-    act({ kind: 'sign-in', person: eve, role: 'owner', name: 'Eve Adams', device: device as HostId });
-  table.enable({ people: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, next());
+    act({ kind: 'sign-in', user: eve, role: 'owner', name: 'Eve Adams', device: device as HostId });
+  table.enable({ users: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, next());
   act({ kind: 'accounts' });
   act({ kind: 'erasures' });
   signIn('laptop');
@@ -33,23 +33,23 @@ function start() {
 test('P40 erases the id and name of an account, and the labels that it wrote or that mention it', () => {
   const { act, invite, stored } = start();
   for (const [i, label] of [`for ${eve}`, 'for Eve Adams', 'for the team'].entries()) invite(`link${i}`, label);
-  act({ kind: 'erase', person: eve });
+  act({ kind: 'erase', user: eve });
   const texts = [eve, 'Eve Adams', 'my brother', 'for the team', 'Gus'];
   expect(texts.filter((text) => stored().includes(text))).toEqual(['for the team', 'Gus']);
 });
 
 test('P40 an erased account cannot sign in until it is readmitted', () => {
   const { table, act, signIn } = start();
-  act({ kind: 'erase', person: eve });
+  act({ kind: 'erase', user: eve });
   expect(() => signIn('phone')).toThrow('removed');
-  act({ kind: 'readmit', person: table.storedId(eve) });
+  act({ kind: 'readmit', user: table.storedId(eve) });
   signIn('phone');
   expect(table.devicesOf(eve)).toEqual(['phone']);
 });
 
 test('P40 removes a guest, and erases their name', () => {
   const { table, act, stored } = start();
-  act({ kind: 'erase', person: 'guest' as PersonId });
+  act({ kind: 'erase', user: 'guest' as PersonId });
   expect(table.authorOf('guest' as HostId)).toBeNull();
   expect(stored()).not.toContain('Gus');
 });

@@ -7,7 +7,7 @@ import { randomBytes } from '../../../src/identity/crypto.ts';
 import type { GroupSecret } from '../../../src/identity/stored-keys.ts';
 import { nameOf, newGroupSecret } from '../../../src/features/access-control/keys/group-secret.ts';
 import { type GroupId, type HostId, memberId, type PersonId } from '../../../src/ids.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { ReadOutcome } from '../../../src/member/reads.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
@@ -21,11 +21,11 @@ const polling = { interval: 5, timeout: 30_000 };
 
 /** Creates the `GroupSecrets` of the owner, with the committed secret and links to a listed and an unlisted browser. */
 async function start(role: 'leader' | 'follower') {
-  const people = new PeopleTable();
+  const table = new AccessTable();
   const devices = ['owner', 'listed'].map((device) => ({ device: device as HostId, role: 'owner' }));
-  people.enable({ people: devices, invites: [] }, at);
+  table.enable({ users: devices, invites: [] }, at);
   const committed = newGroupSecret(randomBytes);
-  people.act({ kind: 'secret', name: await nameOf(group, committed) }, owner, at);
+  table.act({ kind: 'secret', name: await nameOf(group, committed) }, owner, at);
   const links = ['listed', 'unlisted'].map(
     (host) => ({ link: {}, admission: { member: memberId(host as HostId, 'a') } }) as AdmittedLink,
   );
@@ -44,8 +44,8 @@ async function start(role: 'leader' | 'follower') {
     clock,
     random: randomBytes,
     member: () => ({ id, role, configuration, isEmpty: false, hasQuorum: true, time: 0, read }),
-    table: () => people,
-    act: (operation) => Promise.resolve(people.act(operation, owner, at)),
+    table: () => table,
+    act: (operation) => Promise.resolve(table.act(operation, owner, at)),
     linked: () => links,
     send: (to, given) => sent.push([links.find(({ link }) => link === to)?.admission.member, given]) > 0,
     recoveredAt: () => null,
@@ -53,7 +53,7 @@ async function start(role: 'leader' | 'follower') {
     rendezvousChanged: () => undefined,
   });
   await secrets.restore([committed]);
-  return { people, secrets, committed, sent, saved, save, clock };
+  return { table, secrets, committed, sent, saved, save, clock };
 }
 
 test('sends only committed secrets, and only to listed browsers', async () => {
@@ -71,26 +71,26 @@ test('stores a limited number of secrets that the log has not named, and keeps t
 });
 
 test('the leader stores and commits a new secret after a removal', async () => {
-  const { people, secrets, saved } = await start('leader');
-  people.act({ kind: 'remove', person: 'listed' as PersonId }, owner, at);
+  const { table, secrets, saved } = await start('leader');
+  table.act({ kind: 'remove', user: 'listed' as PersonId }, owner, at);
   secrets.reconcile();
-  await expect.poll(() => people.secrets, polling).toHaveLength(2);
-  expect(await Promise.all(saved.flat().map((secret) => nameOf(group, secret)))).toEqual(people.secrets);
+  await expect.poll(() => table.secrets, polling).toHaveLength(2);
+  expect(await Promise.all(saved.flat().map((secret) => nameOf(group, secret)))).toEqual(table.secrets);
 });
 
 test('retries a failed rotation by a timer, even if the failure itself is reported as a change', async () => {
-  const { people, secrets, save, clock } = await start('leader');
+  const { table, secrets, save, clock } = await start('leader');
   const timers = vi.spyOn(clock, 'after');
   save.mockImplementationOnce(() => {
     secrets.reconcile();
     return Promise.reject(new Error('the disk is full'));
   });
-  people.act({ kind: 'remove', person: 'listed' as PersonId }, owner, at);
+  table.act({ kind: 'remove', user: 'listed' as PersonId }, owner, at);
   secrets.reconcile();
   await expect.poll(() => timers.mock.calls.length + save.mock.calls.length, polling).toBe(2);
   expect(save).toHaveBeenCalledOnce();
   clock.pass(1000);
-  await expect.poll(() => people.secrets, polling).toHaveLength(2);
+  await expect.poll(() => table.secrets, polling).toHaveLength(2);
 });
 
 test('a second tab that leads before it has replayed its log takes over, and keeps the secret', async () => {

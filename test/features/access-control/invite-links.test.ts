@@ -82,7 +82,7 @@ describe('in a group created with access control', () => {
     expect(inspectInvite(owner.invite)).toEqual({ group: owner.id, hasLimitedUses: false });
     const guest = await visit(browsers, owner.invite);
     await browsers.outcome(owner.invites.create({ uses: 3, label: 'three' }));
-    const ended = await browsers.outcome(owner.users.remove(guest.me?.id ?? browsers.person(1)));
+    const ended = await browsers.outcome(owner.users.remove(guest.me?.id ?? browsers.user(1)));
     const successor = ended.find(({ label }) => label === 'three')?.newLink ?? '';
     const device = await browsers.outcome(owner.users.linkDevice());
     for (const link of [successor, device]) {

@@ -1,11 +1,11 @@
-/** The limits and the expiry of invites, applied directly to a `PeopleTable`. */
+/** The limits and the expiry of invites, applied directly to an `AccessTable`. */
 import { expect, test } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { readGroupDate, toGroupDate } from '../../../src/features/access-control/invite-expiry.ts';
 import { openTo } from '../../../src/features/access-control/invite-links.ts';
 import { addInvite, checkInvite } from '../../../src/features/access-control/table/invite-operations.ts';
-import { peopleLimits } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { tableLimits } from '../../../src/features/access-control/table/operations.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { InviteTerms } from '../../../src/group/users.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 
@@ -14,10 +14,10 @@ const ann = { id: 'ann' as PersonId, role: 'owner' };
 const ben = { id: 'ben' as PersonId, role: 'owner' };
 const invite = openTo('invite', 'editor');
 
-function tableWith(invites: readonly InviteTerms[]): PeopleTable {
-  const table = new PeopleTable();
-  const people = [ann, ben].map(({ id, role }) => ({ device: id as string as HostId, role }));
-  table.enable({ people, invites }, at);
+function tableWith(invites: readonly InviteTerms[]): AccessTable {
+  const table = new AccessTable();
+  const users = [ann, ben].map(({ id, role }) => ({ device: id as string as HostId, role }));
+  table.enable({ users, invites }, at);
   return table;
 }
 
@@ -33,13 +33,13 @@ test("a device link replaces only its author's previous device link", () => {
 });
 
 test.each([{ endedBy: ann.id }, { uses: 0 }])('a full table drops an invite with %o, but no valid one', (end) => {
-  const others = Array.from({ length: peopleLimits.invites - 1 }, (_, i) => openTo(String(i), 'reader'));
+  const others = Array.from({ length: tableLimits.invites - 1 }, (_, i) => openTo(String(i), 'reader'));
   const table = tableWith([...others, invite]);
   const add = (): void => addInvite(table, openTo('new', 'editor'), ann);
   expect(add).toThrow('revoke one first');
   table.invitesById.set(invite.id, { ...checkInvite(table, invite.id, at), ...end });
   add();
-  expect([table.invite(invite.id), table.invitesById.size]).toEqual([null, peopleLimits.invites]);
+  expect([table.invite(invite.id), table.invitesById.size]).toEqual([null, tableLimits.invites]);
 });
 
 test.each(['time', 'wallTime'])('P9 an invite expires as soon as `%s` reaches its end', (clock) => {

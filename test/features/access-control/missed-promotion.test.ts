@@ -1,15 +1,15 @@
-/** A member that was offline while a reader was promoted cannot tell that person from a reader who forges a log. */
+/** A member that was offline while a reader was promoted cannot tell that user from a reader who forges a log. */
 import { expect, test } from 'vitest';
 import { Browsers, isRunning, type Sayings } from './browsers.ts';
 
 test('a member that missed the promotion of the leader waits for a browser that it trusts, and says so', async () => {
   const browsers = new Browsers();
-  const [owner, absent] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [owner, absent] = (await browsers.users(2)) as [Sayings, Sayings];
   const { invite } = owner;
   const promoted = await browsers.join(2, owner.readOnlyInvite);
   await browsers.until(() => isRunning(promoted) && absent.users.list.length === 3, 'the reader to be known');
   absent.close();
-  await browsers.outcome(owner.users.setRole(browsers.person(2), 'editor'));
+  await browsers.outcome(owner.users.setRole(browsers.user(2), 'editor'));
   const listsVoter = ({ members }: Sayings): boolean =>
     members.list.some(({ id, kind }) => id === promoted.memberId && kind === 'voter');
   await browsers.until(() => [owner, promoted].every(listsVoter), 'the promoted reader to vote');

@@ -54,5 +54,5 @@ test.each([
   ['server', 'server'],
 ] as const)('a %s that is offline during the upgrade gets the role %s', async (absent, role) => {
   const { browsers, owner } = await upgradedWithout(absent);
-  expect(owner.users.list.find(({ id }) => id === browsers.person(1))?.role).toBe(role);
+  expect(owner.users.list.find(({ id }) => id === browsers.user(1))?.role).toBe(role);
 });

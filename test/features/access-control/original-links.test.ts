@@ -33,7 +33,7 @@ async function returnBy(link: 'invite' | 'readOnlyInvite', revoked: readonly str
   }
   const back = await reopen(1, links[link]);
   await browsers.until(() => back.status().stopped !== null, 'the old member to stop');
-  const role = owner.users.list.find(({ id }) => id === browsers.person(1))?.role ?? null;
+  const role = owner.users.list.find(({ id }) => id === browsers.user(1))?.role ?? null;
   return { code: back.status().stopped?.code, role };
 }
 

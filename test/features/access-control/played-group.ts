@@ -1,7 +1,7 @@
 /**
- * A randomized model of users acting on the real `PeopleTable`. They invite, remove and demote each other, leave, stay
+ * A randomized model of users acting on the real `AccessTable`. They invite, remove and demote each other, leave, stay
  * inactive for a month, steal devices, forge commands, reuse old links, and force-recover the group from a stale
- * browser. `Wrong` is thrown for each violation that `PeopleJudge` finds.
+ * browser. `Wrong` is thrown for each violation that `AccessJudge` finds.
  */
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Index } from '../../../src/core/types.ts';
@@ -14,10 +14,10 @@ import {
   type SecretName,
 } from '../../../src/features/access-control/table/operations.ts';
 import type { Role } from '../../../src/machine/author.ts';
-import type { PeopleRules } from '../../../src/features/access-control/table/rules.ts';
+import type { AccessRules } from '../../../src/features/access-control/table/rules.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
-import { PeopleJudge } from '../../../toolkit/simulation/checkers/access-judge.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessJudge } from '../../../toolkit/simulation/checkers/access-judge.ts';
 
 export class Wrong extends Error {}
 
@@ -29,7 +29,7 @@ interface Human {
 
 interface Browser {
   readonly id: HostId;
-  /** The human who controls the browser. After a theft, this is not the person that the group lists. */
+  /** The human who controls the browser. After a theft, this is not the user that the group lists. */
   human: Human;
 }
 
@@ -66,24 +66,24 @@ const newHuman = (name: string): Human => ({ name, links: [] });
 
 export class PlayedGroup {
   readonly #random: Random;
-  readonly #rules: PeopleRules;
+  readonly #rules: AccessRules;
   readonly #browsers: Browser[];
-  readonly #judge: PeopleJudge;
+  readonly #judge: AccessJudge;
   #log: readonly Entry[] = [];
-  #table: PeopleTable;
+  #table: AccessTable;
   /** Commands that arrive late. */
   #late: readonly Command[] = [];
   #time = began;
   #names = 0;
   readonly #events: (() => string)[] = [];
 
-  constructor(seed: number, rules: PeopleRules) {
+  constructor(seed: number, rules: AccessRules) {
     this.#random = seededRandom(seed);
     this.#rules = rules;
     this.#browsers = founders.map(([name]) => ({ id: name as HostId, human: newHuman(name) }));
     this.#table = this.#replay(0);
     const { id: guest } = this.#newBrowser(newHuman('Fay'));
-    this.#judge = new PeopleJudge({
+    this.#judge = new AccessJudge({
       wrong: (what) => {
         throw new Wrong(what);
       },
@@ -118,13 +118,13 @@ export class PlayedGroup {
   }
 
   /** Rebuilds the table from the first `count` entries, passing a random prefix of them through a snapshot. */
-  #replay(count: number): PeopleTable {
-    const first = new PeopleTable(this.#rules);
-    const people = founders.map(([device, role]) => ({ device: device as HostId, role }));
-    first.enable({ people, invites: [] }, { index: 1, time: began, wallTime: began });
+  #replay(count: number): AccessTable {
+    const first = new AccessTable(this.#rules);
+    const users = founders.map(([device, role]) => ({ device: device as HostId, role }));
+    first.enable({ users, invites: [] }, { index: 1, time: began, wallTime: began });
     const snapshot = this.#random.below(count + 1);
     for (const entry of this.#log.slice(0, snapshot)) applyTo(first, entry);
-    const table = new PeopleTable(this.#rules);
+    const table = new AccessTable(this.#rules);
     table.restore(first.encode());
     for (const entry of this.#log.slice(snapshot, count)) applyTo(table, entry);
     return table;
@@ -153,15 +153,15 @@ export class PlayedGroup {
 
   /** Picks a random action for a browser, whether or not it is permitted. */
   #wish({ id, human }: Browser): Command['act'] {
-    const { people, invites } = this.#table;
-    const person = this.#one(people)?.id ?? ('none' as PersonId);
+    const { users, invites } = this.#table;
+    const user = this.#one(users)?.id ?? ('none' as PersonId);
     const kind = this.#random.below(100);
     if (kind < 25) return 'write';
-    if (kind < 37) return { kind: 'role', person, role: this.#one(roles) ?? 'editor' };
-    if (kind < 50) return { kind: 'remove', person };
+    if (kind < 37) return { kind: 'role', user, role: this.#one(roles) ?? 'editor' };
+    if (kind < 50) return { kind: 'remove', user };
     if (kind < 58) return { kind: 'remove-device', device: this.#one(this.#browsers)?.id ?? ('none' as HostId) };
     if (kind < 64) return { kind: 'take-over' };
-    if (kind < 66) return { kind: 'begin', people: [{ device: id, role: 'owner' }], invites: [] };
+    if (kind < 66) return { kind: 'begin', users: [{ device: id, role: 'owner' }], invites: [] };
     if (kind < 70) return { kind: 'revoke', invite: this.#one(invites)?.id ?? ('none' as InviteId) };
     const invite: InviteTerms = {
       id: `link-${++this.#names}` as InviteId,
@@ -256,7 +256,7 @@ export class PlayedGroup {
     judge(refusal === null);
   }
 
-  /** Checks that a person with write access can take over after all owners have been inactive for a month. */
+  /** Checks that a user with write access can take over after all owners have been inactive for a month. */
   #loseOwners(): void {
     const writer = this.#browsers.find((browser) => {
       const role = this.#roleOf(browser);
@@ -272,7 +272,7 @@ const told = (act: Command['act']): string =>
   JSON.stringify(act, (_, value: unknown) => (value === proof ? undefined : value));
 
 /** Applies an entry to the table. Returns the reason for refusing it, or null if it was applied. */
-function applyTo(table: PeopleTable, { by, signer, opened, act, at }: Command & Pick<Entry, 'at'>): string | null {
+function applyTo(table: AccessTable, { by, signer, opened, act, at }: Command & Pick<Entry, 'at'>): string | null {
   const proof = signer === by ? 'device-and-invite' : 'none';
   const standing = table.classify(
     { session: `${by.id}.session`, proposer: null, isSigned: true },

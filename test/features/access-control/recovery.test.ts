@@ -42,7 +42,7 @@ test('P10 P14 only an owner can force-recover; authors are preserved, the secret
     code: 'NOT_ALLOWED',
   });
   const owner = await open(0, first.invite);
-  await browsers.outcome(owner.users.setRole(browsers.person(1), 'owner'));
+  await browsers.outcome(owner.users.setRole(browsers.user(1), 'owner'));
   await browsers.until(() => second.me?.role === 'owner', 'the second owner');
   owner.close();
   await browsers.until(() => !second.status().quorum.reached, 'the majority to be missed');
@@ -51,7 +51,7 @@ test('P10 P14 only an owner can force-recover; authors are preserved, the secret
 
   const restarted = await open(1, first.invite);
   expect(await browsers.outcome(restarted.propose('recovered'))).toBe(2);
-  expect(restarted.state.map(({ by }) => by)).toEqual([browsers.person(2), browsers.person(1)]);
+  expect(restarted.state.map(({ by }) => by)).toEqual([browsers.user(2), browsers.user(1)]);
   await browsers.until(() => browsers.topicOf(1) !== before && browsers.sharePrivateTopic(1), 'another secret');
   const back = await open(2, third.invite);
   await browsers.until(() => stopReasonOf(back) !== null, 'the other to hear of it');
@@ -82,14 +82,14 @@ describe('P14 a former owner with a stale store', () => {
         () => [former, away, there].every(isRunning) && browsers.sharePrivateTopic(0, 1, 2, 3),
         'all to be in',
       );
-      await browsers.outcome(owner.users.setRole(browsers.person(1), 'owner'));
+      await browsers.outcome(owner.users.setRole(browsers.user(1), 'owner'));
       await browsers.until(
         () => [former, away].every(({ users }) => users.list[1]?.role === 'owner'),
         'the second owner',
       );
       former.close();
       away.close();
-      await browsers.outcome(end(owner, browsers.person(1)));
+      await browsers.outcome(end(owner, browsers.user(1)));
       await browsers.outcome(there.propose('we go on'));
       owner.close();
       there.close();
@@ -126,13 +126,13 @@ describe('P14 a former owner with a stale store', () => {
     const others = [await inGroup(browsers, 1, owner), await inGroup(browsers, 2, owner)] as const;
     const [former, third] = others;
     await browsers.until(() => others.every(isRunning) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
-    await browsers.outcome(owner.users.setRole(browsers.person(1), 'owner'));
+    await browsers.outcome(owner.users.setRole(browsers.user(1), 'owner'));
     for (const { memberId } of others) await browsers.outcome(owner.members.promote(memberId));
     third.close();
     await browsers.until(() => former.me?.role === 'owner' && former.status().quorum.reached, 'the second owner');
     browsers.delayMs = 50;
     const before = browsers.memberOf(1).status().lastIndex;
-    owner.users.remove(browsers.person(1)).catch(() => undefined);
+    owner.users.remove(browsers.user(1)).catch(() => undefined);
     await browsers.until(() => browsers.memberOf(1).status().lastIndex > before, 'the removal to arrive');
     owner.close();
     await browsers.until(() => !former.status().quorum.reached, 'the majority to be missed');
@@ -153,10 +153,10 @@ test('P14 the RECOVERED error of a returning member first names the removals tha
   guest.presence.set({ name: 'Gil' });
   const isNamed = ({ users }: Sayings): boolean => users.list.some(({ name }) => name === 'Gil');
   await browsers.until(() => isNamed(second) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
-  await browsers.outcome(owner.users.setRole(browsers.person(1), 'owner'));
+  await browsers.outcome(owner.users.setRole(browsers.user(1), 'owner'));
   await browsers.until(() => second.me?.role === 'owner', 'the second owner');
   second.close();
-  await browsers.outcome(owner.users.remove(browsers.person(2)));
+  await browsers.outcome(owner.users.remove(browsers.user(2)));
   await browsers.until(() => stopReasonOf(guest) !== null, 'the removal');
   await browsers.outcome(owner.propose('lost'));
   owner.close();
@@ -181,9 +181,9 @@ test('P19 a returning owner repeats the removal, demotion and revocation that a 
     browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
   const [second, ...others] = [await open(1), await open(2), await open(3)];
   await browsers.until(() => [second, ...others].every(isRunning), 'all to be in');
-  const removed = browsers.person(2);
-  const demoted = browsers.person(3);
-  await browsers.outcome(owner.users.setRole(browsers.person(1), 'owner'));
+  const removed = browsers.user(2);
+  const demoted = browsers.user(3);
+  await browsers.outcome(owner.users.setRole(browsers.user(1), 'owner'));
   await browsers.until(() => second.me?.role === 'owner', 'the second owner');
   for (const group of [second, ...others]) group.close();
   await browsers.outcome(owner.users.remove(removed));
@@ -194,7 +194,7 @@ test('P19 a returning owner repeats the removal, demotion and revocation that a 
   await browsers.outcome(outdated.recover({ acceptDataLoss: true }));
   const recovered = await open(1);
   await browsers.outcome(recovered.propose('recovered'));
-  const roleOf = (person: string): unknown => recovered.users.list.find(({ id }) => id === person)?.role;
+  const roleOf = (user: string): unknown => recovered.users.list.find(({ id }) => id === user)?.role;
   expect([roleOf(removed), roleOf(demoted)]).toEqual(['editor', 'editor']);
 
   const back = await open(0);
@@ -274,7 +274,7 @@ test('P2 a backup from before an earlier recovery keeps all commands that it hol
 
 test('I4 the separate group that is retained from a cloned store has all commands, with their authors', async () => {
   const browsers = new Browsers();
-  const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [first, second] = (await browsers.users(2)) as [Sayings, Sayings];
   for (const group of [first, second]) await browsers.outcome(group.propose('hello'));
   await browsers.until(() => second.state.length === 2, 'both to have all');
   const { state } = second;
@@ -306,7 +306,7 @@ test('a backup of an access-controlled group can be restored as a member, but no
   browsers.databases[1] = elsewhere;
   const shown = await browsers.opened((await browsers.browser(1)).open(sayings, restored));
   await browsers.until(() => shown.state.length === 1, 'the command');
-  expect(shown.state).toEqual([{ by: browsers.person(0), text: 'hello' }]);
+  expect(shown.state).toEqual([{ by: browsers.user(0), text: 'hello' }]);
 });
 
 describe('F4 a reader that is not in the configuration pulls the log', () => {

@@ -27,7 +27,7 @@ test.each(['appended', 'applied'])('P17 a leader that has %s its own removal rep
   browsers.delayMs = 50;
   const leader = browsers.memberOf(1);
   const removalIndex = leader.status().lastIndex + 1;
-  owner.users.remove(browsers.person(1)).catch(() => undefined);
+  owner.users.remove(browsers.user(1)).catch(() => undefined);
   const reached = (): number => (step === 'appended' ? leader.status().lastIndex : leader.status().applied);
   await browsers.until(() => reached() >= removalIndex, 'the removal', 1);
   expect(leader.role).toBe('leader');

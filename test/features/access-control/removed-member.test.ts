@@ -11,7 +11,7 @@ test('M20 a member that has applied its removal and gets no reports stops when a
       const isLost = losesReports && host === browsers.host(1) && link.decode(frame)?.message.kind === 'Report';
       if (!isLost) received(link, frame, lane);
     });
-  const [owner, removed] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [owner, removed] = (await browsers.users(2)) as [Sayings, Sayings];
   losesReports = true;
   await browsers.outcome(owner.members.remove(removed.memberId));
   await browsers.until(() => browsers.memberOf(1).exclusion === 'removed', 'the removal to be applied');

@@ -8,15 +8,15 @@ const voters = ({ members }: Sayings): number => members.list.filter(({ kind }) 
 
 /** Creates a group and waits until all browsers vote, or all but one if `count` is even and above two. */
 async function settled(browsers: Browsers, count: number): Promise<readonly [Sayings, Sayings, ...Sayings[]]> {
-  const groups = (await browsers.people(count)) as [Sayings, Sayings];
+  const groups = (await browsers.users(count)) as [Sayings, Sayings];
   const wanted = count === 2 ? 2 : count - 1 + (count % 2);
   await browsers.until(() => groups.every((group) => voters(group) === wanted), 'the voters to be settled');
   return groups;
 }
 
-/** Removes a person, then immediately sends commands and presence. Returns those that reached the removed browser. */
+/** Removes a user, then immediately sends commands and presence. Returns those that reached the removed browser. */
 async function leaked(browsers: Browsers, owner: Sayings, removed: Sayings, number: number): Promise<unknown[]> {
-  await browsers.outcome(owner.users.remove(browsers.person(number)));
+  await browsers.outcome(owner.users.remove(browsers.user(number)));
   owner.presence.set({ note: 'secret' });
   let presence = '';
   removed.on('status', () => (presence += JSON.stringify(removed.presence.others)));
@@ -87,8 +87,8 @@ describe('P17 a sole voter without write access transfers its vote to the owner'
     const [owner, other] = await settled(browsers, 2);
     const { invite } = owner;
     await browsers.outcome(other.members.transferLeadership(other.memberId));
-    const person = browsers.person(1);
-    await browsers.outcome(change === 'reader' ? owner.users.setRole(person, 'reader') : owner.users.remove(person));
+    const user = browsers.user(1);
+    await browsers.outcome(change === 'reader' ? owner.users.setRole(user, 'reader') : owner.users.remove(user));
     await browsers.outcome(new Promise<void>((saved) => browsers.memberOf(0).saveCommit(saved)), 0);
     owner.close();
     await browsers.until(() => voters(other) === 1, 'one voter to be left');

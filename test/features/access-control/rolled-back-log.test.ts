@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/core/types.ts';
 import { founding } from '../../../src/machine/access-control-start.ts';
 import { authenticateEntry } from '../../../src/features/access-control/member/entry-proofs.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { SignedCommands } from '../../../src/features/access-control/member/signed-commands.ts';
 import { rightsEntryOffset, rightsRecoveryId } from '../../../src/identity/rights-recovery.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
@@ -27,9 +27,9 @@ const recovery = rightsRecoveryId('A'.repeat(22) as GroupId);
 
 /** Returns whether a member of a group with accounts signs a command of a session that starts at index 20. */
 function signsInLog(generation: string, raft: { readonly appliedIndex: number; readonly lastIndex: number }): boolean {
-  const table = new PeopleTable();
+  const table = new AccessTable();
   const at = { index: 1, time: 0, wallTime: 0 };
-  table.enable({ people: [{ device, role: 'owner' }], invites: [] }, at);
+  table.enable({ users: [{ device, role: 'owner' }], invites: [] }, at);
   table.applySystem(encodeOperation({ kind: 'accounts' }), table.authorOf(device) ?? expect.fail(), at, 'device');
   const context = { raft, signed: () => undefined } as unknown as PolicyContext;
   const init = { ...context, table, keys, group: 'group', generationAt: () => generation, founding: null };
@@ -46,9 +46,9 @@ test("P25 after a rollback, an account's session that starts beyond the log is s
 test('P18 a `begin` operation in a retained log is not taken for the permissions of the next generation', () => {
   const first = 10;
   const generationAt = (index: number): string => (index >= first ? recovery : '');
-  const context = { table: new PeopleTable(), keys, group: 'group', generationAt };
-  const body = encodeOperation({ kind: 'begin', people: [{ device, role: 'owner' }], invites: [] });
-  const payload = encodePayload({ kind: 'people', version: 1, body });
+  const context = { table: new AccessTable(), keys, group: 'group', generationAt };
+  const body = encodeOperation({ kind: 'begin', users: [{ device, role: 'owner' }], invites: [] });
+  const payload = encodePayload({ kind: 'access-control', version: 1, body });
   const done = vi.fn<(proof: string) => void>();
   const authenticate = (session: SessionId): void => {
     const header = { elapsedMs: 0, wallTime: 0, versionLimit: 1, proposer: 'a' as NodeId, sequence: 1, known: 0 };

@@ -1,13 +1,13 @@
 /**
- * Checks that the access-control rules hold under random actions, and that each rule is necessary. `PEOPLE_SEEDS=10000`
- * runs more seeds.
+ * Checks that the access-control rules hold under random actions, and that each rule is necessary.
+ * `ACCESS_CONTROL_SEEDS=10000` runs more seeds.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type PeopleRules, standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
+import { type AccessRules, standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { PlayedGroup, Wrong } from './played-group.ts';
 
-const seedCount = Number(process.env.PEOPLE_SEEDS ?? 150);
+const seedCount = Number(process.env.ACCESS_CONTROL_SEEDS ?? 150);
 const steps = 120;
 
 // Capturing stack traces for refusals would take most of the run time.
@@ -20,9 +20,9 @@ afterAll(() => {
 });
 
 /** Returns a description of the first seed that causes a violation, or null if none does. */
-function search(broken: Partial<PeopleRules>, first: number, last: number): string | null {
+function search(broken: Partial<AccessRules>, first: number, last: number): string | null {
   for (let seed = first; seed <= last; seed++) {
-    const group = new PlayedGroup(seed, { ...standardPeopleRules, ...broken });
+    const group = new PlayedGroup(seed, { ...standardAccessRules, ...broken });
     try {
       group.play(steps);
     } catch (error) {
@@ -33,18 +33,18 @@ function search(broken: Partial<PeopleRules>, first: number, last: number): stri
   return null;
 }
 
-test('under random actions, people have exactly the permissions that they were granted', () => {
+test('under random actions, users have exactly the permissions that they were granted', () => {
   expect(search({}, 1, seedCount)).toBeNull();
 });
 
-const right = standardPeopleRules;
+const right = standardAccessRules;
 const yes = (): boolean => true;
 const no = (): boolean => false;
-const atAnyTime: PeopleRules['mayTakeOver'] = (of) => right.mayTakeOver({ ...of, silentMs: Infinity });
+const atAnyTime: AccessRules['mayTakeOver'] = (of) => right.mayTakeOver({ ...of, silentMs: Infinity });
 
 const seeds = new PinnedSeeds(import.meta.url);
 
-test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp]>([
+test.each<[name: string, broken: Partial<AccessRules>, wrong: RegExp]>([
   [
     'P1 a stolen device that acts as its owner again',
     { isFirstDevice: (of) => !of.isTaken },
@@ -79,7 +79,7 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp]>([
     /after it expired/,
   ],
   ['P15 access control that is enabled twice', { mayEnable: yes }, /enabled a second time|without permission/],
-  ...(['begin', 'removal', 'leave', 'recovery'] as const).map((cause): [string, Partial<PeopleRules>, RegExp] => [
+  ...(['begin', 'removal', 'leave', 'recovery'] as const).map((cause): [string, Partial<AccessRules>, RegExp] => [
     `P10 no secret rotation on ${cause}`,
     { isSecretDue: (after) => after !== cause && right.isSecretDue(after) },
     /knows its current secret/,

@@ -1,4 +1,4 @@
-/** P14 and P19 on a host whose store is stale, so that the replica which owns its links has no table of people. */
+/** P14 and P19 on a host whose store is stale, so that the replica which owns its links has no access-control table. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RecoveryPolicy } from '../../../src/features/access-control/recovery-policy.ts';
 import type { Host } from '../../../src/host/host.ts';
@@ -27,7 +27,7 @@ async function openHost(browsers: Browsers, number: number, platform: Platform):
 
 /** Closes a group of an owner (browser 0) and an editor (browser 1), and reopens one of them with a stale store. */
 async function reopenStale(browsers: Browsers, number: number, platform: Platform = 'browser'): Promise<Sayings> {
-  const groups = await browsers.people(2);
+  const groups = await browsers.users(2);
   const [owner = expect.fail()] = groups;
   const { id, invite } = owner;
   await browsers.outcome(owner.propose('before'));
@@ -88,14 +88,12 @@ async function returnAfterRecovery(
     browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
   const others = [await open(1), await open(2)];
   await browsers.until(() => others.every(isRunning), 'admission');
-  for (const number of [1, 2]) await browsers.outcome(owner.users.setRole(browsers.person(number), 'owner'));
+  for (const number of [1, 2]) await browsers.outcome(owner.users.setRole(browsers.user(number), 'owner'));
   await browsers.outcome(owner.propose('before'));
   await browsers.until(() => others.every(({ state }) => state.length === 1), 'replication');
   for (const group of others) group.close();
-  const person = browsers.person(2);
-  await browsers.outcome(
-    restriction === 'removed' ? owner.users.remove(person) : owner.users.setRole(person, restriction),
-  );
+  const user = browsers.user(2);
+  await browsers.outcome(restriction === 'removed' ? owner.users.remove(user) : owner.users.setRole(user, restriction));
   await browsers.outcome(owner.propose('after'));
   owner.close();
   const outdated = await open(recoverer);
@@ -139,7 +137,7 @@ test.each(platforms)(
     const { browsers, recovered, stale, conflicts } = await returnAfterRecovery(1, 'removed', platform);
     await browsers.until(() => isRunning(stale) && conflicts.length > 0, 'the store to be replaced');
     expect(conflicts).toEqual(['COPIED']);
-    await browsers.until(() => recovered.users.list.every(({ id }) => id !== browsers.person(2)), 'the removal');
+    await browsers.until(() => recovered.users.list.every(({ id }) => id !== browsers.user(2)), 'the removal');
   },
 );
 

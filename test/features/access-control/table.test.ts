@@ -7,29 +7,29 @@ import {
   encodeOperation,
   NotAllowed,
   type Operation,
-  peopleLimits,
+  tableLimits,
   type SecretName,
   type Successors,
 } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
 /** A group with the owner A, the editor B and the reader C. Each command advances the time by one second. */
-class People {
-  readonly table = new PeopleTable();
+class TestGroup {
+  readonly table = new AccessTable();
   index = 0;
   time = 1_000_000;
 
   constructor() {
-    const people = [
+    const users = [
       { device: 'A' as HostId, role: 'owner' },
       { device: 'B' as HostId, role: 'editor' },
       { device: 'C' as HostId, role: 'reader' },
     ];
-    this.table.enable({ people, invites: [] }, this.next());
+    this.table.enable({ users, invites: [] }, this.next());
   }
 
   next(): Moment {
@@ -55,7 +55,7 @@ class People {
   }
 
   roles(): Record<string, string> {
-    return Object.fromEntries(this.table.people.map(({ id, role }) => [id, role]));
+    return Object.fromEntries(this.table.users.map(({ id, role }) => [id, role]));
   }
 
   joins(device: string, id: string): unknown {
@@ -74,13 +74,13 @@ const invite = (id: string, terms: Partial<InviteTerms> = {}): Operation => ({
   kind: 'invite',
   invite: { id: id as InviteId, role: 'editor', uses: null, until: null, label: '', isForDevice: false, ...terms },
 });
-const person = (id: string): PersonId => id as PersonId;
-const remove = (id: string): Operation => ({ kind: 'remove', person: person(id) });
-const setRole = (id: string, role: string): Operation => ({ kind: 'role', person: person(id), role });
+const user = (id: string): PersonId => id as PersonId;
+const remove = (id: string): Operation => ({ kind: 'remove', user: user(id) });
+const setRole = (id: string, role: string): Operation => ({ kind: 'role', user: user(id), role });
 
-describe('people', () => {
+describe('users', () => {
   test('P4 only an owner changes roles and invites', () => {
-    const group = new People();
+    const group = new TestGroup();
     expect(group.does('B', setRole('C', 'editor'))).toMatch('the role editor may not do this: ask an owner');
     group.does('A', { kind: 'name', name: 'Ada' });
     expect(group.does('C', invite('i'))).toMatch('ask Ada');
@@ -90,7 +90,7 @@ describe('people', () => {
   });
 
   test('P6 the last owner cannot be removed, be demoted or remove their last device', () => {
-    const group = new People();
+    const group = new TestGroup();
     for (const operation of [
       remove('A'),
       setRole('A', 'editor'),
@@ -106,7 +106,7 @@ describe('people', () => {
   });
 
   test('P7 an editor can take over after 30 days without owner activity, but a reader cannot', () => {
-    const group = new People();
+    const group = new TestGroup();
     group.time += 29 * dayMs;
     expect(group.does('B', { kind: 'take-over' })).toMatch('30 days');
     group.time += dayMs;
@@ -116,7 +116,7 @@ describe('people', () => {
   });
 
   test('P8 a removal revokes all invites, and a demotion revokes those that grant more than the new role', () => {
-    const group = new People();
+    const group = new TestGroup();
     for (const [id, role] of Object.entries({ spare: 'owner', editors: 'editor', readers: 'reader' }))
       group.does('A', invite(id, { role }));
     expect(group.does('A', setRole('B', 'reader'))).toEqual(['spare', 'editors']);
@@ -127,7 +127,7 @@ describe('people', () => {
   });
 
   test('P8 an owner gets replacements for revoked invites, with their remaining uses', () => {
-    const group = new People();
+    const group = new TestGroup();
     const next = (...ids: string[]): { successors: Successors } => ({
       successors: ids.map((id) => [id as InviteId, `new ${id}`.replace(' ', '-') as InviteId]),
     });
@@ -149,7 +149,7 @@ describe('people', () => {
     expect(group.table.invite('new-class' as InviteId)?.label).toBe('the class');
     expect(group.joins('D', 'class')).toMatch('was revoked');
 
-    // A person who may not invite, or is demoted, gets no replacements: they could grant more than that person has.
+    // A user who may not invite, or is demoted, gets no replacements: they could grant more than that user has.
     group.joins('phone2', 'new-class');
     group.does('phone2', invite('mine', { isForDevice: true, uses: 1 }));
     group.joins('tablet', 'mine');
@@ -161,8 +161,8 @@ describe('people', () => {
     expect(open()).toEqual([]);
   });
 
-  test('P9 an invite admits people until it is used up or expires, and the refusal gives the reason', () => {
-    const group = new People();
+  test('P9 an invite admits users until it is used up or expires, and the refusal gives the reason', () => {
+    const group = new TestGroup();
     group.does('A', { kind: 'name', name: 'Ada' });
     group.does('A', invite('twice', { uses: 2 }));
     group.does('A', invite('today', { until: group.time + dayMs }));
@@ -178,11 +178,11 @@ describe('people', () => {
     group.time += dayMs;
     expect(group.joins('G', 'today')).toMatch(/was valid until 1970-01-02: ask Ada/);
     expect(group.joins('G', 'other')).toMatch('not known');
-    expect(group.table.person(person('D'))).toMatchObject({ name: "D's", cameBy: 'twice', invitedBy: 'A' });
+    expect(group.table.user(user('D'))).toMatchObject({ name: "D's", cameBy: 'twice', invitedBy: 'A' });
   });
 
-  test('P1 a linked device acts as the same person, and a removed device that rejoins is a new person', () => {
-    const group = new People();
+  test('P1 a linked device acts as the same user, and a removed device that rejoins is a new user', () => {
+    const group = new TestGroup();
     group.does('B', invite('phone', { isForDevice: true, uses: 1, role: 'owner' }));
     expect(group.joins('phone', 'phone')).toBe('editor');
     expect(group.author('phone')).toEqual({ id: 'B', role: 'editor' });
@@ -193,11 +193,11 @@ describe('people', () => {
     group.does('A', invite('again', { role: 'reader' }));
     group.joins('B', 'again');
     expect(group.author('B').id).not.toBe('B');
-    expect(group.table.person(person('B'))?.role).toBe('editor');
+    expect(group.table.user(user('B'))?.role).toBe('editor');
   });
 
   test('P10 a removal makes a secret rotation due, and the table records the name of every secret', () => {
-    const group = new People();
+    const group = new TestGroup();
     const renew = (name: string): unknown => group.does('C', { kind: 'secret', name: name as SecretName });
     expect(group.table.isSecretDue).toBe(true);
     renew('s1');
@@ -208,8 +208,8 @@ describe('people', () => {
     expect(group.table.secrets).toEqual(['s1', 's2']);
   });
 
-  test('P14 owners and servers may force-recover, but people known to be removed or demoted may not', () => {
-    const group = new People();
+  test('P14 owners and servers may force-recover, but users known to be removed or demoted may not', () => {
+    const group = new TestGroup();
     group.does('A', invite('server', { role: 'server' }));
     group.joins('S', 'server');
     for (const id of ['D', 'E']) {
@@ -229,23 +229,23 @@ describe('people', () => {
   });
 
   test('P15 access control can be enabled only once, and requires an owner', () => {
-    const table = new PeopleTable();
+    const table = new AccessTable();
     const at = { index: 1, time: 1, wallTime: 1 };
     const begins = (device: string, role: string) => (): void =>
-      table.enable({ people: [{ device: device as HostId, role }], invites: [] }, at);
+      table.enable({ users: [{ device: device as HostId, role }], invites: [] }, at);
     expect(begins('X', 'reader')).toThrow(NotAllowed);
     expect(table.isEnabled).toBe(false);
     begins('X', 'owner')();
     expect(begins('Y', 'owner')).toThrow(NotAllowed);
-    expect(table.people.map(({ id }) => id)).toEqual(['X']);
+    expect(table.users.map(({ id }) => id)).toEqual(['X']);
   });
 
   test('a table round-trips through encode and restore, and truncated bytes change nothing', () => {
-    const group = new People();
+    const group = new TestGroup();
     group.does('A', invite('i', { label: 'for the class \ud83d\ude00', until: 5, uses: 3 }));
     group.does('A', remove('C'));
     const bytes = group.table.encode();
-    const other = new PeopleTable();
+    const other = new AccessTable();
     expect(() => other.restore(bytes.slice(0, -1))).toThrow(RangeError);
     expect(other.isEnabled).toBe(false);
     other.restore(bytes);
@@ -255,20 +255,20 @@ describe('people', () => {
   });
 
   test('a table in the earlier format, without the fields for reporting lost removals, is restored completely', () => {
-    const group = new People();
+    const group = new TestGroup();
     group.does('A', remove('C'));
-    const [version, people, devices, gone, ...rest] = decode(group.table.encode()) as [number, ...unknown[][][]];
+    const [version, users, devices, gone, ...rest] = decode(group.table.encode()) as [number, ...unknown[][][]];
     const cut = (records: unknown[][] = []): unknown[][] => records.map((record) => record.slice(0, -1));
-    const earlier = encode([version, cut(people), devices, cut(gone), ...rest]);
-    const other = new PeopleTable();
+    const earlier = encode([version, cut(users), devices, cut(gone), ...rest]);
+    const other = new AccessTable();
     other.restore(earlier);
-    expect(other.people).toEqual(group.table.people);
+    expect(other.users).toEqual(group.table.users);
     expect(other.wasRemoved('C' as HostId)).toBe(true);
   });
 
   test('decoding fails for a malformed operation or a field outside its limits', () => {
     const read = (operation: Operation) => () => decodeOperation(encodeOperation(operation));
-    expect(read({ kind: 'name', name: 'x'.repeat(peopleLimits.text + 1) })).toThrow(RangeError);
+    expect(read({ kind: 'name', name: 'x'.repeat(tableLimits.text + 1) })).toThrow(RangeError);
     expect(read(setRole('A', ''))).toThrow(RangeError);
     expect(read(invite('i', { until: Number.MAX_SAFE_INTEGER }))).toThrow(RangeError);
     expect(() => decodeOperation(Uint8Array.of(1))).toThrow(RangeError);
@@ -279,7 +279,7 @@ describe('guards of the table', () => {
   const secret: Operation = { kind: 'secret', name: 'S' as SecretName };
 
   test("a join needs the signature of the invite's key", () => {
-    const group = new People();
+    const group = new TestGroup();
     group.does('A', invite('i'));
     const join = { invite: 'i' as InviteId, device: 'D' as HostId, name: '', proof: new Uint8Array(64) };
     const body = encodeOperation({ kind: 'join', ...join });
@@ -288,12 +288,12 @@ describe('guards of the table', () => {
   });
 
   test('only an owner may upgrade the group', () => {
-    const group = new People();
+    const group = new TestGroup();
     expect(['A', 'B', 'C'].map((device) => group.table.mayUpgrade(group.author(device)))).toEqual([true, false, false]);
   });
 
   test('a session is valid only if a member of its own device opened it', () => {
-    const { table } = new People();
+    const { table } = new TestGroup();
     const standing = (proposer: string) =>
       table.classify({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);
     expect([standing('B.member'), standing('A.member')]).toEqual(['valid', 'invalid']);
@@ -301,27 +301,27 @@ describe('guards of the table', () => {
 
   test('a signed command has no effect before access control is enabled', () => {
     const standing = (isSigned: boolean) =>
-      new PeopleTable().classify({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
+      new AccessTable().classify({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
     expect([standing(false), standing(true)]).toEqual(['valid', 'invalid']);
   });
 
-  test('a person has a limited number of devices', () => {
-    const group = new People();
+  test('a user has a limited number of devices', () => {
+    const group = new TestGroup();
     group.does('C', invite('i', { isForDevice: true }));
-    for (let i = 1; i < peopleLimits.devicesOfPerson; i++) expect(group.joins(`C${i}`, 'i')).toBe('reader');
+    for (let i = 1; i < tableLimits.devicesOfUser; i++) expect(group.joins(`C${i}`, 'i')).toBe('reader');
     group.joins('last', 'i');
     expect(group.table.authorOf('last' as HostId)).toBeNull();
   });
 
-  test('a group has a limited number of people', () => {
-    const group = new People();
+  test('a group has a limited number of users', () => {
+    const group = new TestGroup();
     group.does('A', invite('i'));
-    for (let i = 3; i <= peopleLimits.people; i++) group.joins(`P${i}`, 'i');
-    expect(group.table.people).toHaveLength(peopleLimits.people);
+    for (let i = 3; i <= tableLimits.users; i++) group.joins(`P${i}`, 'i');
+    expect(group.table.users).toHaveLength(tableLimits.users);
   });
 
   test('a revoked invite cannot be created again', () => {
-    const group = new People();
+    const group = new TestGroup();
     group.does('A', invite('i'));
     group.does('A', { kind: 'revoke', invite: 'i' as InviteId });
     group.does('C', invite('i', { isForDevice: true }));
@@ -329,7 +329,7 @@ describe('guards of the table', () => {
   });
 
   test("commands that the library sends by itself do not count as an owner's activity", () => {
-    const group = new People();
+    const group = new TestGroup();
     group.time += 31 * dayMs;
     group.does('A', secret);
     group.does('B', { kind: 'take-over' });

@@ -1,9 +1,9 @@
 /**
- * The calls of `PeopleAccess` that wait for a condition. They observe a real member of a simulated group, but have a
+ * The calls of `AccessControl` that wait for a condition. They observe a real member of a simulated group, but have a
  * clock of their own that stands still, so that only an event can wake them.
  */
 import { expect, test, vi } from 'vitest';
-import { PeopleAccess } from '../../../src/features/access-control/access-control.ts';
+import { AccessControl } from '../../../src/features/access-control/access-control.ts';
 import type { GroupReplica } from '../../../src/host/group-replica.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
@@ -26,9 +26,9 @@ const overlay = <Target extends object>(target: Target, shown: Record<string | s
   });
 
 /** Stands in for `AccessPolicy.signing` while signatures are being verified. */
-const verifying = { peopleAtLogEnd: () => null };
+const verifying = { tableAtLogEnd: () => null };
 
-/** Creates a second `PeopleAccess` for a browser. `shown` overrides what it sees of the member's `AccessPolicy`. */
+/** Creates a second `AccessControl` for a browser. `shown` overrides what it sees of the member's `AccessPolicy`. */
 async function observe(browsers: Browsers, number: number) {
   const database = browsers.databases[number] ?? expect.fail();
   const real = browsers.replicaOf(number);
@@ -37,7 +37,7 @@ async function observe(browsers: Browsers, number: number) {
   const member = overlay(real.member, { policy: overlay(real.member.policy, shown) });
   const clock = new CountingClock();
   const replica = Object.create(real, { member: { value: member } }) as GroupReplica;
-  const access = new PeopleAccess({
+  const access = new AccessControl({
     features: () => [],
     record,
     credentials: await deriveCredentials(record.group, record.access),
@@ -62,7 +62,7 @@ function track(promise: Promise<unknown>): () => boolean {
 
 test("an editor's wait for a room invite ends when the owner's invite is applied", async () => {
   const browsers = new Browsers();
-  const [owner = expect.fail()] = await browsers.people(2);
+  const [owner = expect.fail()] = await browsers.users(2);
   const atOwner = await observe(browsers, 0);
   const atEditor = await observe(browsers, 1);
   const waiting = atEditor.access.roomInvites.keyOf(room);
@@ -95,7 +95,7 @@ test('the wait for a known server ends when it connects, without creating anothe
 
 test('the choice of a server invite continues when the table lists this browser', async () => {
   const browsers = new Browsers();
-  await browsers.people(2);
+  await browsers.users(2);
   const { access, clock, shown } = await observe(browsers, 1);
   shown.table = null;
   const waiting = access.serverInvite.forServer();
@@ -109,7 +109,7 @@ test('the choice of a server invite continues when the table lists this browser'
 
 test('a recovery check continues when the last signature is verified, although the member has not changed', async () => {
   const browsers = new Browsers();
-  await browsers.people(2);
+  await browsers.users(2);
   const { access, clock, shown } = await observe(browsers, 1);
   shown.signing = verifying;
   const waiting = access.recovery.checkMayRecover();
@@ -123,7 +123,7 @@ test('a recovery check continues when the last signature is verified, although t
 
 test('closing ends every wait and leaves no timer', async () => {
   const browsers = new Browsers();
-  const [owner = expect.fail()] = await browsers.people(2);
+  const [owner = expect.fail()] = await browsers.users(2);
   const { access, clock, shown } = await observe(browsers, 1);
   Object.assign(shown, { table: null, signing: verifying });
   const waits = [access.recovery.checkMayRecover(), access.serverInvite.forServer(), access.roomInvites.keyOf(room)];

@@ -12,7 +12,7 @@ import { signalingUrl } from '../../host/tabs.ts';
 import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './browsers.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
-test('two tabs of a browser join with one invite as one person, and keep that identity when one tab closes', async () => {
+test('two tabs of a browser join with one invite as one user, and keep that identity when one tab closes', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const browser = new TestBrowser(browsers, 1);
@@ -23,7 +23,7 @@ test('two tabs of a browser join with one invite as one person, and keep that id
     Sayings,
   ];
   await browsers.until(() => tabs.every(isRunning), 'both to be in');
-  expect(tableOf(browsers.memberOf(0))?.people.map(({ role }) => role)).toEqual(['owner', 'editor']);
+  expect(tableOf(browsers.memberOf(0))?.users.map(({ role }) => role)).toEqual(['owner', 'editor']);
   for (const [i, tab] of tabs.entries()) expect(await browsers.outcome(tab.propose(`tab ${i}`))).toBe(i + 1);
   hosts[0].close();
   expect(await browsers.outcome(tabs[1].propose('alone'))).toBe(3);
@@ -54,7 +54,7 @@ test('a browser that was removed while offline rejoins with a new invite, while 
   await browsers.until(() => first.state.length === 1, 'the other to hear it');
 });
 
-test('a room name admits people until a person is removed, and again after an owner calls setFindable(true)', async () => {
+test('a room name admits users until a user is removed, and again after an owner calls setFindable(true)', async () => {
   const browsers = new Browsers();
   const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };
   const enter = async (number: number): Promise<Sayings> => {
@@ -65,7 +65,7 @@ test('a room name admits people until a person is removed, and again after an ow
   const second = await browsers.outcome(enter(1));
   expect(second.id).toBe(first.id);
   expect(await browsers.outcome(second.propose('hello'))).toBe(1);
-  await browsers.outcome(first.users.remove(browsers.person(1)));
+  await browsers.outcome(first.users.remove(browsers.user(1)));
   await expect(browsers.outcome(enter(2))).rejects.toMatchObject({ code: 'INVITE_ENDED' });
   await browsers.outcome(first.setFindable(true));
   const third = await browsers.outcome(enter(3));

@@ -59,7 +59,7 @@ class SkewedBrowsers extends Browsers {
 
 /** Creates a group with an owner (browser 0), an editor (1) and a server (2) as its leader. */
 async function served(browsers: SkewedBrowsers) {
-  const [owner, editor] = (await browsers.people(2)) as [Sayings, Sayings];
+  const [owner, editor] = (await browsers.users(2)) as [Sayings, Sayings];
   const link = await browsers.outcome(owner.invites.create({ role: 'server' }));
   const server = await browsers.serve(2, link);
   const votes = (): boolean => server.members.list.some(({ id, kind }) => id === server.memberId && kind === 'voter');
@@ -124,7 +124,7 @@ describe('P9 invite expiry', () => {
     const owner = await browsers.enter(0, invite);
     expect(await browsers.tryLink(link)).toBe('INVITE_ENDED');
     await browsers.enter(2, invite);
-    const ended = await browsers.outcome(owner.users.remove(browsers.person(2)));
+    const ended = await browsers.outcome(owner.users.remove(browsers.user(2)));
     expect(ended.find(({ label }) => label === 'timed')).toMatchObject({ newLink: null });
   });
 });
@@ -198,15 +198,15 @@ describe('P7 takeOver', () => {
   test("is refused if the owner's clock was a year behind when the owner last wrote as the leader", async () => {
     const browsers = new SkewedBrowsers();
     browsers.offsets[0] = -year;
-    const [owner, editor] = (await browsers.people(3)) as [Sayings, Sayings];
+    const [owner, editor] = (await browsers.users(3)) as [Sayings, Sayings];
     await browsers.outcome(owner.propose('hello'));
     await browsers.closeFor(0, owner);
     expect(await browsers.takeOver(editor)).toBe('NOT_ALLOWED');
   });
 
-  test('without a server needs the clocks of two people, so a leader whose clock is ahead is refused', async () => {
+  test('without a server needs the clocks of two users, so a leader whose clock is ahead is refused', async () => {
     const browsers = new SkewedBrowsers();
-    const [owner, first, second] = (await browsers.people(3)) as [Sayings, Sayings, Sayings];
+    const [owner, first, second] = (await browsers.users(3)) as [Sayings, Sayings, Sayings];
     const { invite } = owner;
     await browsers.until(() => owner.members.list.every(({ kind }) => kind === 'voter'), 'all to vote');
     await browsers.outcome(first.members.transferLeadership(first.memberId));

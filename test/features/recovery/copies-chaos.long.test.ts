@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import type { LogEntry } from '../../../src/member/member-status.ts';
 import type { MemoryStores } from '../../../src/storage/memory.ts';
-import { hostMutants, peopleMutants } from '../../server-simulation/mutants/host-mutants.ts';
+import { hostMutants, accessControlMutants } from '../../server-simulation/mutants/host-mutants.ts';
 import { cloneDisk, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../../cases.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
@@ -203,5 +203,5 @@ test('every host mutant has a pinned seed or a scripted test, and every seed has
   ];
   const pinnedElsewhere = otherFiles.flatMap((file) => new PinnedSeeds(new URL(file, import.meta.url)).names);
   const tested = [...seeds.names, ...pinnedElsewhere, 'terms-are-counted', 'copies-end'];
-  expect(tested.toSorted()).toEqual([...hostMutants, ...peopleMutants].map(({ name }) => name).toSorted());
+  expect(tested.toSorted()).toEqual([...hostMutants, ...accessControlMutants].map(({ name }) => name).toSorted());
 });

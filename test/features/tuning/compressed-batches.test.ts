@@ -79,7 +79,7 @@ test('with access control, signed commands are compressed and keep their author'
   const owner = await pages.opened((await pages.browser(0)).create(sayings, signalingUrl, compressing));
   const editor = await pages.outcome((await pages.browser(1)).join(sayings, owner.invite, compressing));
   await pages.burst(editor);
-  expect(owner.state).toEqual(commands.map((text) => ({ by: pages.person(1), text })));
+  expect(owner.state).toEqual(commands.map((text) => ({ by: pages.user(1), text })));
   expect(pages.compressedKinds).toContain('Propose');
   expect(bulkBytes(editor, 'sent')).toBeLessThan(commandBytes);
 });
@@ -90,7 +90,7 @@ test('a user who is demoted while proposing a large batch learns the outcome, an
   const user = await pages.outcome((await pages.browser(1)).join(sayings, owner.invite, compressing));
   await pages.outcome(user.propose('allowed'));
   pages.delayMs = 100;
-  await pages.outcome(owner.users.setRole(pages.person(1), 'reader'));
+  await pages.outcome(owner.users.setRole(pages.user(1), 'reader'));
   const proposals = Array.from({ length: 10 }, () => user.propose('x'.repeat(800)));
   const outcomes = await pages.outcome(Promise.allSettled(proposals));
   expect(outcomes).toMatchObject(proposals.map(() => ({ reason: { code: 'NOT_ALLOWED' } })));

@@ -176,7 +176,7 @@ describe('C7 after a reload with the right code', () => {
     const group = founded(['a', 'b']);
     group.elect();
     for (let i = 0; i < 5; i++) done(group, 'a');
-    // People load the new page one after the other.
+    // Users load the new page one after the other.
     for (const name of ['b', 'a']) {
       reopenWith(group, name, divergent);
       group.elect();

@@ -1,6 +1,6 @@
 /**
  * Invariant 1 across recoveries. An acknowledged write may be lost only if no reachable disk had it when the group
- * continued without it, or if a person has dropped it on purpose. Each loss must be reported by the write's id.
+ * continued without it, or if someone has dropped it on purpose. Each loss must be reported by the write's id.
  */
 import type { Report } from '../report.ts';
 import { type EntryId, namesEntry } from './entry-id.ts';

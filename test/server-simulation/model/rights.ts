@@ -74,7 +74,7 @@ export class Rights {
     return (now) => void (grant.at = now);
   }
 
-  /** A role was set, or the person was removed. That ends the links which give more than the person has left. */
+  /** A role was set, or the user was removed. That ends the links which give more than the user has left. */
   restrict(restriction: Restriction, endsLinks: boolean): void {
     this.#restrictions.push(restriction);
     const { role, proposedAt, acknowledgement } = restriction;

@@ -7,12 +7,12 @@ import { logComparison } from '../../../src/features/recovery/log-comparison.ts'
 import { GroupRooms } from '../../../src/features/rooms/group-rooms.ts';
 import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
-import { PeopleAccess } from '../../../src/features/access-control/access-control.ts';
+import { AccessControl } from '../../../src/features/access-control/access-control.ts';
 import { RecoveryPolicy } from '../../../src/features/access-control/recovery-policy.ts';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
 import { rulesViolatedByClones } from '../../../src/member/driver.ts';
 import { Member } from '../../../src/member/member.ts';
-import { standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
+import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
 import { StateComparison } from '../../../src/member/snapshots/state-comparison.ts';
 
 export interface HostMutant {
@@ -110,7 +110,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
 ];
 
 /** The host mutants for access-controlled groups, used by `test/features/access-control/chaos.long.test.ts`. */
-const rowsOfPeople: typeof rows = [
+const accessControlRows: typeof rows = [
   [
     'links-let-in',
     'P9',
@@ -126,10 +126,10 @@ const rowsOfPeople: typeof rows = [
           },
       ),
       replacing(
-        PeopleAccess.prototype,
+        AccessControl.prototype,
         'accessOf',
         (right) =>
-          function accessOf(this: PeopleAccess, browser) {
+          function accessOf(this: AccessControl, browser) {
             return right.call(this, browser) ?? 'full';
           },
       ),
@@ -138,21 +138,21 @@ const rowsOfPeople: typeof rows = [
   [
     'secret-stays',
     'P10',
-    'the group keeps its secret when a person is removed',
-    replacing(standardPeopleRules, 'isSecretDue', () => (after) => after === 'begin'),
+    'the group keeps its secret when a user is removed',
+    replacing(standardAccessRules, 'isSecretDue', () => (after) => after === 'begin'),
   ],
   [
     'secret-for-all',
     'P11',
     'a member hands the new secret to a browser that was removed',
-    replacing(standardPeopleRules, 'getsSecret', () => () => true),
+    replacing(standardAccessRules, 'getsSecret', () => () => true),
   ],
   [
     'nobody-at-the-door',
     'P12',
     'a member that has the group secret leaves the public topic',
     replacing(
-      standardPeopleRules,
+      standardAccessRules,
       'isOnPublicTopic',
       () =>
         ({ hasSecret }) =>
@@ -177,4 +177,4 @@ const mutantsOf = (from: typeof rows): readonly HostMutant[] =>
   from.map(([name, breaks, bug, plant]) => ({ name, breaks, bug, plant }));
 
 export const hostMutants: readonly HostMutant[] = mutantsOf(rows);
-export const peopleMutants: readonly HostMutant[] = mutantsOf(rowsOfPeople);
+export const accessControlMutants: readonly HostMutant[] = mutantsOf(accessControlRows);

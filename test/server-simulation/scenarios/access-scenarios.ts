@@ -167,14 +167,14 @@ const distrustOnlyPeer =
     const before = await open(stales, invite);
     let peer = await open(peers, invite);
     await scheduler.sleep(10_000);
-    const person = peer.group.me?.id;
-    if (person === undefined) throw new Error('the peer has not joined');
-    await inTab(owner.process, () => (listedAs === 'removed' ? users.remove(person) : users.setRole(person, 'reader')));
+    const user = peer.group.me?.id;
+    if (user === undefined) throw new Error('the peer has not joined');
+    await inTab(owner.process, () => (listedAs === 'removed' ? users.remove(user) : users.setRole(user, 'reader')));
     await scheduler.sleep(5000);
     await before.close();
     await scheduler.sleep(5000);
     await inNewTab(stales, (host) => host.internals().groups.platform.database.updateGroup(id, { isCopy: true }));
-    if (listedAs === 'reader') await inTab(owner.process, () => users.setRole(person, 'editor'));
+    if (listedAs === 'reader') await inTab(owner.process, () => users.setRole(user, 'editor'));
     else peer = await open(peers, await inTab(owner.process, () => invites.create({ role: 'editor' })));
     await scheduler.sleep(10_000);
     const { process, group } = peer;

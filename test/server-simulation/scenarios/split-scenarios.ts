@@ -87,9 +87,9 @@ const split =
     const owner = await open(stage, owners, guarded, invite);
     await owner.upgrade();
     const { users, me } = owner.group;
-    const person = users.list.find((each) => each.role === 'owner' && each.id !== me?.id);
-    if (person === undefined) throw new Error('the recovering user is not listed');
-    if (user === 'removed') await inTab(owner.process, () => users.remove(person.id));
+    const otherOwner = users.list.find((each) => each.role === 'owner' && each.id !== me?.id);
+    if (otherOwner === undefined) throw new Error('the recovering user is not listed');
+    if (user === 'removed') await inTab(owner.process, () => users.remove(otherOwner.id));
     await owner.write('guarded');
 
     const recoverer = await open(stage, recoverers, guarded, invite);

@@ -79,7 +79,7 @@ function excuseUnlisted({ site, group }: Page, mayEnd: (link: Link) => boolean):
   }
 }
 
-/** Gives a person another role, or removes the person. */
+/** Gives a user another role, or removes the user. */
 export function changeRole(
   page: Page,
   stage: Stage,
@@ -89,11 +89,11 @@ export function changeRole(
   const { site, group } = page;
   const { dice, scheduler, report } = stage;
   const candidates = [...site.visitors].flatMap(([browser, visitor]) => {
-    const person = group?.users.list.find(({ devices }) => devices.includes(browser.identity.host));
+    const user = group?.users.list.find(({ devices }) => devices.includes(browser.identity.host));
     // If the backend is an owner, the group would let the last browser among the owners step down.
     const isSelf = browser === page.browser && (role === 'none' || site.plan.isCreatedByBackend);
     const isExcluded = isSelf || browser.user !== null;
-    return person === undefined || isExcluded ? [] : { browser, visitor, person };
+    return user === undefined || isExcluded ? [] : { browser, visitor, user };
   });
   const voters = stage
     .pagesOf(site)
@@ -101,11 +101,11 @@ export function changeRole(
   const eligible = among === 'voters' ? voters : [among];
   const target = dice.pick(candidates.filter(({ browser }) => among === 'all' || eligible.includes(browser)));
   if (target === undefined) return false;
-  const { browser, visitor, person } = target;
+  const { browser, visitor, user } = target;
   const proposedAt = scheduler.now;
   const settle = site.rights.grant(browser.name, role);
   if (role === 'none') visitor.mayBeRemoved = true;
-  if (ranks[role] < ranks.editor || person.role === 'reader') visitor.mayHaveOtherAccess = true;
+  if (ranks[role] < ranks.editor || user.role === 'reader') visitor.mayHaveOtherAccess = true;
   // A lower role ends the links that grant more. Those from before access control grant ownership.
   const mayEnd = (link: Link): boolean => ranks[role] < ranks[link.role];
   if (site.entrance !== null && mayEnd(site.entrance.link)) site.entrance = null;
@@ -114,7 +114,7 @@ export function changeRole(
   if (ranks[role] < ranks.editor) site.ledger.excuseOutboxes();
   const what = role === 'none' ? `remove ${browser.name}` : `make ${browser.name} ${role}`;
   const change = ({ users }: SimGroup): Promise<readonly EndedInvite[]> =>
-    role === 'none' ? users.remove(person.id) : users.setRole(person.id, role);
+    role === 'none' ? users.remove(user.id) : users.setRole(user.id, role);
   const unsettled = { author: page.browser };
   site.unsettledChanges.add(unsettled);
   const settled = (): void => {

@@ -80,7 +80,7 @@ function recoverInBrowser(stage: Stage, site: Site): Promise<void> | null {
   const page = dice.pick(stage.pagesOf(site).filter(({ isHosted, isWriter }) => isHosted && isWriter));
   if (id === null || page === undefined || ledger.needsMarker || site.unsettledChanges.size > 0) return null;
   // A page that has not learned of the accounts yet cannot know that the others will reject its recovery (P24).
-  if (site.accounts !== null && page.group?.users.list.some((person) => person.id.startsWith(userPrefix)) !== true)
+  if (site.accounts !== null && page.group?.users.list.some((user) => user.id.startsWith(userPrefix)) !== true)
     return null;
   // A known exception: the server may have enabled access control already, and this page would do so separately.
   if (site.plan.accessControlFrom === 2 && site.deployed === 2 && !page.browser.stores.groups.get(id)?.keys)

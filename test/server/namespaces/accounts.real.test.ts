@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { invalid } from '../../../src/arguments.ts';
-import type * as Table from '../../../src/features/access-control/table/access-table.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
 import type * as Machine from '../../../src/machine/replicated-machine.ts';
@@ -192,11 +191,11 @@ test('P20 a released page halts before the first account, and does not stall the
 test('P20 released code halts at a snapshot with accounts, which current code restores', async () => {
   const old = {
     ...((await importReleased('machine/replicated-machine.js')) as typeof Machine),
-    ...((await importReleased('people/table.js')) as typeof Table),
+    ...((await importReleased('people/table.js')) as { PeopleTable: typeof AccessTable }),
   };
-  const table = new PeopleTable();
+  const table = new AccessTable();
   const at = { index: 1, time: 0, wallTime: 0 };
-  table.enable({ people: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, at);
+  table.enable({ users: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, at);
   const machine = new ReplicatedMachine(notes, undefined, table);
   const restoreReleased = (): void =>
     new old.ReplicatedMachine(signedNotesBy(released.defineMachine), undefined, new old.PeopleTable()).restore(
@@ -205,7 +204,7 @@ test('P20 released code halts at a snapshot with accounts, which current code re
   restoreReleased();
   table.act({ kind: 'accounts' }, { id: 'backend' as PersonId, role: 'owner' }, at);
   expect(restoreReleased).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));
-  const restored = new PeopleTable();
+  const restored = new AccessTable();
   new ReplicatedMachine(notes, undefined, restored).restore(machine.snapshot());
   expect(restored.backend).toBe('backend');
 });

@@ -13,8 +13,8 @@ it(
     const plan = drawDay(4, { hours: 1 });
     const report = runPlan(plan);
     expect(report.violation).toBeNull();
-    expect(new Set(plan.people?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
-    expect(new Set(plan.people?.map(({ person }) => person)).size).toBeGreaterThan(24);
+    expect(new Set(plan.presenceChanges?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
+    expect(new Set(plan.presenceChanges?.map(({ user }) => user)).size).toBeGreaterThan(24);
     expect(report.leaderChanges).toBeGreaterThan(3);
     expect(report.acknowledged).toBeGreaterThan(100);
   },

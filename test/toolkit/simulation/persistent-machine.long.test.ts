@@ -15,7 +15,7 @@ test('all invariants hold, wherever the database is relative to the log', { time
   };
   for (let seed = from; seed < from + count; seed++) {
     // Every fourth run has access control, and every second an outbox.
-    const plan = drawPlan(seed, { chaosMs: 15_000, ...(seed % 4 === 0 && { people: true }) });
+    const plan = drawPlan(seed, { chaosMs: 15_000, ...(seed % 4 === 0 && { accessControl: true }) });
     const { violation } = runPlan({ ...plan, persistsState: true, keepsCommands: seed % 2 === 0 }, { narrator });
     expect.soft(violation, `seed ${seed}`).toBeNull();
   }

@@ -10,7 +10,7 @@ import { cases } from '../../cases.ts';
 import { firstSeeds } from '../../pinned-seeds.ts';
 
 test.each(firstSeeds(cases(12)))('C10 every timer fires once and never early, with seed %i', (seed) => {
-  const { violation, fired } = runWithTimers(drawPlan(seed, { people: seed % 3 === 0 }));
+  const { violation, fired } = runWithTimers(drawPlan(seed, { accessControl: seed % 3 === 0 }));
   expect(violation).toBeNull();
   expect(fired).toBeGreaterThan(0);
 });

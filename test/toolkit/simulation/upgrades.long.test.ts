@@ -9,7 +9,7 @@ import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 const seeds = firstSeeds(30);
 const pinnedSeeds = new PinnedSeeds(import.meta.url);
 const violationOf = (seed: number): string | undefined =>
-  runWithUpgrades(drawPlan(seed, { people: false })).violation?.message;
+  runWithUpgrades(drawPlan(seed, { accessControl: false })).violation?.message;
 
 test.each(firstSeeds(cases(seeds.length)))('seed %i keeps every invariant while two upgrades are deployed', (seed) => {
   expect(violationOf(seed)).toBeUndefined();

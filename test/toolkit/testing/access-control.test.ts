@@ -27,7 +27,7 @@ async function open(members: number): Promise<{ readonly group: Lists; readonly 
   return { group, member };
 }
 
-const personOf = ({ group }: Member): PersonId => group.me?.id ?? ('none' as PersonId);
+const userOf = ({ group }: Member): PersonId => group.me?.id ?? ('none' as PersonId);
 
 /** Advances virtual time by one second, and returns the result of `call`. */
 async function ended<Value>(group: Lists, call: Promise<Value>): Promise<Value> {
@@ -41,7 +41,7 @@ test('the first member is the owner, later members are editors, and a member dem
   const b = member('b');
   await a.propose('milk');
   await b.propose('bread');
-  await ended(group, a.group.users.setRole(personOf(b), 'reader'));
+  await ended(group, a.group.users.setRole(userOf(b), 'reader'));
   await expect(b.propose('eggs')).rejects.toMatchObject({ outcome: 'not-done' });
   await group.untilConverged();
   expect(await member('c').state()).toEqual(['milk by owner', 'bread by editor']);
@@ -52,10 +52,10 @@ test('a member that was offline while a user was removed learns of the removal w
   const owner = member('a');
   const removed = member('b');
   const away = member('e');
-  const person = personOf(removed);
+  const user = userOf(removed);
   await removed.propose('before');
   await away.close();
-  await ended(group, owner.group.users.remove(person));
+  await ended(group, owner.group.users.remove(user));
   await group.until('b is told', ({ stopped }) => stopped?.code === 'REMOVED', [removed]);
   await owner.propose('meanwhile');
   await away.reopen();
@@ -63,7 +63,7 @@ test('a member that was offline while a user was removed learns of the removal w
   await removed.close();
   await group.untilConverged();
   const others = group.members.filter((one) => one !== removed);
-  for (const { group: seen } of others) expect(seen.users.list.map(({ id }) => id)).not.toContain(person);
+  for (const { group: seen } of others) expect(seen.users.list.map(({ id }) => id)).not.toContain(user);
   expect(await away.state()).toEqual(['before by editor', 'meanwhile by owner', 'after by editor']);
 });
 

@@ -1,7 +1,7 @@
 /**
  * Checks S24: in an access-controlled group, no user has a permission that was not granted, or lacks one that was. The
  * expected permissions are derived from users' actions and the invites and secrets that they know, independently of the
- * rules in `PeopleTable`.
+ * rules in `AccessTable`.
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
@@ -9,8 +9,8 @@ import type { Operation, SecretName } from '../../../src/features/access-control
 import type { Author, Role } from '../../../src/machine/author.ts';
 import type { Invite } from '../../../src/group/users.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import type { Person } from '../../../src/features/access-control/table/records.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import type { UserRecord } from '../../../src/features/access-control/table/records.ts';
+import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 
 /** A command in an access-controlled group, with its claimed author (`by`) and its actual signer. */
 export interface Deed {
@@ -22,7 +22,7 @@ export interface Deed {
   readonly at: Moment;
 }
 
-export interface PeopleJudgeInit {
+export interface AccessJudgeInit {
   readonly wrong: (what: string) => void;
   /** Returns the human who really uses a device, which may differ from the user that the group has recorded. */
   readonly humanOf: (device: HostId) => string;
@@ -41,24 +41,24 @@ interface Link extends Invite {
 interface Demotion {
   readonly human: string;
   /** The user that the device belongs to afterwards; null if the device was removed. */
-  readonly person: PersonId | null;
+  readonly user: PersonId | null;
   readonly at: Index;
   readonly left: Role | null;
 }
 
-/** The relevant state of the `PeopleTable` before a command. */
+/** The relevant state of the `AccessTable` before a command. */
 interface Before {
   readonly author: Author | null;
   readonly mayDo: boolean;
-  readonly people: readonly Person[];
+  readonly users: readonly UserRecord[];
   readonly roles: ReadonlyMap<HostId, Role | null>;
 }
 
 const rank = (role: Role | null): number => (role === null ? 0 : role === 'owner' ? 3 : role === 'reader' ? 1 : 2);
 const isWriter = (role: Role | null): boolean => rank(role) > 1 && role !== 'server';
 
-export class PeopleJudge {
-  readonly #init: PeopleJudgeInit;
+export class AccessJudge {
+  readonly #init: AccessJudgeInit;
   readonly #devices: Set<HostId>;
   readonly #links = new Map<InviteId, Link>();
   /** The devices that know each group secret. */
@@ -75,7 +75,7 @@ export class PeopleJudge {
    */
   #demotions: readonly Demotion[] = [];
 
-  constructor(init: PeopleJudgeInit) {
+  constructor(init: AccessJudgeInit) {
     this.#init = init;
     this.#devices = new Set(init.guests);
     this.#holders.set('first', new Set(init.guests));
@@ -84,32 +84,32 @@ export class PeopleJudge {
   /**
    * Call this before `table` applies the command. Then call the returned function with whether the command succeeded.
    */
-  watch(table: PeopleTable, deed: Deed): (isDone: boolean) => void {
+  watch(table: AccessTable, deed: Deed): (isDone: boolean) => void {
     for (const device of devicesIn(deed.act)) this.#devices.add(device);
     const author = table.authorOf(deed.by);
     const mayDo = author !== null && (author.role === 'owner' || mayAnybody(deed.act, author, table));
     const roles = deed.act === 'write' ? [] : [...this.#devices].map((id) => [id, roleIn(table, id)] as const);
-    const before = { author, mayDo, people: deed.act === 'write' ? [] : table.people, roles: new Map(roles) };
+    const before = { author, mayDo, users: deed.act === 'write' ? [] : table.users, roles: new Map(roles) };
     return (isDone) => this.#judge(table, deed, before, isDone);
   }
 
   /** Discards everything recorded after the log index `last`, because a forced recovery has dropped those entries. */
   rewind(last: Index): void {
     const isKept = ({ index }: { readonly index: Index }): boolean => index <= last;
-    for (const [person, moments] of this.#acted) this.#acted.set(person, moments.filter(isKept));
-    for (const [person, at] of this.#gone) if (at > last) this.#gone.delete(person);
+    for (const [user, moments] of this.#acted) this.#acted.set(user, moments.filter(isKept));
+    for (const [user, at] of this.#gone) if (at > last) this.#gone.delete(user);
     for (const link of this.#links.values()) link.joined = link.joined.filter((at) => at <= last);
     // Removals lost in the recovery are reported to the owner, who must repeat them.
     this.#demotions = this.#demotions.filter(({ at }) => at <= last);
     this.#admittedAt.clear();
   }
 
-  #judge(table: PeopleTable, deed: Deed, before: Before, isDone: boolean): void {
+  #judge(table: AccessTable, deed: Deed, before: Before, isDone: boolean): void {
     const { by, signer, opened, act, at } = deed;
     const { wrong } = this.#init;
     const { author, mayDo } = before;
     const isOfNow = opened >= (this.#admittedAt.get(by) ?? 0);
-    const isFirst = act !== 'write' && act.kind === 'begin' && before.people.length === 0;
+    const isFirst = act !== 'write' && act.kind === 'begin' && before.users.length === 0;
     if (isDone && signer !== by) wrong(`${signer} signed an accepted command in the name of ${by}`);
     if (isDone && !isOfNow) wrong(`a command from before ${by} was admitted took effect`);
     if (act === 'write') {
@@ -118,31 +118,31 @@ export class PeopleJudge {
     } else if (isDone) {
       if (!mayDo && !isFirst) wrong(`${by} did "${act.kind}" without permission`);
       if (act.kind === 'begin' && !isFirst) wrong('access control was enabled a second time');
-      if (act.kind === 'take-over') this.#judgeTakeOver(by, before.people, at);
+      if (act.kind === 'take-over') this.#judgeTakeOver(by, before.users, at);
       if (act.kind === 'join') this.#judgeJoin(table, act, at);
       this.#remember(table, deed, before);
     }
-    if (!table.people.some(({ role }) => role === 'owner')) wrong('the group has no owner');
+    if (!table.users.some(({ role }) => role === 'owner')) wrong('the group has no owner');
     // `join` and `secret` are automatic, so they do not count as user activity.
     const isOwnDoing = act === 'write' || (act.kind !== 'join' && act.kind !== 'secret');
     if (isDone && isOwnDoing && author !== null) this.#acts(author.id, at);
     this.#checkSecret(table);
   }
 
-  #acts(person: PersonId, { index, time }: Moment): void {
-    const moments = this.#acted.get(person) ?? [];
+  #acts(user: PersonId, { index, time }: Moment): void {
+    const moments = this.#acted.get(user) ?? [];
     moments.push({ index, time });
-    this.#acted.set(person, moments);
+    this.#acted.set(user, moments);
   }
 
-  #judgeTakeOver(by: HostId, people: readonly Person[], { time }: Moment): void {
+  #judgeTakeOver(by: HostId, users: readonly UserRecord[], { time }: Moment): void {
     const { silentMs, wrong } = this.#init;
-    const isThere = ({ id, role }: Person): boolean =>
+    const isThere = ({ id, role }: UserRecord): boolean =>
       role === 'owner' && time - (this.#acted.get(id)?.at(-1)?.time ?? 0) < silentMs;
-    if (people.some(isThere)) wrong(`${by} took over from an active owner`);
+    if (users.some(isThere)) wrong(`${by} took over from an active owner`);
   }
 
-  #judgeJoin(table: PeopleTable, { invite, device }: Extract<Operation, { kind: 'join' }>, at: Moment): void {
+  #judgeJoin(table: AccessTable, { invite, device }: Extract<Operation, { kind: 'join' }>, at: Moment): void {
     const { wrong, humanOf } = this.#init;
     const link = this.#links.get(invite);
     if (link === undefined) {
@@ -158,7 +158,7 @@ export class PeopleJudge {
     if (id !== null && this.#gone.has(id)) wrong(`${device} rejoined as a removed user`);
     const human = humanOf(device);
     // A device invite grants its creator's current role. If that user was promoted again, so was the demoted device.
-    const isUndone = ({ person }: Demotion): boolean => link.isForDevice && person !== null && person === id;
+    const isUndone = ({ user }: Demotion): boolean => link.isForDevice && user !== null && user === id;
     const isEvaded = (one: Demotion): boolean => link.made < one.at && rank(role) > rank(one.left) && !isUndone(one);
     if (this.#demotions.some((one) => one.human === human && isEvaded(one))) {
       wrong(`${human} was demoted or removed, but became ${role} with an earlier invite`);
@@ -166,29 +166,29 @@ export class PeopleJudge {
   }
 
   /** Records the demotions, removals, new invites and secret holders that result from a command. */
-  #remember(table: PeopleTable, { by, act, at: { index } }: Deed, { author, people, roles }: Before): void {
+  #remember(table: AccessTable, { by, act, at: { index } }: Deed, { author, users, roles }: Before): void {
     if (act === 'write') return;
     const { humanOf } = this.#init;
     // A user who leaves removes all of their devices. That is not a demotion of the humans who use those devices.
-    const isLeaving = act.kind === 'remove' && act.person === author?.id;
+    const isLeaving = act.kind === 'remove' && act.user === author?.id;
     const made = table.invites.filter(({ id }) => !this.#links.has(id));
     for (const link of made) this.#links.set(link.id, { ...link, made: index, joined: [] });
     for (const [device, was] of roles) {
       const left = roleIn(table, device);
       if (was === null && left !== null) this.#admittedAt.set(device, index);
       const human = humanOf(device);
-      const person = table.authorOf(device)?.id ?? null;
+      const user = table.authorOf(device)?.id ?? null;
       if (rank(left) < rank(was) && human !== humanOf(by) && !isLeaving)
-        this.#demotions = [...this.#demotions, { human, person, at: index, left }];
+        this.#demotions = [...this.#demotions, { human, user, at: index, left }];
     }
-    for (const { id } of people) if (table.person(id) === null) this.#gone.set(id, index);
+    for (const { id } of users) if (table.user(id) === null) this.#gone.set(id, index);
     const secret = table.secrets.at(-1) ?? 'first';
     const holders = this.#holders.get(secret) ?? new Set();
     this.#holders.set(secret, holders);
     for (const device of this.#devices) if (roleIn(table, device) !== null) holders.add(device);
   }
 
-  #checkSecret(table: PeopleTable): void {
+  #checkSecret(table: AccessTable): void {
     if (table.isSecretDue) return;
     const holders = this.#holders.get(table.secrets.at(-1) ?? 'first') ?? [];
     const former = [...holders].find((device) => roleIn(table, device) === null);
@@ -196,19 +196,19 @@ export class PeopleJudge {
   }
 }
 
-const roleIn = (table: PeopleTable, device: HostId): Role | null => table.authorOf(device)?.role ?? null;
+const roleIn = (table: AccessTable, device: HostId): Role | null => table.authorOf(device)?.role ?? null;
 
 function devicesIn(act: Deed['act']): readonly HostId[] {
   if (act === 'write') return [];
-  if (act.kind === 'begin') return act.people.map(({ device }) => device);
+  if (act.kind === 'begin') return act.users.map(({ device }) => device);
   return act.kind === 'join' ? [act.device] : [];
 }
 
 /** Returns whether `author` may perform `act` without being an owner. */
-function mayAnybody(act: Deed['act'], author: Author, table: PeopleTable): boolean {
+function mayAnybody(act: Deed['act'], author: Author, table: AccessTable): boolean {
   if (act === 'write') return true;
-  if (act.kind === 'remove') return act.person === author.id;
-  if (act.kind === 'remove-device') return table.device(act.device)?.person === author.id;
+  if (act.kind === 'remove') return act.user === author.id;
+  if (act.kind === 'remove-device') return table.device(act.device)?.user === author.id;
   if (act.kind === 'invite') return act.invite.isForDevice;
   if (act.kind === 'revoke') return table.invite(act.invite)?.by === author.id;
   return ['join', 'name', 'secret'].includes(act.kind) || (act.kind === 'take-over' && isWriter(author.role));

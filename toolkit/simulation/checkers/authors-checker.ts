@@ -11,11 +11,11 @@ import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { commandStatement, deviceOf, type Operation } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/command-policy.ts';
-import { type PeopleRules, type Right, standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
-import { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import { type AccessRules, type Right, standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { simGroup, simKeys } from '../../world/sim-access-control.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
-import { type Deed, PeopleJudge } from './access-judge.ts';
+import { type Deed, AccessJudge } from './access-judge.ts';
 import type { Fail } from './violation.ts';
 
 const publicKeyBytes = 32;
@@ -23,10 +23,10 @@ const publicKeyBytes = 32;
 /** How long all owners must be inactive before a takeover, in milliseconds. Scaled down from a month to fit a run. */
 const takeOverMs = 5_000;
 const monthMs = 30 * 24 * 60 * 60 * 1000;
-const rules: PeopleRules = {
-  ...standardPeopleRules,
+const rules: AccessRules = {
+  ...standardAccessRules,
   mayTakeOver: ({ role, silentMs }) =>
-    standardPeopleRules.mayTakeOver({ role, silentMs: (monthMs / takeOverMs) * silentMs }),
+    standardAccessRules.mayTakeOver({ role, silentMs: (monthMs / takeOverMs) * silentMs }),
 };
 
 /** A device that knows the invite from before access control was enabled, but was never admitted. */
@@ -35,13 +35,13 @@ export const stranger = 'stranger' as HostId;
 /** The separator in device names. Devices of the same simulated human have the same name up to this character. */
 export const nextBrowser = '-';
 
-type Watch = (table: PeopleTable, act: Deed['act'], at: Moment) => (isDone: boolean) => void;
+type Watch = (table: AccessTable, act: Deed['act'], at: Moment) => (isDone: boolean) => void;
 
-/** A `PeopleTable` that reports every command, and whether it succeeded, to a watcher. */
-class WatchedTable extends PeopleTable {
+/** An `AccessTable` that reports every command, and whether it succeeded, to a watcher. */
+class WatchedTable extends AccessTable {
   readonly #watch: Watch;
 
-  constructor(given: PeopleRules, watch: Watch) {
+  constructor(given: AccessRules, watch: Watch) {
     super(given);
     this.#watch = watch;
   }
@@ -58,7 +58,7 @@ class WatchedTable extends PeopleTable {
     }
   }
 
-  override enable(first: Parameters<PeopleTable['enable']>[0], at: Moment): void {
+  override enable(first: Parameters<AccessTable['enable']>[0], at: Moment): void {
     this.#tell({ kind: 'begin', ...first }, at, () => super.enable(first, at));
   }
 
@@ -76,13 +76,13 @@ class WatchedTable extends PeopleTable {
 
 export class AuthorsChecker {
   readonly #fail: Fail;
-  readonly #judge: PeopleJudge;
+  readonly #judge: AccessJudge;
   /** The log index of the last checked command. Each command is checked once, on the first member that applies it. */
   #judged: Index = 0;
 
   constructor(fail: Fail) {
     this.#fail = fail;
-    this.#judge = new PeopleJudge({
+    this.#judge = new AccessJudge({
       wrong: (what) => fail('S24', what),
       humanOf: (device) => device.split(nextBrowser)[0] ?? device,
       guests: [stranger],
@@ -90,8 +90,8 @@ export class AuthorsChecker {
     });
   }
 
-  /** Creates a member's `PeopleTable`, instrumented for S24. `broken` holds the rules that a mutant overrides. */
-  newTable(runOf: () => MemberRun, broken: Partial<PeopleRules> = {}): PeopleTable {
+  /** Creates a member's `AccessTable`, instrumented for S24. `broken` holds the rules that a mutant overrides. */
+  newTable(runOf: () => MemberRun, broken: Partial<AccessRules> = {}): AccessTable {
     return new WatchedTable({ ...rules, ...broken }, (table, act, at) => {
       if (at.index <= this.#judged) return () => undefined;
       this.#judged = at.index;
@@ -100,20 +100,20 @@ export class AuthorsChecker {
   }
 
   applied(run: MemberRun, { index, author, isDue }: ApplyContext): void {
-    const { people } = run.home;
+    const { table } = run.home;
     const entry = run.raft.entryAt(index);
-    if (people === null || entry === undefined) return;
+    if (table === null || entry === undefined) return;
     // A due entry contains no command, so it has no signature.
     if (isDue && isDuePayload(decodeLogCommand(entry.data).payload)) return;
     const { by, signer, opened } = signedIn(run, index);
     const wrong = (what: string): void => this.#fail('S23', `${run.id} applied ${index} of ${by}, ${what}`);
     if (signer !== by) wrong('which has not signed it');
-    if (opened < (people.device(by)?.since ?? Number.POSITIVE_INFINITY)) {
+    if (opened < (table.device(by)?.since ?? Number.POSITIVE_INFINITY)) {
       wrong('whose session predates its admission to the group');
     }
     if (author?.role !== 'owner' && author?.role !== 'editor')
       wrong(`whose role at that index is ${author?.role ?? 'none'}`);
-    if (!people.people.some(({ role }) => role === 'owner')) wrong('and the group has no owner');
+    if (!table.users.some(({ role }) => role === 'owner')) wrong('and the group has no owner');
   }
 }
 

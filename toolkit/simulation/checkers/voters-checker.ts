@@ -41,8 +41,8 @@ export class VotersChecker {
       return;
     }
     // A leader may demote itself if its user has lost write permission.
-    const isDueToPeople = event.reason === accessChangeReason;
-    if (!next.includes(id) && !isDueToPeople)
+    const isDueToAccessChange = event.reason === accessChangeReason;
+    if (!next.includes(id) && !isDueToAccessChange)
       this.#fail('V1', `${id} demotes itself while it is the leader: ${event.reason}`);
     for (const some of [voters, next]) {
       const live = some.filter(isLive).length;
@@ -52,7 +52,7 @@ export class VotersChecker {
     if (isPromotion && voters.length % 2 === 1 && !voters.every(isLive)) {
       this.#fail('V2', `${id} adds a voter before it demotes an offline voter: ${event.reason}`);
     }
-    const isRevoked = (voter: NodeId): boolean => home.people?.writerOf(hostOf(voter)) === null;
+    const isRevoked = (voter: NodeId): boolean => home.table?.writerOf(hostOf(voter)) === null;
     if (next.length < Math.min(this.#minVoters, voters.length) && !voters.some(isRevoked)) {
       this.#fail('V9', `${id} lowers the number of voters below ${this.#minVoters}: ${event.reason}`);
     }

@@ -40,7 +40,7 @@ export const registers: RegisterMachine = defineMachine<Registers, RegisterComma
  * The `registers` machine with access control. Its digest includes each command's author, to detect members that
  * disagree on it.
  */
-export const registersOfPeople: RegisterMachine = defineMachine<Registers, RegisterCommand, KeyValueOutput>({
+export const accessControlledRegisters: RegisterMachine = defineMachine<Registers, RegisterCommand, KeyValueOutput>({
   name,
   initial,
   may: 'editor',

@@ -2,7 +2,7 @@
 import type { Raft } from '../../../src/core/raft.ts';
 import type { Index, NodeId, Snapshot, Term } from '../../../src/core/types.ts';
 import type { Sessions } from '../../../src/machine/sessions.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { BytesByIndex } from './bytes-by-index.ts';
 
 /** What the checkers can see of a member's process. */
@@ -13,7 +13,7 @@ export interface MemberProcessView {
   /** The size of the member's session table, including outcomes that their proposers have not yet confirmed. */
   readonly sessions: Pick<Sessions, 'size' | 'outcomeBytes'>;
   /** The member's access control table; null if the group has no access control. */
-  readonly people: PeopleTable | null;
+  readonly table: AccessTable | null;
   /** Whether a snapshot or snapshot chunk is being written to disk. */
   readonly isKeepingSnapshot: boolean;
   /**

@@ -14,7 +14,7 @@ import { type SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
 import type { MachineStore } from '../../../src/member/member-components.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { IdleTime } from '../../../src/storage/database.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
 import type { LinkProgress } from '../../../src/transport/transport.ts';
@@ -31,7 +31,7 @@ import type { SimNetwork } from './network.ts';
 import { ProcessClock } from '../../world/process-clock.ts';
 import type { SimDisk } from '../../world/sim-disk.ts';
 import { SimMember } from '../../world/sim-member.ts';
-import { simPeople } from '../../world/sim-access-control.ts';
+import { simAccessControl } from '../../world/sim-access-control.ts';
 import { type DiskFaults, SimStorage } from '../../world/sim-storage.ts';
 import { delayReady } from './late-ready.ts';
 
@@ -92,7 +92,7 @@ export class SimProcess<State, Command, Result> implements Station {
   /** The machine that the process runs at its next start. Change it only together with a restart. */
   code: MachineDefinition<State, Command, Result>;
   sessions: Sessions = new Sessions();
-  people: PeopleTable | null = null;
+  table: AccessTable | null = null;
   /**
    * For each connected member, the names of its processes, newest last. As on a real host, messages go to the newest.
    */
@@ -248,11 +248,11 @@ export class SimProcess<State, Command, Result> implements Station {
     const clock = this.#clock;
     const cores: Raft[] = [];
     this.sessions = mutant?.createSessions?.(sessionLimits) ?? new Sessions(sessionLimits);
-    if (machine.hasPeople !== undefined) this.people = watcher.authors.newTable(() => this.#here, mutant?.people);
+    if (machine.hasPeople !== undefined) this.table = watcher.authors.newTable(() => this.#here, mutant?.accessRules);
     // P3: half of the browsers verify signatures leniently, to model differences between engines.
-    const people =
-      this.people &&
-      simPeople(this.id, { table: this.people, isLenient: this.id.charCodeAt(this.id.length - 1) % 2 === 0 });
+    const accessControl =
+      this.table &&
+      simAccessControl(this.id, { table: this.table, isLenient: this.id.charCodeAt(this.id.length - 1) % 2 === 0 });
     this.#member = new SimMember<State, Command, Result>({
       id: this.id,
       persistent,
@@ -271,7 +271,7 @@ export class SimProcess<State, Command, Result> implements Station {
       ...(mutant?.decideVoters && { decideVoters: mutant.decideVoters }),
       sessions: this.sessions,
       ...(!asInThePaper && { carriedTimes: this.#idleTime === null ? [] : [{ ...this.#idleTime, at: clock.now() }] }),
-      people,
+      accessControl,
       listener: {
         stateChanged: () => undefined,
         restored: (index) => {

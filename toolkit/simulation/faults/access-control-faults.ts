@@ -15,7 +15,7 @@ import {
   type Operation,
   type SecretName,
 } from '../../../src/features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../../src/features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { oddEnd, simGroup, simKeys } from '../../world/sim-access-control.ts';
 import { nextBrowser, stranger } from '../checkers/authors-checker.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext } from './fault-context.ts';
@@ -32,15 +32,15 @@ const roles = ['owner', 'editor', 'reader'] as const;
 
 interface ListedProcess {
   readonly process: AnyProcess;
-  readonly table: PeopleTable;
-  readonly person: PersonId;
+  readonly table: AccessTable;
+  readonly user: PersonId;
   readonly role: string;
 }
 
 /** How a forged command is signed: not at all, by the forger, by the real author, or with a non-canonical signature. */
 type Signer = 'nobody' | 'liar' | 'author' | 'oddly';
 
-export class SimulatedPeople {
+export class SimulatedUsers {
   readonly #group: AnyGroup;
   /** A counter for unique names of invites, devices and secrets. */
   #names = 0;
@@ -74,7 +74,7 @@ export class SimulatedPeople {
     return [...there.slice(first), ...there.slice(0, first)].flatMap((process) => {
       const table = tableOf(process.member) ?? null;
       const author = table?.authorOf(hostOf(process.id)) ?? null;
-      return table === null || author === null ? [] : [{ process, table, person: author.id, role: author.role }];
+      return table === null || author === null ? [] : [{ process, table, user: author.id, role: author.role }];
     });
   }
 
@@ -158,9 +158,9 @@ export class SimulatedPeople {
   /** Starts a new member on a writer's device if no writer is online, because only writers can admit devices. */
   #bringBack(): void {
     if (this.#listed.some(isWriter)) return;
-    const people = tableOf(this.#group.processes.find(isThere)?.member);
-    const [writer] = people?.people.filter(isWriter) ?? [];
-    const [device] = writer === undefined ? [] : (people?.devicesOf(writer.id) ?? []);
+    const table = tableOf(this.#group.processes.find(isThere)?.member);
+    const [writer] = table?.users.filter(isWriter) ?? [];
+    const [device] = writer === undefined ? [] : (table?.devicesOf(writer.id) ?? []);
     if (device === undefined) return;
     this.#group.addProcess(`${device}.${this.#group.processes.length + 1}`).start();
   }
@@ -171,7 +171,7 @@ export class SimulatedPeople {
     const less = listed.find(({ role }) => role === 'reader');
     if (less === undefined) return;
     const owner = listed.find(({ role }) => role === 'owner');
-    this.#act(owner, { kind: 'role', person: less.person, role: 'editor' });
+    this.#act(owner, { kind: 'role', user: less.user, role: 'editor' });
   }
 
   #act(by: ListedProcess | undefined, operation: Operation): void {
@@ -189,10 +189,10 @@ export class SimulatedPeople {
 
   readonly changes: Readonly<Partial<Record<FaultKind, FaultAction>>> = {
     'other-role': (context) =>
-      this.#change(context, ({ person }) => ({ kind: 'role', person, role: pick(context, roles) ?? 'reader' })),
+      this.#change(context, ({ user }) => ({ kind: 'role', user, role: pick(context, roles) ?? 'reader' })),
     expel: (context) =>
-      this.#change(context, ({ person, process }) =>
-        context.choose(3) > 0 ? { kind: 'remove', person } : { kind: 'remove-device', device: hostOf(process.id) },
+      this.#change(context, ({ user, process }) =>
+        context.choose(3) > 0 ? { kind: 'remove', user } : { kind: 'remove-device', device: hostOf(process.id) },
       ),
     forge: (context) => {
       const liar = context.pick();
@@ -207,10 +207,10 @@ export class SimulatedPeople {
       const session = victim?.process.session ?? null;
       const owner = this.#listed.find(({ role, process }) => role === 'owner' && process !== victim?.process);
       if (victim === undefined || session === null || owner === undefined) return null;
-      this.#act(owner, { kind: 'remove', person: victim.person });
+      this.#act(owner, { kind: 'remove', user: victim.user });
       for (const milliseconds of heldBackMs) {
         context.after(milliseconds, () => {
-          const since = this.#group.leader?.people?.device(hostOf(victim.process.id))?.since ?? 0;
+          const since = this.#group.leader?.table?.device(hostOf(victim.process.id))?.since ?? 0;
           if (since > openedAt(session)) this.#write(victim.process, victim.process, session, 'author');
         });
       }
@@ -220,14 +220,14 @@ export class SimulatedPeople {
       const by = pick(context, this.#listed);
       const other = pick(context, this.#listed);
       if (by === undefined || other === undefined) return null;
-      const { person, process, table } = by;
+      const { user, process, table } = by;
       const device = hostOf(process.id);
       const invite = pick(context, table.invites)?.id;
       const wishes: readonly Operation[] = [
-        { kind: 'role', person, role: 'owner' },
-        { kind: 'remove', person: other.person },
+        { kind: 'role', user, role: 'owner' },
+        { kind: 'remove', user: other.user },
         { kind: 'take-over' },
-        { kind: 'begin', people: [{ device, role: 'owner' }], invites: [] },
+        { kind: 'begin', users: [{ device, role: 'owner' }], invites: [] },
         { kind: 'invite', invite: this.#newInvite({ role: 'owner' }) },
         ...(invite === undefined ? [] : [{ kind: 'revoke', invite } as const]),
       ];
@@ -243,7 +243,7 @@ export class SimulatedPeople {
       context.after(maintainEveryMs, () => this.#join(owner, invite, this.#browserOf(stranger)));
       context.after(2 * maintainEveryMs, () => {
         for (const one of this.#listed) {
-          if (one.role === 'owner') this.#act(one, { kind: 'role', person: one.person, role: 'editor' });
+          if (one.role === 'owner') this.#act(one, { kind: 'role', user: one.user, role: 'editor' });
         }
       });
       return owner.process;

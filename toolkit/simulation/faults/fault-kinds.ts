@@ -146,7 +146,7 @@ export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
 export const allFaultKinds: readonly FaultKind[] = Object.keys(faultKinds) as FaultKind[];
 
 /** Returns whether a kind of fault tests access control, and so needs a machine that defines `may`. */
-export const isOfPeople = (kind: FaultKind): boolean => faultKinds[kind].category === 'people';
+export const isAccessControlFault = (kind: FaultKind): boolean => faultKinds[kind].category === 'people';
 
 /** The role of a process when a fault hits it; `group` for a fault that hits many at once. */
 export type FaultRole = 'leader' | 'follower' | 'pre-candidate' | 'candidate' | 'learner' | 'down' | 'group';

@@ -76,7 +76,7 @@ export class Faults {
   }
 
   #action(kind: FaultKind): FaultAction {
-    const change = this.#operator.changes[kind] ?? this.#operator.people?.changes[kind];
+    const change = this.#operator.changes[kind] ?? this.#operator.users?.changes[kind];
     return (
       change ??
       pairFaults[kind] ??

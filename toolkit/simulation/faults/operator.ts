@@ -9,7 +9,7 @@ import type { Configuration, NodeId } from '../../../src/core/types.ts';
 import { crashWhen } from './crashes.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext, GroupOperator } from './fault-context.ts';
 import type { FaultKind } from './fault-kinds.ts';
-import { SimulatedPeople } from './access-control-faults.ts';
+import { SimulatedUsers } from './access-control-faults.ts';
 
 const maintainEveryMs = 500;
 const maxProcesses = 12;
@@ -37,7 +37,7 @@ export class Operator implements GroupOperator {
   /** Voters whose stores are lost. */
   readonly #lost: Set<NodeId> = new Set();
   /** The simulated users; null if the group has no access control. */
-  readonly people: SimulatedPeople | null;
+  readonly users: SimulatedUsers | null;
   membershipChanges = 0;
   #learnersAdded = 0;
 
@@ -45,14 +45,14 @@ export class Operator implements GroupOperator {
     this.#group = group;
     this.#options = options;
     this.#made = group.processes.length;
-    this.people = group.hasPeople ? new SimulatedPeople(group) : null;
+    this.users = group.hasPeople ? new SimulatedUsers(group) : null;
     this.#maintain();
   }
 
   /** Switches to the healing phase, in which the operator only makes repairs. */
   heal(): void {
     this.#isHealing = true;
-    this.people?.heal();
+    this.users?.heal();
   }
 
   get #configuration(): Configuration | null {
@@ -63,7 +63,7 @@ export class Operator implements GroupOperator {
   get isRepaired(): boolean {
     const configuration = this.#configuration;
     if (configuration === null || configuration.outgoing.length > 0) return false;
-    if (this.people?.isRepaired === false) return false;
+    if (this.users?.isRepaired === false) return false;
     return [...this.#lost].every((id) => !isMember(configuration, id));
   }
 

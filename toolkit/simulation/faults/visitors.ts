@@ -31,7 +31,7 @@ export class Visitors {
     const [first] = changes;
     const [founder] = group.processes;
     if (first === undefined || founder === undefined) return;
-    this.#pages.set(first.person, founder);
+    this.#pages.set(first.user, founder);
     for (const change of changes) {
       group.queue.after(1_000 * (change.at - first.at), () => {
         if (!this.#isOver) this.#changed(change);
@@ -39,24 +39,24 @@ export class Visitors {
     }
   }
 
-  #changed({ person, presence }: PresenceChange): void {
-    const page = this.#pages.get(person);
-    this.#group.watcher.hash.text(`${person} ${presence}`);
+  #changed({ user, presence }: PresenceChange): void {
+    const page = this.#pages.get(user);
+    this.#group.watcher.hash.text(`${user} ${presence}`);
     if (page !== undefined && presence !== 'looking') this.#group.watcher.note(`${page.name} is ${presence}`);
-    if (presence === 'looking' || presence === 'hidden') this.#open(person, presence);
+    if (presence === 'looking' || presence === 'hidden') this.#open(user, presence);
     else if (page?.isRunning !== true) return;
     else if (presence === 'asleep') this.#sleep(page);
     else this.#close(page, presence);
   }
 
-  #open(person: number, presence: Presence): void {
-    let page = this.#pages.get(person);
+  #open(user: number, presence: Presence): void {
+    let page = this.#pages.get(user);
     // A browser whose member was removed rejoins as a new member.
     if (page === undefined || page.isGone) {
-      page = this.#group.addProcess(`v${person}-${++this.#members}`);
-      this.#pages.set(person, page);
+      page = this.#group.addProcess(`v${user}-${++this.#members}`);
+      this.#pages.set(user, page);
     }
-    page.page = { isHidden: presence === 'hidden', isPhone: person % phones === 0 };
+    page.page = { isHidden: presence === 'hidden', isPhone: user % phones === 0 };
     this.#wake(page);
     if (page.isRunning) return;
     page.isAway = false;

@@ -7,9 +7,9 @@ import { type Mutant, mutantsOf } from './mutant.ts';
 const yes = (): boolean => true;
 const no = (): boolean => false;
 
-export const mutantsOfPeople: readonly Mutant[] = mutantsOf('people', [
+export const mutantsOfAccessControl: readonly Mutant[] = mutantsOf('accessRules', [
   [
-    'thief-is-the-person',
+    'thief-is-the-user',
     'P1',
     'a removed device rejoins as its former user',
     { isFirstDevice: ({ isTaken }) => !isTaken },
@@ -49,5 +49,5 @@ export const mutantsOfPeople: readonly Mutant[] = mutantsOf('people', [
     'the group secret is not rotated after a removal',
     { isSecretDue: (after) => after === 'begin' },
   ],
-  ['people-begin-again', 'P15', 'a member enables access control again, with itself as owner', { mayEnable: yes }],
+  ['enabled-again', 'P15', 'a member enables access control again, with itself as owner', { mayEnable: yes }],
 ]);

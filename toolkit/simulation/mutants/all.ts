@@ -8,7 +8,7 @@ import type { PlanOptions } from '../plan-options.ts';
 import type { Mutant } from './mutant.ts';
 import { mutantsOfCores } from './core-mutants.ts';
 import { mutantsOfMessages } from './message-mutants.ts';
-import { mutantsOfPeople } from './access-control-mutants.ts';
+import { mutantsOfAccessControl } from './access-control-mutants.ts';
 import { mutantsOfPolicies } from './policy-mutants.ts';
 import { mutantsOfRules } from './rule-mutants.ts';
 import { mutantsOfSessions } from './session-mutants.ts';
@@ -21,12 +21,12 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfStorage,
   ...mutantsOfSessions,
   ...mutantsOfPolicies,
-  ...mutantsOfPeople,
+  ...mutantsOfAccessControl,
 ];
 
 /** Returns the plan options that a mutant needs: those that it declares, and access control if it changes that. */
-export const playedFor = ({ people, showsIn }: Mutant): PlanOptions => ({
-  ...(people !== undefined && { people: true }),
+export const playedFor = ({ accessRules: users, showsIn }: Mutant): PlanOptions => ({
+  ...(users !== undefined && { accessControl: true }),
   ...showsIn,
 });
 

@@ -2,7 +2,7 @@
 import type { Raft, RaftInit } from '../../../src/core/raft.ts';
 import type { Rules } from '../../../src/core/safety-rules.ts';
 import type { SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
-import type { PeopleRules } from '../../../src/features/access-control/table/rules.ts';
+import type { AccessRules } from '../../../src/features/access-control/table/rules.ts';
 import type { DecideVoters } from '../../../src/member/membership/voter-policy.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { StorageMutant } from '../../world/sim-storage.ts';
@@ -24,7 +24,7 @@ export interface Mutant extends StorageMutant {
   /** Creates a faulty replacement for the session table. */
   readonly createSessions?: (limits: SessionLimits) => Sessions;
   /** Access control rules that are replaced by wrong versions. */
-  readonly people?: Partial<PeopleRules>;
+  readonly accessRules?: Partial<AccessRules>;
   /** Replaces the policy by which a leader promotes and demotes voters. */
   readonly decideVoters?: DecideVoters;
   /** The options of the plans in which the bug shows, if default plans reach it rarely or never. */

@@ -4,7 +4,7 @@
  */
 import { invalid } from '../../../src/arguments.ts';
 import type { Index } from '../../../src/core/types.ts';
-import { standardPeopleRules } from '../../../src/features/access-control/table/rules.ts';
+import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
 import { readRejection, reasonOf, storedReason } from '../../../src/machine/committed-command.ts';
 import {
   type ApplyContext,
@@ -86,7 +86,7 @@ function apply(
   contextUsed: Set<string | symbol>,
 ): { readonly state: unknown; readonly expected: Expected } {
   const { time, wallTime, proposer, version, author, isDue } = logged;
-  if (author !== undefined && isDue !== true && !standardPeopleRules.hasRight({ role: author.role, right: 'write' })) {
+  if (author !== undefined && isDue !== true && !standardAccessRules.hasRight({ role: author.role, right: 'write' })) {
     return { state, expected: { kind: 'rejected', code: 'NOT_ALLOWED', text: '' } };
   }
   const context = new CommandContext(logged, time, wallTime, proposer, version, author, isDue);

@@ -4,25 +4,25 @@ import type { Member } from '../../../member/member.ts';
 import type { ProposalHandle, ProposalOutcome } from '../../../member/commands/proposal.ts';
 import { appendAccountSwitch, type SwitchKind } from './account-switch.ts';
 import { encodeOperation, type Operation } from '../table/operations.ts';
-import { PeopleLinks } from './role-link-policy.ts';
-import type { PeopleTable } from '../table/access-table.ts';
-import { PeopleVotes } from './role-membership-policy.ts';
-import { type PeopleInit, SignedCommands } from './signed-commands.ts';
+import { RoleLinkPolicy } from './role-link-policy.ts';
+import type { AccessTable } from '../table/access-table.ts';
+import { RoleMembershipPolicy } from './role-membership-policy.ts';
+import { type AccessPolicyInit, SignedCommands } from './signed-commands.ts';
 import { TableOrigins } from './table-origins.ts';
 
 class AccessPolicy implements AttachedPolicy {
-  readonly table: PeopleTable;
+  readonly table: AccessTable;
   readonly signing: SignedCommands;
-  readonly membership: PeopleVotes;
-  readonly links: PeopleLinks;
+  readonly membership: RoleMembershipPolicy;
+  readonly links: RoleLinkPolicy;
   readonly origins: TableOrigins;
   readonly enable: (kind: SwitchKind, wallTime: number) => void;
 
-  constructor(init: PeopleInit, context: PolicyContext) {
+  constructor(init: AccessPolicyInit, context: PolicyContext) {
     this.table = init.table;
     this.signing = new SignedCommands(Object.assign({}, init, context));
-    this.membership = new PeopleVotes({ raft: context.raft, people: init.table });
-    this.links = new PeopleLinks(init.table, context);
+    this.membership = new RoleMembershipPolicy({ raft: context.raft, table: init.table });
+    this.links = new RoleLinkPolicy(init.table, context);
     this.origins = new TableOrigins({ ...init, raft: context.raft });
     this.enable = (kind, wallTime) => appendAccountSwitch({ ...init, ...context }, kind, wallTime);
   }
@@ -33,7 +33,7 @@ class AccessPolicy implements AttachedPolicy {
 }
 
 /** Creates the policy for one member. */
-export function accessPolicy(init: PeopleInit): MemberPolicy {
+export function accessPolicy(init: AccessPolicyInit): MemberPolicy {
   return { commands: init.table, attach: (context) => new AccessPolicy(init, context) };
 }
 
@@ -43,13 +43,13 @@ type PolicyHolder = Pick<Member<unknown, never, unknown>, 'policy'>;
  * Returns a member's access-control table, whose `isEnabled` is false until access control is enabled. Returns null if
  * there is no member, or its policy is not from `accessPolicy`.
  */
-export function tableOf(member: PolicyHolder | null | undefined): PeopleTable | null {
+export function tableOf(member: PolicyHolder | null | undefined): AccessTable | null {
   return member?.policy instanceof AccessPolicy ? member.policy.table : null;
 }
 
-/** Like `tableOf`, but includes the effect of uncommitted entries. See `SignedCommands.peopleAtLogEnd`. */
-export function tableAtLogEndOf({ policy }: PolicyHolder): PeopleTable | null {
-  return policy instanceof AccessPolicy ? policy.signing.peopleAtLogEnd() : null;
+/** Like `tableOf`, but includes the effect of uncommitted entries. See `SignedCommands.tableAtLogEnd`. */
+export function tableAtLogEndOf({ policy }: PolicyHolder): AccessTable | null {
+  return policy instanceof AccessPolicy ? policy.signing.tableAtLogEnd() : null;
 }
 
 /** Appends the entries that enable accounts, if the member leads. See `appendAccountSwitch`. */

@@ -15,14 +15,14 @@ import {
 } from '../../../machine/log-command.ts';
 import type { PolicyContext } from '../../../member/member-policy.ts';
 import { commandStatement, encodeOperation } from '../table/operations.ts';
-import type { PeopleInit } from './signed-commands.ts';
+import type { AccessPolicyInit } from './signed-commands.ts';
 
 const haltMarks = { accounts: haltSessionMark, erasures: erasureSessionMark } as const;
 
 export type SwitchKind = 'accounts' | 'erasures';
 
 /** Signs and appends both entries. Does nothing unless this member leads, so repeat it until they apply. */
-export function appendAccountSwitch(init: PeopleInit & PolicyContext, kind: SwitchKind, wallTime: number): void {
+export function appendAccountSwitch(init: AccessPolicyInit & PolicyContext, kind: SwitchKind, wallTime: number): void {
   const { id: proposer, raft, machine, keys, group, generationAt, signed } = init;
   const { version } = machine;
   if (raft.role !== 'leader' || version === null) return;
@@ -40,7 +40,7 @@ export function appendAccountSwitch(init: PeopleInit & PolicyContext, kind: Swit
     });
   };
   sign(haltMarks[kind], maxVersion, { kind: 'upgrade', version: maxVersion }, (halt) => {
-    sign(`.${kind}@`, version, { kind: 'people', version: 1, body: encodeOperation({ kind }) }, (enable) => {
+    sign(`.${kind}@`, version, { kind: 'access-control', version: 1, body: encodeOperation({ kind }) }, (enable) => {
       if (raft.propose([halt, enable]).accepted) signed();
     });
   });

@@ -10,7 +10,7 @@ import type { NodeId } from '../../../core/types.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
 import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../../machine/log-command.ts';
 import { decodeOperation, encodeOperation, type Operation } from '../table/operations.ts';
-import type { PeopleTable } from '../table/access-table.ts';
+import type { AccessTable } from '../table/access-table.ts';
 import type { PeerReports } from '../../../member/peer-reports.ts';
 
 /** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */
@@ -23,7 +23,7 @@ export interface MissedTime {
 
 export interface CommandGateInit {
   readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
-  readonly table: PeopleTable;
+  readonly table: AccessTable;
   readonly machine: { readonly version: number | null };
   readonly peers: Pick<PeerReports, 'isAwaitingReportOf' | 'isAlwaysOn'>;
   readonly missedTime?: MissedTime;
@@ -64,7 +64,7 @@ function isIncompleteBegin({ raft: { configuration }, peers }: CommandGateInit, 
   const operation = operationIn(bytes);
   if (operation?.kind !== 'begin') return false;
   const required = [...votersOf(configuration), ...membersOf(configuration).filter((id) => peers.isAlwaysOn(id))];
-  return required.some((id) => !operation.people.some(({ device }) => device === hostOf(id)));
+  return required.some((id) => !operation.users.some(({ device }) => device === hostOf(id)));
 }
 
 /**
@@ -83,9 +83,9 @@ function isEarlyBegin({ machine, raft }: CommandGateInit, bytes: Uint8Array): bo
 export function withOwner(bytes: Uint8Array, owner: HostId): Uint8Array {
   const operation = bytes[0] === signedMarker ? null : operationIn(bytes);
   if (operation?.kind !== 'begin') return bytes;
-  const others = operation.people.filter(({ device }) => device !== owner);
-  const body = encodeOperation({ ...operation, people: [{ device: owner, role: 'owner' }, ...others] });
-  return encodePayload({ kind: 'people', version: 1, body });
+  const others = operation.users.filter(({ device }) => device !== owner);
+  const body = encodeOperation({ ...operation, users: [{ device: owner, role: 'owner' }, ...others] });
+  return encodePayload({ kind: 'access-control', version: 1, body });
 }
 
 const isTakeOver = (bytes: Uint8Array): boolean => operationIn(bytes)?.kind === 'take-over';
@@ -93,7 +93,7 @@ const isTakeOver = (bytes: Uint8Array): boolean => operationIn(bytes)?.kind === 
 export function operationIn(bytes: Uint8Array): Operation | null {
   try {
     const payload = decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
-    return payload.kind === 'people' ? decodeOperation(payload.body) : null;
+    return payload.kind === 'access-control' ? decodeOperation(payload.body) : null;
   } catch {
     return null;
   }

@@ -11,11 +11,11 @@ import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../
 import type { Proof } from '../../../machine/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from '../table/operations.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../../identity/rights-recovery.ts';
-import type { PeopleTable } from '../table/access-table.ts';
+import type { AccessTable } from '../table/access-table.ts';
 
-/** The part of `PeopleInit` that verification needs. */
+/** The part of `AccessPolicyInit` that verification needs. */
 export interface ProofContext {
-  readonly table: Pick<PeopleTable, 'rules'>;
+  readonly table: Pick<AccessTable, 'rules'>;
   readonly keys: {
     readonly device: HostId;
     check(
@@ -121,7 +121,7 @@ export function headOf({ kind, data }: Entry): DecodedHeader | null {
 function joinIn(bytes: Uint8Array): Extract<Operation, { kind: 'join' }> | null {
   try {
     const payload = decodePayload(bytes);
-    const operation = payload.kind === 'people' ? decodeOperation(payload.body) : null;
+    const operation = payload.kind === 'access-control' ? decodeOperation(payload.body) : null;
     return operation?.kind === 'join' ? operation : null;
   } catch {
     return null;

@@ -13,7 +13,7 @@ import type { GroupMessage, Propose } from '../../../transport/messages.ts';
 import { RateLimit } from '../../../transport/rate-limit.ts';
 import type { Admission, PeerLink } from '../../../transport/transport.ts';
 import { operationIn } from './command-gate.ts';
-import type { PeopleTable } from '../table/access-table.ts';
+import type { AccessTable } from '../table/access-table.ts';
 import { forRemovedPeer } from './removed-peers.ts';
 
 /**
@@ -27,20 +27,20 @@ export const maxReadersCommandBytes = 1024;
  * Returns the access level that a browser's role grants, or null if the browser is not in the group. Returns undefined
  * if access control is not enabled, in which case the invite's secret determines access.
  */
-export function accessByRole(people: PeopleTable | null, browser: HostId): AccessKind | null | undefined {
-  if (people?.isEnabled !== true) return undefined;
-  const author = people.authorOf(browser);
+export function accessByRole(table: AccessTable | null, browser: HostId): AccessKind | null | undefined {
+  if (table?.isEnabled !== true) return undefined;
+  const author = table.authorOf(browser);
   return author && (author.role === 'reader' ? 'read-only' : 'full');
 }
 
 type LinkContext = Pick<PolicyContext, 'id' | 'raft' | 'clock'>;
 
-export class PeopleLinks implements LinkPolicy {
-  readonly #table: PeopleTable;
+export class RoleLinkPolicy implements LinkPolicy {
+  readonly #table: AccessTable;
   readonly #context: LinkContext;
   readonly #proposalLimits = new WeakMap<PeerLink, RateLimit>();
 
-  constructor(table: PeopleTable, context: LinkContext) {
+  constructor(table: AccessTable, context: LinkContext) {
     this.#table = table;
     this.#context = context;
   }
@@ -78,7 +78,7 @@ export class PeopleLinks implements LinkPolicy {
       const payload = entry && proposalIn(entry)?.payload;
       const operation = payload && operationIn(payload);
       if (operation?.kind === 'remove-device' && operation.device === device) return index;
-      if ((operation?.kind === 'remove' || operation?.kind === 'erase') && operation.person === user) return index;
+      if ((operation?.kind === 'remove' || operation?.kind === 'erase') && operation.user === user) return index;
     }
     return null;
   }

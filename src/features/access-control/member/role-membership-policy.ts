@@ -7,33 +7,33 @@ import { isVoter, membersOf, type MemberStep, votersOf } from '../../../core/con
 import type { Raft } from '../../../core/raft.ts';
 import type { Configuration, Index, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
-import type { PeopleTable } from '../table/access-table.ts';
+import type { AccessTable } from '../table/access-table.ts';
 import type { KnownMember } from '../../../member/membership/voter-policy.ts';
 import type { MembershipPolicy } from '../../../member/member-policy.ts';
 
 /** The reason that is traced with each change. The simulator recognizes these changes by it. */
 export const accessChangeReason = 'a user was removed or changed role';
 
-interface PeopleVotesInit {
+interface RoleMembershipPolicyInit {
   readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
-  readonly people: PeopleTable;
+  readonly table: AccessTable;
 }
 
 type SampleMembers = () => readonly KnownMember[] | null;
 
-export class PeopleVotes implements MembershipPolicy {
-  readonly #init: PeopleVotesInit;
+export class RoleMembershipPolicy implements MembershipPolicy {
+  readonly #init: RoleMembershipPolicyInit;
   /** The applied index at which the leader noticed that a voter must be demoted or removed; null if none must. */
   #dueAt: Index | null = null;
 
-  constructor(init: PeopleVotesInit) {
+  constructor(init: RoleMembershipPolicyInit) {
     this.#init = init;
   }
 
   mayVote(id: NodeId): boolean {
-    const { people } = this.#init;
-    if (!people.isEnabled) return true;
-    return !people.wasRemoved(hostOf(id)) && people.authorOf(hostOf(id))?.role !== 'reader';
+    const { table } = this.#init;
+    if (!table.isEnabled) return true;
+    return !table.wasRemoved(hostOf(id)) && table.authorOf(hostOf(id))?.role !== 'reader';
   }
 
   /**
@@ -41,25 +41,25 @@ export class PeopleVotes implements MembershipPolicy {
    * only the backend may (P24).
    */
   mayManage(id: NodeId): boolean {
-    const { people } = this.#init;
-    if (!people.isEnabled) return true;
-    if (people.backend !== null) return people.authorOf(hostOf(id))?.id === people.backend;
-    return people.rules.hasRight({ role: people.authorOf(hostOf(id))?.role ?? null, right: 'manage' });
+    const { table } = this.#init;
+    if (!table.isEnabled) return true;
+    if (table.backend !== null) return table.authorOf(hostOf(id))?.id === table.backend;
+    return table.rules.hasRight({ role: table.authorOf(hostOf(id))?.role ?? null, right: 'manage' });
   }
 
   get hasRemovedVoter(): boolean {
-    const { raft, people } = this.#init;
-    return votersOf(raft.configuration).some((id) => people.wasRemoved(hostOf(id)));
+    const { raft, table } = this.#init;
+    return votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)));
   }
 
   /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
   reconcile(sampleMembers: SampleMembers): boolean {
-    const { raft, people } = this.#init;
+    const { raft, table } = this.#init;
     const { configuration, appliedIndex, role } = raft;
     if (role !== 'leader') this.#dueAt = null;
     // Wait until the table is as new as the configuration: every member was admitted by an earlier entry.
-    if (!people.isEnabled || role !== 'leader' || appliedIndex < configuration.version) return false;
-    const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, people, id) ?? []);
+    if (!table.isEnabled || role !== 'leader' || appliedIndex < configuration.version) return false;
+    const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, table, id) ?? []);
     const ofVoters = steps.filter(({ id }) => isVoter(configuration, id));
     const others = steps.filter((step) => !ofVoters.includes(step));
     const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters, sampleMembers);
@@ -98,9 +98,9 @@ export class PeopleVotes implements MembershipPolicy {
  * Returns the membership step that the role of a member's user requires. Returns null if the configuration already
  * matches, or the table lists the member's device neither as present nor as removed.
  */
-function stepFor(configuration: Configuration, people: PeopleTable, id: NodeId): MemberStep | null {
-  const author = people.authorOf(hostOf(id));
-  if (author === null) return people.wasRemoved(hostOf(id)) ? { kind: 'remove', id } : null;
+function stepFor(configuration: Configuration, table: AccessTable, id: NodeId): MemberStep | null {
+  const author = table.authorOf(hostOf(id));
+  if (author === null) return table.wasRemoved(hostOf(id)) ? { kind: 'remove', id } : null;
   const isReader = configuration.readers.includes(id);
   if (isReader === (author.role === 'reader')) return null;
   // A voter is demoted to learner first, and becomes a reader in a later step.

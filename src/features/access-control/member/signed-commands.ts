@@ -15,7 +15,7 @@ import type { InviteTerms } from '../../../group/users.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
 import { commandStatement, encodeOperation } from '../table/operations.ts';
 import type { Role, Author } from '../../../machine/author.ts';
-import { PeopleTable } from '../table/access-table.ts';
+import { AccessTable } from '../table/access-table.ts';
 import { Queue } from '../../../queue.ts';
 import { admitCommands, withOwner, type MissedTime } from './command-gate.ts';
 import { authenticateEntry } from './entry-proofs.ts';
@@ -38,9 +38,9 @@ export interface DeviceKeys {
 }
 
 /** The access-control dependencies from which `accessPolicy` creates the policy of a member. */
-export interface PeopleInit {
+export interface AccessPolicyInit {
   /** The access-control table. It starts empty, and is filled from the log or a snapshot. */
-  readonly table: PeopleTable;
+  readonly table: AccessTable;
   readonly keys: DeviceKeys;
   readonly group: string;
   /** Returns the id of the last forced recovery before the entry at `index`; an empty string if there was none. */
@@ -56,13 +56,13 @@ export interface PeopleInit {
   readonly account?: PersonId | undefined;
 }
 
-type SignedCommandsInit = PeopleInit & PolicyContext;
+type SignedCommandsInit = AccessPolicyInit & PolicyContext;
 
 /** The delay before a member proposes again to enable access control, in milliseconds. */
 const enableRetryMs = 200;
 
 /** Returns whether a device belongs to another user than the one for whom the group was opened (P25). */
-export const isOtherUser = (table: PeopleTable, device: HostId, account: PersonId | undefined): boolean =>
+export const isOtherUser = (table: AccessTable, device: HostId, account: PersonId | undefined): boolean =>
   table.backend !== null && table.device(device) !== null && table.accountOf(device) !== (account ?? null);
 
 interface SignedCommand {
@@ -136,11 +136,11 @@ export class SignedCommands implements CommandSigning {
       // A browser may have several members. If any of them may write, the browser becomes an owner.
       if (role === 'owner' || !roles.has(hostOf(id))) roles.set(hostOf(id), role);
     }
-    const people = [...roles].map(([device, role]) => ({ device, role }));
-    const body = encodeOperation({ kind: 'begin', people, invites: invites() });
+    const users = [...roles].map(([device, role]) => ({ device, role }));
+    const body = encodeOperation({ kind: 'begin', users, invites: invites() });
     // A replica that has applied nothing yet assumes that the group is new. The leader checks the assumed version.
     const version = this.#init.machine.version === null ? peers.leadersVersionLimit : 1;
-    const payloads = [encodePayload({ kind: 'people', version, body })];
+    const payloads = [encodePayload({ kind: 'access-control', version, body })];
     return { session: founding, sequence: 1, known: 0, payloads };
   }
 
@@ -226,13 +226,13 @@ export class SignedCommands implements CommandSigning {
     return this.#proofs.get(entry)?.proof ?? 'none';
   }
 
-  verifyLog(entries: readonly Entry[], done: (policy: PeopleTable, proofs: readonly Proof[]) => void): void {
+  verifyLog(entries: readonly Entry[], done: (policy: AccessTable, proofs: readonly Proof[]) => void): void {
     const proofs = entries.map((): Proof => 'none');
     let pending = entries.length;
     entries.forEach((entry, i) => {
       authenticateEntry(this.#init, entry, (proof) => {
         proofs[i] = proof;
-        if (--pending === 0) done(new PeopleTable(this.#init.table.rules), proofs);
+        if (--pending === 0) done(new AccessTable(this.#init.table.rules), proofs);
       });
     });
   }
@@ -242,7 +242,7 @@ export class SignedCommands implements CommandSigning {
    * without this member knowing it. Used to decide who may force a recovery (P14). Null while signatures are being
    * verified or a snapshot is being restored.
    */
-  peopleAtLogEnd(): PeopleTable | null {
+  tableAtLogEnd(): AccessTable | null {
     const { raft, table, machine } = this.#init;
     const entries: Entry[] = [];
     for (let index = raft.appliedIndex + 1; index <= raft.lastIndex; index++) {
@@ -253,11 +253,11 @@ export class SignedCommands implements CommandSigning {
       entries.push(entry);
     }
     if (entries.some((entry) => this.#proofs.get(entry)?.proof === null)) return null;
-    const people = new PeopleTable(table.rules);
-    const ahead = new ReplicatedMachine(statelessMachine, undefined, people);
+    const tableAhead = new AccessTable(table.rules);
+    const ahead = new ReplicatedMachine(statelessMachine, undefined, tableAhead);
     ahead.restore(machine.shared());
     for (const entry of entries) ahead.apply(entry, this.proofOf(entry));
-    return people;
+    return tableAhead;
   }
 
   #verify(entry: Entry): void {

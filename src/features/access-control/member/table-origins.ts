@@ -6,11 +6,11 @@ import { decodePayload } from '../../../machine/log-command.ts';
 import type { OriginPolicy, PolicyContext, SkippedCommand } from '../../../member/member-policy.ts';
 import type { Origin } from '../../../transport/messages.ts';
 import { headOf } from './entry-proofs.ts';
-import { peopleLimits } from '../table/operations.ts';
-import { PeopleRecords } from '../table/records.ts';
-import type { PeopleInit } from './signed-commands.ts';
+import { tableLimits } from '../table/operations.ts';
+import { AccessRecords } from '../table/records.ts';
+import type { AccessPolicyInit } from './signed-commands.ts';
 
-type TableOriginsInit = Pick<PeopleInit, 'table' | 'generationAt'> & Pick<PolicyContext, 'raft'>;
+type TableOriginsInit = Pick<AccessPolicyInit, 'table' | 'generationAt'> & Pick<PolicyContext, 'raft'>;
 
 export class TableOrigins implements OriginPolicy {
   readonly #init: TableOriginsInit;
@@ -24,7 +24,7 @@ export class TableOrigins implements OriginPolicy {
   }
 
   originOf(state: Uint8Array | null, index: Index): Origin {
-    const table = new PeopleRecords(this.#init.table.rules);
+    const table = new AccessRecords(this.#init.table.rules);
     if (state !== null) table.restore(state);
     return this.#originOf(table, index);
   }
@@ -34,21 +34,20 @@ export class TableOrigins implements OriginPolicy {
    * has admitted an initial user. That user's browser could also have rejoined there, in which case the group's first
    * secret still shows that two tables have the same origin.
    */
-  #originOf(table: PeopleRecords, index: Index): Origin {
+  #originOf(table: AccessRecords, index: Index): Origin {
     if (!table.isEnabled) return { earliest: index + 1, latest: null, id: null };
     const { generationAt } = this.#init;
     let lowest = Infinity;
     for (const { since } of table.devices.values()) lowest = Math.min(lowest, since);
     for (const removed of table.removedDevices.values()) lowest = Math.min(lowest, removed.index);
     const hasInitialUser = [...table.devices].some(
-      ([device, { person, since }]) =>
-        since === lowest && (person as string) === device && !table.person(person)?.cameBy,
+      ([device, { user, since }]) => since === lowest && (user as string) === device && !table.user(user)?.cameBy,
     );
     const id = table.secrets[0] ?? null;
     // A recovery can discard the entry that has enabled access control, so only an index since then is evidence.
     const latest = Math.max(lowest, table.recoveryNotedAt);
     const isEvidence = id !== null && latest <= index && generationAt(latest) === generationAt(Infinity);
-    const hasFirstSecret = table.secrets.length < peopleLimits.secrets;
+    const hasFirstSecret = table.secrets.length < tableLimits.secrets;
     return { earliest: hasInitialUser && hasFirstSecret ? lowest : 0, latest: isEvidence ? latest : null, id };
   }
 

@@ -26,20 +26,20 @@ import {
   needsAccounts,
   NotAllowed,
   type Operation,
-  peopleLimits,
+  tableLimits,
   type SignIn,
 } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
-import { PeopleRecords, type Person } from './records.ts';
-import { type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
+import { AccessRecords, type UserRecord } from './records.ts';
+import { type AccessRules, type Right, standardAccessRules } from './rules.ts';
 import {
-  addPerson,
-  changePerson,
+  addUser,
+  changeUser,
   join,
   protectBackend,
   removeDevice,
-  removePerson,
-  requirePerson,
+  removeUser,
+  requireUser,
   setRole,
 } from './user-operations.ts';
 
@@ -70,10 +70,10 @@ const countsAsActivity = ({ kind }: Operation): boolean => kind !== 'secret' && 
 
 const minuteMs = 60_000;
 
-export class PeopleTable extends PeopleRecords implements CommandPolicy {
+export class AccessTable extends AccessRecords implements CommandPolicy {
   readonly canRestore = true;
 
-  constructor(rules: PeopleRules = standardPeopleRules) {
+  constructor(rules: AccessRules = standardAccessRules) {
     super(rules);
   }
 
@@ -107,10 +107,10 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
 
   /** Records the time of a user's latest action. */
   #recordActivity(id: PersonId, { time: seen, wallTime: lastSeen }: Moment): void {
-    const person = this.persons.get(id);
-    if (person === undefined) return;
-    this.persons.set(id, { ...person, seen, lastSeen });
-    if (Math.abs(lastSeen - person.lastSeen) > minuteMs) this.changes++;
+    const user = this.usersById.get(id);
+    if (user === undefined) return;
+    this.usersById.set(id, { ...user, seen, lastSeen });
+    if (Math.abs(lastSeen - user.lastSeen) > minuteMs) this.changes++;
   }
 
   /**
@@ -136,7 +136,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'stale-session';
     // P20, P40: these entries exist only to halt releases before 0.3 and 0.4, respectively.
     if (session.includes(haltSessionMark) && this.authorOf(id)?.role === 'owner') return 'invalid';
-    if (session.includes(erasureSessionMark) && device.person === this.backend) return 'invalid';
+    if (session.includes(erasureSessionMark) && device.user === this.backend) return 'invalid';
     const isOfDevice = this.rules.isOfDevice({ isProven: proof !== 'none' });
     return isOfDevice && (proposer?.startsWith(`${id}.`) ?? true) ? 'valid' : 'invalid';
   }
@@ -184,16 +184,16 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
    * Enables access control with the initial users and invites.
    * @throws NotAllowed if it is already enabled, or none of the users is an owner
    */
-  enable({ people, invites }: Omit<Extract<Operation, { kind: 'begin' }>, 'kind'>, at: Moment): void {
-    const first = people.slice(0, peopleLimits.people);
+  enable({ users, invites }: Omit<Extract<Operation, { kind: 'begin' }>, 'kind'>, at: Moment): void {
+    const first = users.slice(0, tableLimits.users);
     const owners = first.filter(({ role }) => role === 'owner').length;
     if (!this.rules.mayEnable({ isEnabled: this.isEnabled, owners })) {
       throw new NotAllowed('access control can be enabled only once, and needs at least one owner');
     }
     for (const { device, role } of first) {
-      addPerson(this, device, { role, name: '', cameBy: null, invitedBy: null }, at);
+      addUser(this, device, { role, name: '', cameBy: null, invitedBy: null }, at);
     }
-    for (const terms of invites.slice(0, peopleLimits.invites)) {
+    for (const terms of invites.slice(0, tableLimits.invites)) {
       this.invitesById.set(terms.id, { ...terms, isForDevice: false, by: null, endedBy: null });
     }
     this.isSecretDue = this.rules.isSecretDue('begin');
@@ -211,8 +211,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
       return undefined;
     }
     const isOwn =
-      (operation.kind === 'remove' && operation.person === author.id) ||
-      (operation.kind === 'remove-device' && this.devices.get(operation.device)?.person === author.id) ||
+      (operation.kind === 'remove' && operation.user === author.id) ||
+      (operation.kind === 'remove-device' && this.devices.get(operation.device)?.user === author.id) ||
       (operation.kind === 'invite' && operation.invite.isForDevice) ||
       (operation.kind === 'revoke' && this.invitesById.get(operation.invite)?.by === author.id);
     this.check(author.role, isOwn ? 'take-part' : requiredRights[operation.kind]);
@@ -228,23 +228,23 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
    *   become an owner
    */
   mayRecover(device: HostId, hasUnknownEntries = false): boolean {
-    const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
+    const user = this.usersById.get(this.devices.get(device)?.user ?? ('' as PersonId));
     // P24: only a server's recovery preserves the removals and demotions of accounts.
-    if (this.backend !== null) return person?.id === this.backend || person?.role === 'server';
-    const wasDemoted = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
-    const role = person !== undefined && this.isServer(person) ? 'server' : (person?.role ?? null);
+    if (this.backend !== null) return user?.id === this.backend || user?.role === 'server';
+    const wasDemoted = this.removedDevices.has(device) || (user?.demotedAt ?? null) !== null;
+    const role = user !== undefined && this.isServer(user) ? 'server' : (user?.role ?? null);
     return this.rules.mayRecover({ role, wasDemoted, hasUnknownEntries });
   }
 
   /** Returns whether a user has the role `server`, or has joined with it and was then granted another role. */
-  isServer({ role, cameBy }: Pick<Person, 'role' | 'cameBy'>): boolean {
+  isServer({ role, cameBy }: Pick<UserRecord, 'role' | 'cameBy'>): boolean {
     return role === 'server' || (cameBy !== null && this.invite(cameBy)?.role === 'server');
   }
 
   /** Throws `NotAllowed`, naming the owners to ask, unless `role` has the permission `right`. */
   check(role: Role | null, right: Right): void {
     if (this.rules.hasRight({ role, right })) return;
-    const owners = [...this.persons.values()].filter((person) => person.role === 'owner').map(({ name }) => name);
+    const owners = [...this.usersById.values()].filter((user) => user.role === 'owner').map(({ name }) => name);
     const named = owners.filter((name) => name !== '').slice(0, 3);
     const whom = named.length === 0 ? 'an owner of the group' : named.join(' or ');
     throw new NotAllowed(
@@ -267,18 +267,18 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
       case 'join':
         return join(this, operation, at);
       case 'name':
-        changePerson(this, author.id, { name: operation.name });
+        changeUser(this, author.id, { name: operation.name });
         return undefined;
       case 'role':
-        protectBackend(this, operation.person);
-        return isAccountId(this, operation.person)
+        protectBackend(this, operation.user);
+        return isAccountId(this, operation.user)
           ? setAccountRole(this, operation, author, at)
           : setRole(this, operation, author, at);
       case 'remove':
-        protectBackend(this, operation.person);
-        return isAccountId(this, operation.person) && operation.person !== author.id
+        protectBackend(this, operation.user);
+        return isAccountId(this, operation.user) && operation.user !== author.id
           ? removeAccount(this, operation, author, at)
-          : removePerson(this, requirePerson(this, operation.person), author, at, operation.successors);
+          : removeUser(this, requireUser(this, operation.user), author, at, operation.successors);
       case 'accounts':
         this.backend = author.id;
         return undefined;
@@ -288,8 +288,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
         return undefined;
       case 'readmit': {
         requireBackend(this, author);
-        const account = this.accounts.get(operation.person);
-        if (account !== undefined) this.accounts.set(operation.person, { ...account, removedAt: null });
+        const account = this.accounts.get(operation.user);
+        if (account !== undefined) this.accounts.set(operation.user, { ...account, removedAt: null });
         return undefined;
       }
       case 'erasures':
@@ -314,13 +314,13 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
       }
       case 'take-over': {
         if (this.backend !== null) throw new NotAllowed("this group belongs to the application's backend");
-        const seen = Math.max(...[...this.persons.values()].map((one) => (one.role === 'owner' ? one.seen : 0)));
+        const seen = Math.max(...[...this.usersById.values()].map((one) => (one.role === 'owner' ? one.seen : 0)));
         if (!this.rules.mayTakeOver({ role: author.role, silentMs: at.time - seen })) {
           throw new NotAllowed(
             'only an editor can take over, and only after all owners have been inactive for 30 days',
           );
         }
-        changePerson(this, author.id, { role: 'owner', demotedAt: null });
+        changeUser(this, author.id, { role: 'owner', demotedAt: null });
         return undefined;
       }
       case 'recover':
@@ -328,7 +328,7 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
         this.isSecretDue ||= this.rules.isSecretDue('recovery');
         return undefined;
       case 'secret':
-        this.secrets = [...this.secrets, operation.name].slice(-peopleLimits.secrets);
+        this.secrets = [...this.secrets, operation.name].slice(-tableLimits.secrets);
         this.isSecretDue = false;
         return undefined;
     }

@@ -1,21 +1,21 @@
-/** The changes of invites. `PeopleTable` checks the author's permission first. */
+/** The changes of invites. `AccessTable` checks the author's permission first. */
 import type { InviteId } from '../../../ids.ts';
 import type { InviteTerms, Invite } from '../../../group/users.ts';
 import type { Moment } from '../../../machine/command-policy.ts';
-import { NotAllowed, peopleLimits, type Successors } from './operations.ts';
+import { NotAllowed, tableLimits, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
-import type { PeopleRecords } from './records.ts';
+import type { AccessRecords } from './records.ts';
 
 /**
  * Returns the invite if it can be used at the given time.
  * @throws NotAllowed if it is unknown, revoked, expired or used up, or is a device link whose creator is no longer in
  *   the group
  */
-export function checkInvite(records: PeopleRecords, id: InviteId, at: Omit<Moment, 'index'>): Invite {
+export function checkInvite(records: AccessRecords, id: InviteId, at: Omit<Moment, 'index'>): Invite {
   const invite = records.invitesById.get(id);
   if (invite === undefined) throw new NotAllowed('this invite is not known in the group: ask for a new one');
   const { by, uses, until, endedBy, isForDevice } = invite;
-  const [revoker, maker] = [endedBy, by].map((one) => (one === null ? undefined : records.persons.get(one)));
+  const [revoker, maker] = [endedBy, by].map((one) => (one === null ? undefined : records.usersById.get(one)));
   if (endedBy !== null || !records.rules.letsIn({ usesLeft: uses, until, ...at })) {
     const whom = maker === undefined || maker.name === '' ? 'the person who sent it' : maker.name;
     const how = uses === 0 ? 'was used up' : `was valid until ${isoDate(until)}`;
@@ -33,7 +33,7 @@ export function checkInvite(records: PeopleRecords, id: InviteId, at: Omit<Momen
  * terms, except for expired invites and device links.
  */
 export function revokeInvites(
-  records: PeopleRecords,
+  records: AccessRecords,
   before: Role,
   left: Role | null,
   author: Author,
@@ -42,13 +42,13 @@ export function revokeInvites(
 ): readonly InviteId[] {
   const { id: endedBy } = author;
   const ended = [...records.invitesById.values()].filter((invite) => {
-    const maker = invite.isForDevice && invite.by !== null ? records.persons.get(invite.by) : undefined;
+    const maker = invite.isForDevice && invite.by !== null ? records.usersById.get(invite.by) : undefined;
     const { role } = maker ?? invite;
     return invite.endedBy === null && invite.uses !== 0 && records.rules.endsInvite({ role, before, left });
   });
   for (const invite of ended) records.invitesById.set(invite.id, { ...invite, endedBy });
   const next = new Map(successors);
-  const role = records.persons.get(endedBy)?.role ?? null;
+  const role = records.usersById.get(endedBy)?.role ?? null;
   for (const { id: before, isForDevice, ...terms } of records.rules.hasRight({ role, right: 'manage' }) ? ended : []) {
     const id = next.get(before);
     const { uses: usesLeft, until } = terms;
@@ -58,16 +58,16 @@ export function revokeInvites(
   return ended.map(({ id }) => id);
 }
 
-export function addInvite(records: PeopleRecords, terms: InviteTerms, author: Author): void {
+export function addInvite(records: AccessRecords, terms: InviteTerms, author: Author): void {
   if (records.invitesById.has(terms.id)) throw new NotAllowed('an invite with this key already exists');
   // A new device link replaces the author's previous one, so that users without other permissions cannot fill the
   // table.
   const before = records.invites.filter(({ by, isForDevice }) => terms.isForDevice && isForDevice && by === author.id);
   for (const { id } of before) records.invitesById.delete(id);
-  if (records.invitesById.size >= peopleLimits.invites) {
+  if (records.invitesById.size >= tableLimits.invites) {
     const over = [...records.invitesById.values()].find(({ endedBy, uses }) => endedBy !== null || uses === 0);
     if (over === undefined)
-      throw new NotAllowed(`the group has reached its limit of ${peopleLimits.invites} invites: revoke one first`);
+      throw new NotAllowed(`the group has reached its limit of ${tableLimits.invites} invites: revoke one first`);
     records.invitesById.delete(over.id);
   }
   records.invitesById.set(terms.id, { ...terms, by: author.id, endedBy: null });

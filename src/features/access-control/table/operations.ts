@@ -22,7 +22,7 @@ export type Operation =
    */
   | {
       readonly kind: 'begin';
-      readonly people: readonly { readonly device: HostId; readonly role: Role }[];
+      readonly users: readonly { readonly device: HostId; readonly role: Role }[];
       readonly invites: readonly InviteTerms[];
     }
   /**
@@ -38,9 +38,9 @@ export type Operation =
     }
   /** Sets the author's display name. */
   | { readonly kind: 'name'; readonly name: string }
-  | { readonly kind: 'role'; readonly person: PersonId; readonly role: Role; readonly successors?: Successors }
+  | { readonly kind: 'role'; readonly user: PersonId; readonly role: Role; readonly successors?: Successors }
   /** Removes a user with all their devices. An author who removes themselves leaves the group. */
-  | { readonly kind: 'remove'; readonly person: PersonId; readonly successors?: Successors }
+  | { readonly kind: 'remove'; readonly user: PersonId; readonly successors?: Successors }
   /** Removes one device, for example because it was lost. */
   | { readonly kind: 'remove-device'; readonly device: HostId; readonly successors?: Successors }
   | { readonly kind: 'invite'; readonly invite: InviteTerms }
@@ -56,25 +56,25 @@ export type Operation =
   /** Records what `authorize` has returned for a user, and adds or moves `device` to that user (P21, P22). */
   | {
       readonly kind: 'sign-in';
-      readonly person: PersonId;
+      readonly user: PersonId;
       readonly role: Role;
       readonly name: string;
       readonly device: HostId | null;
     }
   /** Lets a removed account sign in again. */
-  | { readonly kind: 'readmit'; readonly person: PersonId }
+  | { readonly kind: 'readmit'; readonly user: PersonId }
   /** Enables `erase`, after an entry at which releases before 0.4 halt. See `account-switch.ts`. */
   | { readonly kind: 'erasures' }
   /** Removes a user, keeps only a hash of their id, and makes every member discard its history (P40, P41). */
-  | { readonly kind: 'erase'; readonly person: PersonId; readonly successors?: Successors };
+  | { readonly kind: 'erase'; readonly user: PersonId; readonly successors?: Successors };
 
 export type SignIn = Extract<Operation, { kind: 'sign-in' }>;
 
 export type OperationKind = Operation['kind'];
 
-export const peopleLimits = {
-  people: 10_000,
-  devicesOfPerson: 32,
+export const tableLimits = {
+  users: 10_000,
+  devicesOfUser: 32,
   invites: 1000,
   uses: 1_000_000,
   /**
@@ -94,19 +94,17 @@ export const peopleLimits = {
 const idForm = /^[\w-]{1,64}$/;
 const roleForm = /^[ -~]{1,40}$/;
 
-export const isName = (text: string): text is string => text.length <= peopleLimits.text;
+export const isName = (text: string): text is string => text.length <= tableLimits.text;
 export const isRole = (text: string): text is Role => roleForm.test(text);
 export const isDevice = (text: string): text is HostId => idForm.test(text);
 /** Rejects unpaired surrogates, because UTF-8 would map different ones to the same id. */
-export const isPerson = (text: string): text is PersonId =>
-  text !== '' && text.length <= peopleLimits.userId && !/\p{Cs}/u.test(text);
+export const isUserId = (text: string): text is PersonId =>
+  text !== '' && text.length <= tableLimits.userId && !/\p{Cs}/u.test(text);
 export const isSecret = (text: string): text is SecretName => idForm.test(text);
 
 /** Returns whether releases before 0.3 reject an operation as malformed. It is valid only once accounts are enabled. */
 export const needsAccounts = (operation: Operation): boolean =>
-  operation.kind === 'sign-in' ||
-  operation.kind === 'readmit' ||
-  ('person' in operation && !idForm.test(operation.person));
+  operation.kind === 'sign-in' || operation.kind === 'readmit' || ('user' in operation && !idForm.test(operation.user));
 
 export const termsFields = ({ id, role, uses, until, label, isForDevice }: InviteTerms): unknown[] => [
   id,
@@ -121,8 +119,8 @@ export function readTerms(fields: FieldReader): InviteTerms {
   return {
     id: fields.text(isInvite),
     role: fields.text(isRole),
-    uses: fields.takeNull() ? null : fields.integer(0, peopleLimits.uses),
-    until: fields.takeNull() ? null : fields.integer(0, peopleLimits.until),
+    uses: fields.takeNull() ? null : fields.integer(0, tableLimits.uses),
+    until: fields.takeNull() ? null : fields.integer(0, tableLimits.until),
     label: fields.text(isName),
     isForDevice: fields.boolean(),
   };
@@ -152,17 +150,17 @@ export function encodeOperation(operation: Operation): Uint8Array {
 function fieldsOf(operation: Operation): readonly unknown[] {
   switch (operation.kind) {
     case 'begin':
-      return [operation.people.map(({ device, role }) => [device, role]), operation.invites.map(termsFields)];
+      return [operation.users.map(({ device, role }) => [device, role]), operation.invites.map(termsFields)];
     case 'join':
       return [operation.invite, operation.device, operation.name, operation.proof];
     case 'name':
     case 'secret':
       return [operation.name];
     case 'role':
-      return [operation.person, operation.role, ...successorsFields(operation)];
+      return [operation.user, operation.role, ...successorsFields(operation)];
     case 'remove':
     case 'erase':
-      return [operation.person, ...successorsFields(operation)];
+      return [operation.user, ...successorsFields(operation)];
     case 'remove-device':
       return [operation.device, ...successorsFields(operation)];
     case 'invite':
@@ -170,9 +168,9 @@ function fieldsOf(operation: Operation): readonly unknown[] {
     case 'revoke':
       return [operation.invite];
     case 'sign-in':
-      return [operation.person, operation.role, operation.name, operation.device];
+      return [operation.user, operation.role, operation.name, operation.device];
     case 'readmit':
-      return [operation.person];
+      return [operation.user];
     case 'accounts':
     case 'erasures':
     case 'take-over':
@@ -185,9 +183,7 @@ const decoders: {
   readonly [Kind in OperationKind]: (fields: FieldReader) => Omit<Extract<Operation, { kind: Kind }>, 'kind'>;
 } = {
   begin: (fields) => ({
-    people: fields.list((all) =>
-      all.record((person) => ({ device: person.text(isDevice), role: person.text(isRole) })),
-    ),
+    users: fields.list((all) => all.record((user) => ({ device: user.text(isDevice), role: user.text(isRole) }))),
     invites: fields.list((all) => all.record(readTerms)),
   }),
   join: (fields) => ({
@@ -197,8 +193,8 @@ const decoders: {
     proof: fields.bytes(signatureBytes),
   }),
   name: (fields) => ({ name: fields.text(isName) }),
-  role: (fields) => ({ person: fields.text(isPerson), role: fields.text(isRole), ...readSuccessors(fields) }),
-  remove: (fields) => ({ person: fields.text(isPerson), ...readSuccessors(fields) }),
+  role: (fields) => ({ user: fields.text(isUserId), role: fields.text(isRole), ...readSuccessors(fields) }),
+  remove: (fields) => ({ user: fields.text(isUserId), ...readSuccessors(fields) }),
   'remove-device': (fields) => ({ device: fields.text(isDevice), ...readSuccessors(fields) }),
   invite: (fields) => ({ invite: readTerms(fields) }),
   revoke: (fields) => ({ invite: fields.text(isInvite) }),
@@ -206,14 +202,14 @@ const decoders: {
   recover: () => ({}),
   accounts: () => ({}),
   erasures: () => ({}),
-  erase: (fields) => ({ person: fields.text(isPerson), ...readSuccessors(fields) }),
+  erase: (fields) => ({ user: fields.text(isUserId), ...readSuccessors(fields) }),
   'sign-in': (fields) => ({
-    person: fields.text(isPerson),
+    user: fields.text(isUserId),
     role: fields.text(isRole),
     name: fields.text(isName),
     device: fields.textOrNull(isDevice),
   }),
-  readmit: (fields) => ({ person: fields.text(isPerson) }),
+  readmit: (fields) => ({ user: fields.text(isUserId) }),
   secret: (fields) => ({ name: fields.text(isSecret) }),
 };
 

@@ -8,12 +8,12 @@ import { FieldReader } from '../../../encoding/field-reader.ts';
 import { decode, encode } from '../../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
 import { isInvite } from '../../../identity/stored-keys.ts';
-import { isDevice, isName, isPerson, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
+import { isDevice, isName, isUserId, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
 import type { Invite } from '../../../group/users.ts';
-import type { PeopleRules } from './rules.ts';
+import type { AccessRules } from './rules.ts';
 
-export interface Person extends Author {
+export interface UserRecord extends Author {
   /** The user's latest display name; empty if there is none. */
   readonly name: string;
   /** The user who created the invite that this user joined with; null for the initial users and the initial invites. */
@@ -30,7 +30,7 @@ export interface Person extends Author {
 }
 
 export interface Device {
-  readonly person: PersonId;
+  readonly user: PersonId;
   /** The index of the entry that admitted the device. */
   readonly since: Index;
 }
@@ -60,13 +60,13 @@ const tableVersion = 1;
 /** The maximum nesting depth of the encoded table, which contains lists of records. */
 const maxDepth = 4;
 
-export class PeopleRecords {
-  readonly rules: PeopleRules;
-  persons: Map<PersonId, Person> = new Map();
+export class AccessRecords {
+  readonly rules: AccessRules;
+  usersById: Map<PersonId, UserRecord> = new Map();
   #devices: Map<HostId, Device> = new Map();
   /** An index of `#devices` by user, in the same order. */
-  #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
-  /** The devices that were removed and have not rejoined, limited to the latest `peopleLimits.gone`. */
+  #devicesByUser: Map<PersonId, readonly HostId[]> = new Map();
+  /** The devices that were removed and have not rejoined, limited to the latest `tableLimits.gone`. */
   removedDevices: Map<HostId, RemovedDevice> = new Map();
   invitesById: Map<InviteId, Invite> = new Map();
   accounts: Map<PersonId, AccountRecord> = new Map();
@@ -75,7 +75,7 @@ export class PeopleRecords {
   /** The index of the last erasure; 0 before the first, and null until erasures are enabled. */
   erasedAt: Index | null = null;
   /**
-   * The hashes of the group's secrets, oldest first; the last is the current one. Limited to `peopleLimits.secrets`.
+   * The hashes of the group's secrets, oldest first; the last is the current one. Limited to `tableLimits.secrets`.
    */
   secrets: readonly SecretName[] = [];
   /** Whether the leader must rotate the group secret, for example after a removal (P10). */
@@ -88,7 +88,7 @@ export class PeopleRecords {
    */
   changes = 0;
 
-  constructor(rules: PeopleRules) {
+  constructor(rules: AccessRules) {
     this.rules = rules;
   }
 
@@ -99,7 +99,7 @@ export class PeopleRecords {
   setDevice(id: HostId, device: Device): void {
     this.#unindex(id);
     this.#devices.set(id, device);
-    this.#devicesByPerson.set(device.person, [...this.devicesOf(device.person), id]);
+    this.#devicesByUser.set(device.user, [...this.devicesOf(device.user), id]);
   }
 
   deleteDevice(id: HostId): void {
@@ -108,28 +108,28 @@ export class PeopleRecords {
   }
 
   #unindex(id: HostId): void {
-    const person = this.#devices.get(id)?.person;
-    if (person === undefined) return;
-    const others = this.devicesOf(person).filter((device) => device !== id);
-    if (others.length === 0) this.#devicesByPerson.delete(person);
-    else this.#devicesByPerson.set(person, others);
+    const user = this.#devices.get(id)?.user;
+    if (user === undefined) return;
+    const others = this.devicesOf(user).filter((device) => device !== id);
+    if (others.length === 0) this.#devicesByUser.delete(user);
+    else this.#devicesByUser.set(user, others);
   }
 
   /** Whether access control is enabled. Until then, the table is empty and commands are not signed. */
   get isEnabled(): boolean {
-    return this.persons.size > 0;
+    return this.usersById.size > 0;
   }
 
-  get people(): readonly Person[] {
-    return [...this.persons.values()];
+  get users(): readonly UserRecord[] {
+    return [...this.usersById.values()];
   }
 
   get invites(): readonly Invite[] {
     return [...this.invitesById.values()];
   }
 
-  person(id: PersonId): Person | null {
-    return this.persons.get(id) ?? null;
+  user(id: PersonId): UserRecord | null {
+    return this.usersById.get(id) ?? null;
   }
 
   account(id: PersonId): AccountRecord | null {
@@ -150,8 +150,8 @@ export class PeopleRecords {
 
   /** Returns the account that a device belongs to; null for any other device. */
   accountOf(device: HostId): PersonId | null {
-    const person = this.#devices.get(device)?.person;
-    return person !== undefined && this.accounts.has(person) ? person : null;
+    const user = this.#devices.get(device)?.user;
+    return user !== undefined && this.accounts.has(user) ? user : null;
   }
 
   /** Returns the accounts that were removed by the entries at the selected indexes. */
@@ -165,24 +165,24 @@ export class PeopleRecords {
     return this.devices.get(id) ?? null;
   }
 
-  devicesOf(person: PersonId): readonly HostId[] {
-    return this.#devicesByPerson.get(person) ?? [];
+  devicesOf(user: PersonId): readonly HostId[] {
+    return this.#devicesByUser.get(user) ?? [];
   }
 
   /** Returns the user who owns a device; null if the device is not in the group. */
   authorOf(device: HostId): Author | null {
-    const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
-    return person === undefined ? null : { id: person.id, role: person.role };
+    const user = this.usersById.get(this.devices.get(device)?.user ?? ('' as PersonId));
+    return user === undefined ? null : { id: user.id, role: user.role };
   }
 
-  /** Returns whether a device is among the last `peopleLimits.gone` removed devices, and has not rejoined. */
+  /** Returns whether a device is among the last `tableLimits.gone` removed devices, and has not rejoined. */
   wasRemoved(device: HostId): boolean {
     return this.removedDevices.has(device);
   }
 
-  /** Returns whether a removed device has only made room for another one, which `person` has had ever since (P21). */
-  wasEvicted(device: HostId, person: PersonId): boolean {
-    return this.devicesOf(person).some((other) => this.device(other)?.since === this.removedAt(device));
+  /** Returns whether a removed device has only made room for another one, which `user` has had ever since (P21). */
+  wasEvicted(device: HostId, user: PersonId): boolean {
+    return this.devicesOf(user).some((other) => this.device(other)?.since === this.removedAt(device));
   }
 
   /** Returns the devices that were removed by the entries at the selected indexes. @internal */
@@ -198,7 +198,7 @@ export class PeopleRecords {
   /** Returns the names of the users whose removal or demotion is in an entry that a forced recovery has lost. */
   namesLost(isLost: (index: Index) => boolean): readonly string[] {
     const gone = [...this.removedDevices.values()].filter(({ index }) => isLost(index));
-    const demoted = this.people.filter(({ demotedAt }) => demotedAt !== null && isLost(demotedAt));
+    const demoted = this.users.filter(({ demotedAt }) => demotedAt !== null && isLost(demotedAt));
     return [...new Set([...gone, ...demoted].map(({ name }) => name || 'an unnamed user'))];
   }
 
@@ -213,7 +213,7 @@ export class PeopleRecords {
     const erasure = this.erasedAt === null ? [] : [this.erasedAt];
     return encode([
       tableVersion + (this.backend === null ? 0 : 1) + erasure.length,
-      [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt }) => [
+      [...this.usersById.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt }) => [
         id,
         role,
         name,
@@ -223,7 +223,7 @@ export class PeopleRecords {
         lastSeen,
         demotedAt,
       ]),
-      [...this.devices].map(([id, { person, since }]) => [id, person, since]),
+      [...this.devices].map(([id, { user, since }]) => [id, user, since]),
       [...this.removedDevices].map(([id, { index, name }]) => [id, index, name]),
       [...this.invitesById.values()].map((invite) => [...termsFields(invite), invite.by, invite.endedBy]),
       this.secrets,
@@ -241,11 +241,11 @@ export class PeopleRecords {
     const fields = new FieldReader(decode(bytes, maxDepth));
     const version = fields.integer(tableVersion, tableVersion + 2);
     const hasAccounts = version > tableVersion;
-    const people = fields.list((all) => all.record(readPerson));
+    const users = fields.list((all) => all.record(readUser));
     const devices = fields.list((all) =>
       all.record((one) => {
         const id = one.text(isDevice);
-        return [id, { person: one.text(isPerson), since: one.integer() }] as const;
+        return [id, { user: one.text(isUserId), since: one.integer() }] as const;
       }),
     );
     const gone = fields.list((all) =>
@@ -257,21 +257,21 @@ export class PeopleRecords {
     const invites = fields.list((all) =>
       all.record((one) => ({
         ...readTerms(one),
-        by: one.textOrNull(isPerson),
-        endedBy: one.textOrNull(isPerson),
+        by: one.textOrNull(isUserId),
+        endedBy: one.textOrNull(isUserId),
       })),
     );
     const secrets = fields.list((all) => all.text(isSecret));
     const isSecretDue = fields.boolean();
     const recoveryNotedAt = fields.integer(-1);
-    const backend = hasAccounts ? fields.text(isPerson) : null;
+    const backend = hasAccounts ? fields.text(isUserId) : null;
     const accounts = hasAccounts ? fields.list((all) => all.record(readAccount)) : [];
     this.erasedAt = version > tableVersion + 1 ? fields.integer() : null;
     this.accounts = new Map(accounts);
     this.backend = backend;
-    this.persons = new Map(people.map((person) => [person.id, person]));
+    this.usersById = new Map(users.map((user) => [user.id, user]));
     this.#devices = new Map();
-    this.#devicesByPerson = new Map();
+    this.#devicesByUser = new Map();
     for (const [id, device] of devices) this.setDevice(id, device);
     this.removedDevices = new Map(gone);
     this.invitesById = new Map(invites.map((invite) => [invite.id, invite]));
@@ -284,7 +284,7 @@ export class PeopleRecords {
 
 function readAccount(fields: FieldReader): readonly [PersonId, AccountRecord] {
   return [
-    fields.text(isPerson),
+    fields.text(isUserId),
     {
       role: fields.textOrNull(isRole),
       authorizedRole: fields.textOrNull(isRole),
@@ -294,12 +294,12 @@ function readAccount(fields: FieldReader): readonly [PersonId, AccountRecord] {
   ];
 }
 
-function readPerson(fields: FieldReader): Person {
+function readUser(fields: FieldReader): UserRecord {
   return {
-    id: fields.text(isPerson),
+    id: fields.text(isUserId),
     role: fields.text(isRole),
     name: fields.text(isName),
-    invitedBy: fields.textOrNull(isPerson),
+    invitedBy: fields.textOrNull(isUserId),
     cameBy: fields.textOrNull(isInvite),
     seen: fields.integer(),
     lastSeen: fields.integer(),

@@ -61,7 +61,7 @@ function isValidPoint(point: Uint8Array): boolean {
   return isBelow(y, prime) && !smallPoints.some((small) => small.every((byte, i) => byte === y[i]));
 }
 
-export const standardPeopleRules = {
+export const standardAccessRules = {
   /**
    * P1: returns whether a new user gets the id of their first device. A device that was removed may have been stolen,
    * so it rejoins as a new user with a different id.
@@ -181,4 +181,4 @@ export const standardPeopleRules = {
   },
 };
 
-export type PeopleRules = typeof standardPeopleRules;
+export type AccessRules = typeof standardAccessRules;

@@ -5,7 +5,7 @@
  */
 import type { Entry, Index } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
-import { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
 import type { AppliedCommand } from '../../../machine/committed-command.ts';
@@ -96,7 +96,7 @@ export class FeedConsumer<State, Command, Result> {
       throw new RaftError('WRONG_MACHINE', 'the group has access control, but this machine does not define `may`');
     }
     this.#replay = null;
-    const machine = new ReplicatedMachine(definition, undefined, definition.hasPeople && new PeopleTable());
+    const machine = new ReplicatedMachine(definition, undefined, definition.hasPeople && new AccessTable());
     if (snapshot !== null) {
       const reader = new SectionReader();
       const restorer = machine.restorer(snapshot.index);

@@ -333,7 +333,7 @@ function mergeCheckpoints(saved: RightsCheckpoint | null, next: RightsCheckpoint
   const isSame =
     saved?.version === next?.version &&
     saved?.generation.length === next?.generation.length &&
-    areEqual(saved?.people ?? noBytes, next?.people ?? noBytes);
+    areEqual(saved?.table ?? noBytes, next?.table ?? noBytes);
   return isSame ? saved : latestOf(saved, next);
 }
 

@@ -13,8 +13,8 @@ export interface RightsCheckpoint {
   readonly index: Index;
   /** The machine version that the group ran; null before the first command. */
   readonly version: number | null;
-  /** The encoded `PeopleTable`; null without access control. */
-  readonly people: Uint8Array | null;
+  /** The encoded `AccessTable`; null without access control. */
+  readonly table: Uint8Array | null;
 }
 
 type Position = Pick<RightsCheckpoint, 'generation' | 'index'>;
@@ -30,8 +30,8 @@ export function latestOf(...checkpoints: readonly (RightsCheckpoint | null)[]): 
   return checkpoints.reduce((best, next) => (best === null || (next && isAhead(next, best)) ? next : best), null);
 }
 
-export function checkpointFields({ generation, index, version, people }: RightsCheckpoint): unknown[] {
-  return [generationFields(generation), index, version, people];
+export function checkpointFields({ generation, index, version, table }: RightsCheckpoint): unknown[] {
+  return [generationFields(generation), index, version, table];
 }
 
 /**
@@ -43,6 +43,6 @@ export function readCheckpoint(fields: FieldReader): RightsCheckpoint {
     generation: fields.record(readGeneration),
     index: fields.integer(),
     version: fields.integerOrNull(),
-    people: fields.takeNull() ? null : fields.bytes().slice(),
+    table: fields.takeNull() ? null : fields.bytes().slice(),
   };
 }

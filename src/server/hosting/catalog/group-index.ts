@@ -370,11 +370,11 @@ export class GroupIndex {
   }
 
   /** Replaces the table of users in each retained checkpoint, including those of expired and deleted groups. */
-  rewriteCheckpoints(rewrite: (checkpoint: RightsCheckpoint) => RightsCheckpoint['people']): Promise<void> {
+  rewriteCheckpoints(rewrite: (checkpoint: RightsCheckpoint) => RightsCheckpoint['table']): Promise<void> {
     return this.#changes.run(async () => {
       for (const [key, text] of await this.#database.notes(checkpointPrefix)) {
         const checkpoint = decodeRecord(`the ${key}`, fromBase64Url(text), readCheckpoint);
-        const fields = checkpointFields({ ...checkpoint, people: rewrite(checkpoint) });
+        const fields = checkpointFields({ ...checkpoint, table: rewrite(checkpoint) });
         await this.#database.writeNotes([[key, toBase64Url(encodeRecord(fields))]]);
       }
     });

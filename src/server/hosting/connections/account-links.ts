@@ -6,8 +6,8 @@ import { isMember, isVoter } from '../../../core/configuration.ts';
 import type { Index, NodeId } from '../../../core/types.ts';
 import { tableAtLogEndOf, tableOf } from '../../../features/access-control/member/access-policy.ts';
 import { ChangeSignal } from '../../../features/access-control/change-signal.ts';
-import { encodeOperation, peopleLimits } from '../../../features/access-control/table/operations.ts';
-import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import { encodeOperation, tableLimits } from '../../../features/access-control/table/operations.ts';
+import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { GroupFeature } from '../../../host/feature.ts';
 import type { AdmittedLink } from '../../../host/group-links.ts';
@@ -64,7 +64,7 @@ const ownLinkMs = 2000;
 const maxUnlinked = 4096;
 
 /** Returns a display name as the table stores it. */
-export const storedName = (name = ''): string => name.slice(0, peopleLimits.text).replaceAll(/\p{Cs}/gu, '');
+export const storedName = (name = ''): string => name.slice(0, tableLimits.text).replaceAll(/\p{Cs}/gu, '');
 
 /** Pages retry after this reason. */
 const unconfirmed: AdmissionDenial = {
@@ -112,7 +112,7 @@ export class AccountLinks implements GroupFeature {
   }
 
   /** The newest known table. Null while the log is being verified. */
-  get #table(): PeopleTable | null {
+  get #table(): AccessTable | null {
     const member = this.#member;
     if (this.#isOutdated) return this.#init.recovery.table ?? tableOf(member);
     return member.appliedIndex >= this.#loadedIndex ? tableOf(member) : tableAtLogEndOf(member);
@@ -198,7 +198,7 @@ export class AccountLinks implements GroupFeature {
     if (account === null || this.#signingIn.has(account.user)) return;
     const { user, role } = account;
     const name = storedName(account.name);
-    const operation = encodeOperation({ kind: 'sign-in', person: user as PersonId, role, name, device: null });
+    const operation = encodeOperation({ kind: 'sign-in', user: user as PersonId, role, name, device: null });
     const { proposing } = this.#init.context.group.control;
     this.#signingIn.add(user);
     await proposing.proposeSystem(operation, { timeoutMs: admissionMs }).catch(() => undefined);

@@ -2,7 +2,7 @@
  * A backend's name after its group has expired. A browser can bring that group back (O2), and `open` can create a
  * successor (O3). Registration, sign-in and `open` decide between the two here.
  */
-import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import type { GroupId } from '../../../ids.ts';
 import { CarriedRights } from '../recovery/carried-rights.ts';
 import type { FormerGroup } from '../catalog/former-groups.ts';
@@ -30,10 +30,10 @@ export class ExpiredName {
   }
 
   /** Returns the permissions with which `group` has expired; null without access control. */
-  async table(): Promise<PeopleTable | null> {
+  async table(): Promise<AccessTable | null> {
     const { group } = this;
     const checkpoint = group && (await this.#deps.index.checkpoint(group.id));
-    return checkpoint?.people ? new CarriedRights(checkpoint.people) : null;
+    return checkpoint?.table ? new CarriedRights(checkpoint.table) : null;
   }
 
   /**

@@ -92,8 +92,8 @@ async function retainRights({ database, index }: DeletionDeps, group: GroupId): 
   const record = await database.group(group);
   const checkpoint = record && (await checkpointOfStore(database, record));
   if (checkpoint === null) return;
-  const people = checkpoint.people && new CarriedRights(checkpoint.people).anonymize().encode();
-  await index.retainCheckpoint(group, { ...checkpoint, people });
+  const table = checkpoint.table && new CarriedRights(checkpoint.table).anonymize().encode();
+  await index.retainCheckpoint(group, { ...checkpoint, table });
 }
 
 /** Deletes the log, the snapshots, the secrets and the index entry of a group, even if its record is damaged. */

@@ -184,8 +184,8 @@ export class HostedGroup {
    * Whether the members would accept a recovery by this server. With access control, they must know its host key (P14).
    */
   get mayRecover(): boolean {
-    const people = tableOf(this.#replica()?.member);
-    return people?.isEnabled !== true || people.mayRecover(hostOf(this.group.memberId));
+    const table = tableOf(this.#replica()?.member);
+    return table?.isEnabled !== true || table.mayRecover(hostOf(this.group.memberId));
   }
 
   /**
@@ -221,9 +221,9 @@ export class HostedGroup {
     const member = this.#replica()?.member;
     if (typeof member?.machineVersion !== 'number' || !this.hasNewCheckpoint) return null;
     const { machineVersion: version, appliedIndex: index } = member;
-    const people = tableOf(member);
+    const table = tableOf(member);
     this.#checkpointed = rightsKeyOf(member);
-    return { index, version, people: people?.isEnabled === true ? people.encode() : null };
+    return { index, version, table: table?.isEnabled === true ? table.encode() : null };
   }
 
   /** Whether the stored snapshot is unreadable. The group then stays loaded, because it might not load again. */

@@ -3,7 +3,7 @@
  * server. The evidence is a backup's manifest, or a table of accounts whose backend has this name's host key.
  */
 import { noInviteKey } from '../../../features/access-control/keys/invite-key.ts';
-import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { deriveTopic } from '../../../identity/derived-keys.ts';
 import type { GroupId, HostId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
@@ -22,8 +22,8 @@ interface Trace {
 }
 
 /** Returns the table of a checkpoint if it has accounts, and `host` is their backend. Otherwise returns null. */
-export function tableOwnedBy(host: HostId, checkpoint: RightsCheckpoint | null): PeopleTable | null {
-  const table = checkpoint?.people ? new CarriedRights(checkpoint.people) : null;
+export function tableOwnedBy(host: HostId, checkpoint: RightsCheckpoint | null): AccessTable | null {
+  const table = checkpoint?.table ? new CarriedRights(checkpoint.table) : null;
   return table !== null && table.authorOf(host)?.id === table.backend ? table : null;
 }
 
@@ -72,7 +72,7 @@ export async function inferOwner(
     const manifest = entries.size > 0 ? null : await folder?.manifest(group).catch(() => null);
     const isOfBackend = table !== null || manifest?.owner === backendOwner;
     const topic = manifest ? await deriveTopic(group, manifest.access) : null;
-    const usedAt = manifest?.usedAt ?? Math.max(0, ...(table?.people.map(({ lastSeen }) => lastSeen) ?? []));
+    const usedAt = manifest?.usedAt ?? Math.max(0, ...(table?.users.map(({ lastSeen }) => lastSeen) ?? []));
     if (!entries.has(group)) traces.push({ group, isOfBackend, topic, usedAt });
     else if (isOfBackend) await index.update(group, { owner: backendOwner });
   }

@@ -9,7 +9,9 @@ import type { HostingDeps } from './hosting-context.ts';
 /** Returns whether Flotilla has appended an entry by itself: for Raft, or to rotate the group's secret. */
 function isAutomatic(entry: Entry): boolean {
   const payload = decodeProposal(entry)?.payload;
-  return payload === undefined || (payload.kind === 'people' && decodeOperation(payload.body).kind === 'secret');
+  return (
+    payload === undefined || (payload.kind === 'access-control' && decodeOperation(payload.body).kind === 'secret')
+  );
 }
 
 /**

@@ -173,9 +173,9 @@ export async function startGeneration(
       'The backup had no host key, so this server is a new device: browsers that have the group must rejoin it',
     );
   }
-  const { people } = base.checkpoint;
+  const { table } = base.checkpoint;
   const isCarried =
-    rights !== null && (people === null || isMerged || !rights.hasSamePermissions(new CarriedRights(people)));
+    rights !== null && (table === null || isMerged || !rights.hasSamePermissions(new CarriedRights(table)));
   if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
   if (backups !== null) await index.update(id, { isBackupDue: true });
   const lost = lostBy(merge, branches);
@@ -186,7 +186,7 @@ export async function startGeneration(
   if (backup !== undefined || lost.length > 0) notes.push(...(await keepAside(deps, id, backup?.path)));
   await host.restore(async (stores, random) => {
     const wallTime = clock.wallTime();
-    const start = { wallTime, ...versionAfter(version, people, known) };
+    const start = { wallTime, ...versionAfter(version, table, known) };
     const steps: RecoveryStep[] = [];
     if (isMerged) {
       steps.push({
@@ -237,12 +237,12 @@ export async function startGeneration(
  */
 function versionAfter(
   version: number | null,
-  people: Uint8Array | null,
+  table: Uint8Array | null,
   known: RightsCheckpoint,
 ): { readonly version: number; readonly isUpgrade: boolean } {
   const newest = Math.max(known.version ?? 1, version ?? 1);
   if (version === null) return { version: newest, isUpgrade: false };
-  return people === null && newest > version ? { version: newest, isUpgrade: true } : { version, isUpgrade: false };
+  return table === null && newest > version ? { version: newest, isUpgrade: true } : { version, isUpgrade: false };
 }
 
 /** Returns the ids of the commands that some branch has, and the merged log lacks. */

@@ -368,8 +368,8 @@ async function importGroup(
   await host.restore(async (stores, random) => {
     const before = await stores.group(group).catch(nullIfCorrupt);
     const stored = before && (await readStore(database, before).catch(nullIfCorrupt));
-    const hasPeople = secrets !== null || (known?.people ?? null) !== null || backup?.record.keys !== undefined;
-    const keys = before?.keys ?? (hasPeople ? noKeys : undefined);
+    const hasAccessControl = secrets !== null || (known?.table ?? null) !== null || backup?.record.keys !== undefined;
+    const keys = before?.keys ?? (hasAccessControl ? noKeys : undefined);
     const change = {
       machine: backup?.record.machine ?? before?.machine ?? statelessMachine.name,
       rooms: before?.rooms ?? rooms,

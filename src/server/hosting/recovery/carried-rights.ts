@@ -7,7 +7,7 @@ import type { Index, NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
 import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
-import { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
 import type { Author } from '../../../machine/author.ts';
 import { eraseUser } from '../../../features/access-control/table/erase-operations.ts';
@@ -15,10 +15,10 @@ import { eraseUser } from '../../../features/access-control/table/erase-operatio
 /** The maximum size of the encoded table. It leaves space in a frame for the enclosing message. */
 const maxTableBytes = maxFrameBytes - 512 * 1024;
 
-const unknownPerson = { name: '', invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, demotedAt: null };
+const unknownUser = { name: '', invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, demotedAt: null };
 
-/** A copy of a `PeopleTable` that can be edited outside the apply loop. */
-export class CarriedRights extends PeopleTable {
+/** A copy of an `AccessTable` that can be edited outside the apply loop. */
+export class CarriedRights extends AccessTable {
   constructor(encoded: Uint8Array) {
     super();
     this.restore(encoded);
@@ -46,7 +46,7 @@ export class CarriedRights extends PeopleTable {
 
   /** Removes the names of users and the labels of invites. */
   anonymize(): this {
-    for (const person of this.people) this.persons.set(person.id, { ...person, name: '' });
+    for (const user of this.users) this.usersById.set(user.id, { ...user, name: '' });
     for (const [id, gone] of this.removedDevices) this.removedDevices.set(id, { ...gone, name: '' });
     for (const [id, account] of this.accounts) this.accounts.set(id, { ...account, authorizedName: '' });
     for (const invite of this.invites) this.invitesById.set(invite.id, { ...invite, label: '' });
@@ -54,23 +54,23 @@ export class CarriedRights extends PeopleTable {
   }
 
   /** Erases a user from a table that ends at `index`, and returns the encoded table. */
-  erase(person: PersonId, index: Index): Uint8Array {
+  erase(user: PersonId, index: Index): Uint8Array {
     if (this.backend === null) return this.anonymize().encode();
-    eraseUser(this, { kind: 'erase', person }, { id: this.backend, role: 'owner' }, { index, time: 0, wallTime: 0 });
+    eraseUser(this, { kind: 'erase', user }, { id: this.backend, role: 'owner' }, { index, time: 0, wallTime: 0 });
     return this.encode();
   }
 
   /** Adds a server device, to replace a server whose host key was lost. */
   addServer(device: HostId, index: Index): void {
     const id = device as string as PersonId;
-    this.persons.set(id, { ...unknownPerson, id, role: 'server' });
-    this.setDevice(device, { person: id, since: index });
+    this.usersById.set(id, { ...unknownUser, id, role: 'server' });
+    this.setDevice(device, { user: id, since: index });
   }
 
   /** Makes all sessions of a device valid, with this user and role as their author. */
   setAuthor(device: HostId, { id, role }: Author): void {
-    this.persons.set(id, { ...(this.person(id) ?? unknownPerson), id, role });
-    this.setDevice(device, { person: id, since: 0 });
+    this.usersById.set(id, { ...(this.user(id) ?? unknownUser), id, role });
+    this.setDevice(device, { user: id, since: 0 });
     this.removedDevices.delete(device);
   }
 
@@ -80,8 +80,8 @@ export class CarriedRights extends PeopleTable {
       this.setDevice(id, { ...device, since: Math.min(device.since, last) });
     for (const [id, gone] of this.removedDevices)
       this.removedDevices.set(id, { ...gone, index: Math.min(gone.index, last) });
-    for (const { demotedAt, ...person } of this.people) {
-      this.persons.set(person.id, { ...person, demotedAt: demotedAt === null ? null : Math.min(demotedAt, last) });
+    for (const { demotedAt, ...user } of this.users) {
+      this.usersById.set(user.id, { ...user, demotedAt: demotedAt === null ? null : Math.min(demotedAt, last) });
     }
     for (const [id, { removedAt, ...account }] of this.accounts) {
       this.accounts.set(id, { ...account, removedAt: removedAt === null ? null : Math.min(removedAt, last) });
@@ -104,7 +104,10 @@ export class CarriedRights extends PeopleTable {
     const session = sessionId('restore', last);
     const entry = (payload: DecodedPayload): Uint8Array =>
       encodeLogCommand({ ...head, session, payload: encodePayload(payload) });
-    return [isUpgrade ? entry({ kind: 'upgrade', version }) : null, entry({ kind: 'people', version: 1, body })];
+    return [
+      isUpgrade ? entry({ kind: 'upgrade', version }) : null,
+      entry({ kind: 'access-control', version: 1, body }),
+    ];
   }
 }
 

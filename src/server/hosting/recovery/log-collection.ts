@@ -6,7 +6,7 @@ import type { Clock } from '../../../clock.ts';
 import type { NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
-import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { LogDownload } from './log-download.ts';
 import { decodeOutline } from '../../../features/recovery/log-parts.ts';
 import { copyLogOf } from '../../../features/recovery/running-log.ts';
@@ -44,7 +44,7 @@ export interface CollectionDeps {
 /** The part of `RecoveryPeers` that a collection reads. */
 interface Peers {
   readonly context: FeatureContext;
-  readonly table: PeopleTable | null;
+  readonly table: AccessTable | null;
   readonly authorizations: ReadonlyMap<HostId, Authorization>;
   readonly visitors: ReadonlyMap<HostId, boolean>;
   accessOf(device: HostId): RecoveryAccess;

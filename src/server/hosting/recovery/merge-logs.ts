@@ -23,7 +23,7 @@ export interface Merge {
 
 /** Returns whether a proposal changes the application's state or version. `mergeRights` handles the permissions. */
 const isRepeated = ({ payload, outcome }: ReplayedProposal): boolean =>
-  payload.kind !== 'people' && outcome !== 'rejected';
+  payload.kind !== 'access-control' && outcome !== 'rejected';
 
 const isSwitch = ({ head, payload }: ReplayedProposal): boolean => switchedVersion(head.session, payload) !== null;
 
@@ -100,9 +100,9 @@ export function encodeMerge(
     const payload = isRepeated(proposal) ? proposal.head.payload : placeholder;
     return [...due, encodeLogCommand({ ...proposal.head, elapsedMs, payload })];
   });
-  const { people, index: last, version } = base.checkpoint;
-  if (people === null) return [null, null, ...commands];
-  const rights = new CarriedRights(people);
+  const { table, index: last, version } = base.checkpoint;
+  if (table === null) return [null, null, ...commands];
+  const rights = new CarriedRights(table);
   for (const { head, author } of [...appended, ...appended.filter(isRepeated)]) {
     if (author !== undefined) rights.setAuthor(deviceOf(head.session), author);
   }

@@ -41,7 +41,7 @@ function onlyAdmits({ machine, proposals }: Replayed, other: Replayed): boolean 
   const missing = machine.sessionProgress.reduce((sum, [id, last]) => sum + Math.max(0, last - lastOf(id)), 0);
   const harmless = proposals.filter(({ head, payload, outcome }) => {
     if (head.sequence <= lastOf(head.session) || outcome === 'unknown') return false;
-    return payload.kind !== 'people' || outcome === 'rejected' || isAdmission(decodeOperation(payload.body));
+    return payload.kind !== 'access-control' || outcome === 'rejected' || isAdmission(decodeOperation(payload.body));
   });
   return harmless.length === missing;
 }
@@ -60,9 +60,9 @@ export function mergeRights(
   const [first, ...others] = branches;
   const newer =
     checkpoint !== null && isAhead(checkpoint, { ...first.checkpoint, index: confirmed }) ? checkpoint : null;
-  const people = newer?.people ?? branches.find(({ table }) => table.isEnabled)?.checkpoint.people ?? null;
-  if (people === null) return null;
-  const rights = new CarriedRights(people);
+  const encodedTable = newer?.table ?? branches.find(({ table }) => table.isEnabled)?.checkpoint.table ?? null;
+  if (encodedTable === null) return null;
+  const rights = new CarriedRights(encodedTable);
   for (const other of others) {
     // A browser that is merely behind can look like a branch, if the logs are compacted.
     if (other.machine.sessionProgress.every(([session]) => isIncluded(first, other, session))) continue;
@@ -84,7 +84,8 @@ function repeatOperations(rights: CarriedRights, branch: Replayed, first: Replay
   const lastGrant = isMoreUpToDate(first.log, branch.log) ? branch.log.state.hardState.commit : Infinity;
   for (const { index, head, payload, outcome } of branch.proposals) {
     const { session, sequence, wallTime } = head;
-    if (payload.kind !== 'people' || outcome !== 'applied' || sequence <= first.machine.lastOf(session)) continue;
+    if (payload.kind !== 'access-control' || outcome !== 'applied' || sequence <= first.machine.lastOf(session))
+      continue;
     const operation = decodeOperation(payload.body);
     const author = rights.authorOf(deviceOf(session));
     // The recovery rotates the secret anyway.
@@ -98,13 +99,13 @@ function repeatOperations(rights: CarriedRights, branch: Replayed, first: Replay
 function repeatRestrictions(rights: CarriedRights, { table, machine, checkpoint }: Replayed, fork: Index): void {
   const at = { index: checkpoint.index, time: machine.time ?? 0, wallTime: 0 };
   const repeat = (operation: Operation): void => {
-    const id = rights.backend ?? rights.people.find(({ role }) => role === 'owner')?.id;
+    const id = rights.backend ?? rights.users.find(({ role }) => role === 'owner')?.id;
     if (id !== undefined) attempt(rights, operation, { id, role: 'owner' }, at);
   };
   // P22: without its record, an account would get the role from `authorize` again.
-  for (const [person, { role, authorizedRole }] of table.accounts) {
+  for (const [user, { role, authorizedRole }] of table.accounts) {
     const isRestricted = role !== null && ranksBelow(role, authorizedRole ?? 'owner');
-    if (isRestricted && rights.account(person) === null) repeat({ kind: 'role', person, role });
+    if (isRestricted && rights.account(user) === null) repeat({ kind: 'role', user, role });
   }
   for (const bytes of restrictionsIn(table, fork, (index) => index > fork).operations) {
     const operation = decodeOperation(bytes);

@@ -1,5 +1,5 @@
 /** Decides whose log a recovery accepts: by the newest known permissions, or by `authorize` (P26). */
-import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
 import type { Role } from '../../../machine/author.ts';
 
@@ -14,7 +14,7 @@ export type RecoveryAccess = 'writer' | 'reader' | 'removed' | 'unknown';
 const accessByRole = (role: Role): RecoveryAccess => (role === 'reader' ? 'reader' : 'writer');
 
 /** @param table null without access control; the device's invite then decides, unless it has an authorization */
-export function recoveryAccess(table: PeopleTable | null, device: HostId, authorized?: Authorization): RecoveryAccess {
+export function recoveryAccess(table: AccessTable | null, device: HostId, authorized?: Authorization): RecoveryAccess {
   if (authorized === undefined) {
     if (table?.wasRemoved(device) === true) return 'removed';
     const author = table?.authorOf(device) ?? null;
@@ -24,7 +24,7 @@ export function recoveryAccess(table: PeopleTable | null, device: HostId, author
 }
 
 /** Returns the access that a sign-in would give an account. */
-export function accountAccess(table: PeopleTable | null, authorized: Authorization): RecoveryAccess {
+export function accountAccess(table: AccessTable | null, authorized: Authorization): RecoveryAccess {
   const account = table?.account(authorized.user) ?? null;
   if (account === null) return accessByRole(authorized.role);
   if (account.removedAt !== null) return 'removed';

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from '../../../core/types.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
-import type { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { GroupGenerations } from '../../../features/recovery/group-generations.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../../host/feature.ts';
@@ -41,7 +41,7 @@ export interface RecoveryPeersInit {
 export class RecoveryPeers implements GroupFeature {
   readonly context: FeatureContext;
   readonly #init: RecoveryPeersInit;
-  readonly #checkpointTable: PeopleTable | null;
+  readonly #checkpointTable: AccessTable | null;
   readonly authorizations: Map<HostId, Authorization> = new Map();
   /** The devices that have asked for admission since the group had a quorum, and whether each has stored the group. */
   readonly visitors: Map<HostId, boolean> = new Map();
@@ -54,11 +54,11 @@ export class RecoveryPeers implements GroupFeature {
   #collectedAt = Number.NEGATIVE_INFINITY;
 
   constructor(init: RecoveryPeersInit) {
-    const people = init.checkpoint?.people ?? null;
+    const table = init.checkpoint?.table ?? null;
     this.context = init.context;
     this.#init = init;
     this.#reruns = new RerunSource(init.context, init.deps.index);
-    this.#checkpointTable = people && new CarriedRights(people);
+    this.#checkpointTable = table && new CarriedRights(table);
     this.#isImported = init.isImported;
   }
 
@@ -92,7 +92,7 @@ export class RecoveryPeers implements GroupFeature {
   }
 
   /** The newest permissions that the server knows by itself; null without access control. */
-  get table(): PeopleTable | null {
+  get table(): AccessTable | null {
     const { checkpoint } = this.#init;
     const { member, record } = this.context.replicas.visible;
     const applied = { generation: record.generation ?? [], index: member.appliedIndex };

@@ -16,7 +16,7 @@ import { SectionReader, sharedSections } from '../../../machine/snapshot-stream.
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../../features/access-control/member/entry-proofs.ts';
 import type { Proof } from '../../../machine/command-policy.ts';
-import { PeopleTable } from '../../../features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { storedIn } from '../../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../../storage/database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
@@ -50,7 +50,7 @@ interface ReplayedDue {
 export interface Replayed {
   readonly log: Backup;
   readonly checkpoint: RightsCheckpoint;
-  readonly table: PeopleTable;
+  readonly table: AccessTable;
   readonly machine: Pick<
     ReplicatedMachine<null, never, null>,
     'lastOf' | 'isForgotten' | 'sessionProgress' | 'time' | 'dueSince'
@@ -93,7 +93,7 @@ export async function proofsOf(
   const signer = await hostSigner(identity);
   return new Promise((resolve, failed) => {
     const context: ProofContext = {
-      table: new PeopleTable(),
+      table: new AccessTable(),
       keys: new WebCryptoKeys(signer, { pause: () => Promise.resolve(), failed }),
       group: signedGroup(group, generation),
       generationAt: (index) => recoveryBefore(generation, index),
@@ -120,7 +120,7 @@ export const payloadKindOf = (entry: Entry): DecodedPayload['kind'] | null =>
 export async function replay(identity: HostIdentity, group: GroupId, backup: Backup, from?: Index): Promise<Replayed> {
   const { state, read, generation } = backup;
   const { snapshot = null } = state;
-  const table = new PeopleTable();
+  const table = new AccessTable();
   const machine = new ReplicatedMachine(statelessMachine, undefined, table);
   if (snapshot !== null) {
     const reader = new SectionReader();
@@ -156,9 +156,9 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
     const proofs = await proofsOf(identity, group, generation, batch);
     for (const [i, entry] of batch.entries()) apply(entry, proofs[i]);
   }
-  const people = table.isEnabled ? table.encode() : null;
+  const encodedTable = table.isEnabled ? table.encode() : null;
   return {
-    checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, people },
+    checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, table: encodedTable },
     log: backup,
     table,
     machine,

@@ -35,10 +35,10 @@ export async function withoutOverwrittenTail(
   known: RightsCheckpoint | null,
 ): Promise<Backup> {
   const { commit } = backup.state.hardState;
-  if (known?.generation.length !== backup.generation.length || known.people === null) return backup;
+  if (known?.generation.length !== backup.generation.length || known.table === null) return backup;
   if (known.index <= commit || known.index > lastIndexOf(backup)) return backup;
   const upTo = (index: Index): Backup => ({ ...backup, state: logUpTo(backup.state, index) });
-  const { people } = (await replay(identity, group, upTo(known.index))).checkpoint;
-  const agrees = people !== null && new CarriedRights(people).hasSamePermissions(new CarriedRights(known.people));
+  const { table } = (await replay(identity, group, upTo(known.index))).checkpoint;
+  const agrees = table !== null && new CarriedRights(table).hasSamePermissions(new CarriedRights(known.table));
   return agrees ? backup : upTo(commit);
 }

@@ -202,7 +202,7 @@ test('reports a damaged key file and the key of another server', async () => {
 test('writes rooms, secrets and permissions to the manifest immediately, and never replaces permissions with older ones', async () => {
   const { database, group, folder, backups, passAt } = await start();
   const rooms = [{ ...(await deriveRoomKey('kitchen')), changes: 0 }];
-  const at = (index: number) => ({ generation: [], index, version: 1, people: Uint8Array.of(index) });
+  const at = (index: number) => ({ generation: [], index, version: 1, table: Uint8Array.of(index) });
   const secrets = [newGroupSecret(randomBytes)];
   await database.updateGroup(group, { rooms, keys: { cameBy: null, made: [], secrets } });
   backups.groupChanged(group, at(5));
@@ -218,7 +218,7 @@ test('makes one first backup of a new group whose permissions change twice in a 
   const { database, index, folder, backups, passAt, stores } = await start();
   const added = await addGroup(database);
   await index.update(added);
-  for (const at of [1, 2]) backups.groupChanged(added, { generation: [], index: at, version: at, people: null });
+  for (const at of [1, 2]) backups.groupChanged(added, { generation: [], index: at, version: at, table: null });
   await expect.poll(async () => (await folder.manifest(added))?.stores.length, polling).toBeGreaterThan(0);
   await passAt(0);
   expect(await stores(added)).toHaveLength(1);
@@ -226,7 +226,7 @@ test('makes one first backup of a new group whose permissions change twice in a 
 
 test('writes permissions in the next pass if the first attempt fails', async () => {
   const { group, disk, folder, log, backups, passAt } = await start();
-  const checkpoint = { generation: [], index: 5, version: 1, people: Uint8Array.of(1) };
+  const checkpoint = { generation: [], index: 5, version: 1, table: Uint8Array.of(1) };
   disk.before = () => {
     throw new Error('disk full');
   };

@@ -9,8 +9,8 @@ import {
 } from '../../../../src/server/hosting/catalog/checkpoint.ts';
 import { groupId } from '../fixture.ts';
 
-const first: RightsCheckpoint = { generation: [], index: 5, version: null, people: null };
-const longer = { ...first, index: 6, version: 1, people: Uint8Array.of(1) };
+const first: RightsCheckpoint = { generation: [], index: 5, version: null, table: null };
+const longer = { ...first, index: 6, version: 1, table: Uint8Array.of(1) };
 const recovered = { ...first, generation: [{ id: groupId('R'), index: 2, term: 1 }], index: 3 };
 
 test.each([

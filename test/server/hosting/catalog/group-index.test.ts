@@ -61,7 +61,7 @@ test('at startup, sets usedAt only for groups that were loaded at shutdown or ha
 
 test('retains the latest checkpoint until the group is complete again', async () => {
   const index = await openIndex(await openDatabase());
-  const at = (last: number) => ({ generation: [], index: last, version: 1, people: null });
+  const at = (last: number) => ({ generation: [], index: last, version: 1, table: null });
   await index.add({ group: one, access }, { restore: 'awaited' });
   for (const last of [5, 7, 6]) await index.retainCheckpoint(one, at(last));
   expect(await index.checkpoint(one)).toEqual(at(7));

@@ -101,8 +101,8 @@ test('retains the permissions of a deleted group, without invite labels', async 
   });
   const { index, sweep } = await start(database, group, { usedAt: expired });
   await sweep();
-  const people = (await index.checkpoint(group))?.people ?? expect.unreachable('no rights were retained');
-  const rights = new CarriedRights(people);
-  expect(rights.people).toMatchObject([{ role: 'owner' }]);
+  const table = (await index.checkpoint(group))?.table ?? expect.unreachable('no rights were retained');
+  const rights = new CarriedRights(table);
+  expect(rights.users).toMatchObject([{ role: 'owner' }]);
   expect(rights.invites.map(({ label }) => label)).toEqual(['', '', '']);
 });

@@ -38,7 +38,7 @@ test.each(['awaited', 'imported', 'deleted'] as const)('reports a group that is 
   const database = await openDatabase();
   const index = await openIndex(database);
   if (state !== 'deleted') await index.add(inviteTo('A'), { restore: state });
-  else await index.retainCheckpoint(groupId('A'), { generation: [], index: 5, version: 1, people: null });
+  else await index.retainCheckpoint(groupId('A'), { generation: [], index: 5, version: 1, table: null });
   const core = await openCore(database);
   expect(await core.keep(inviteTo('A'), null)).toMatchObject({ code: 'recovering' });
 });

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { emptyState } from '../../../../src/core/initial-state.ts';
 import { encodeOperation, type Operation } from '../../../../src/features/access-control/table/operations.ts';
-import { PeopleTable } from '../../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../../src/features/access-control/table/access-table.ts';
 import type { HostId, PersonId } from '../../../../src/ids.ts';
 import type { SessionId } from '../../../../src/machine/log-command.ts';
 import { mergeRights, orderForRights } from '../../../../src/server/hosting/recovery/merge-rights.ts';
@@ -13,20 +13,20 @@ const device = 'b'.repeat(22) as HostId;
 const backend = { id: device as string as PersonId, role: 'owner' };
 const [ann, ben, cy] = ['ann', 'ben', 'cy'] as [PersonId, PersonId, PersonId];
 const at = (index: number) => ({ index, time: 0, wallTime: 0 });
-const setRole = (person: PersonId, role: string): Operation => ({ kind: 'role', person, role });
-const signIn = (person: PersonId): Operation => ({
+const setRole = (user: PersonId, role: string): Operation => ({ kind: 'role', user, role });
+const signIn = (user: PersonId): Operation => ({
   kind: 'sign-in',
-  person,
+  user,
   role: 'editor',
   name: '',
-  device: `${person}-laptop` as HostId,
+  device: `${user}-laptop` as HostId,
 });
 
 /** A branch in which the backend has performed the operations, in a session of its own. */
 function branchOf(term: number, operations: readonly Operation[], isCompacted: boolean): Replayed {
   const session = `${device}.${term}` as SessionId;
-  const table = new PeopleTable();
-  table.enable({ people: [{ device, role: 'owner' }], invites: [] }, at(0));
+  const table = new AccessTable();
+  table.enable({ users: [{ device, role: 'owner' }], invites: [] }, at(0));
   table.applySystem(encodeOperation({ kind: 'accounts' }), backend, at(0), 'device');
   const proposals = operations.map((operation, i): ReplayedProposal => {
     const body = encodeOperation(operation);
@@ -36,7 +36,7 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
     return {
       index: i + 1,
       head,
-      payload: { kind: 'people', version: 1, body },
+      payload: { kind: 'access-control', version: 1, body },
       author: backend,
       proposer: null,
       outcome: 'applied',
@@ -48,7 +48,7 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
   const lastOf = (id: SessionId): number => (id === session ? index : 0);
   return {
     log: { generation: [], read: noSnapshot, state: { ...emptyState([]), start, snapshot } },
-    checkpoint: { generation: [], index, version: 1, people: table.encode() },
+    checkpoint: { generation: [], index, version: 1, table: table.encode() },
     table,
     machine: { lastOf, isForgotten: () => false, sessionProgress: [[session, index]], dueSince: null, time: 0 },
     proposals: isCompacted ? [] : proposals,

@@ -137,7 +137,7 @@ test.each([
   { change: 'removed', isCommitted: true, appended: 1 },
 ])('I11 merges $appended commands of a $change user from a tail (committed: $isCommitted)', async (given) => {
   const browsers = new Browsers();
-  const [owner = expect.fail(), editor = expect.fail()] = await browsers.people(2);
+  const [owner = expect.fail(), editor = expect.fail()] = await browsers.users(2);
   const storedLog = async (): Promise<Backup> => ({
     ...(await browsers.outcome(copyLogOf(browsers.memberOf(0)))),
     generation: [],
@@ -147,8 +147,8 @@ test.each([
   const index = state.entries.findLast((entry) => payloadKindOf(entry) === 'command')?.index ?? expect.fail();
   const hardState = { ...state.hardState, commit: given.isCommitted ? index : index - 1 };
   const tail = { ...rest, state: { ...state, hardState } };
-  if (given.change === 'removed') await browsers.outcome(owner.users.remove(browsers.person(1)));
-  if (given.change === 'demoted') await browsers.outcome(owner.users.setRole(browsers.person(1), 'reader'));
+  if (given.change === 'removed') await browsers.outcome(owner.users.remove(browsers.user(1)));
+  if (given.change === 'demoted') await browsers.outcome(owner.users.setRole(browsers.user(1), 'reader'));
   await browsers.outcome(owner.propose('later'));
   // The same history, but a later leader has put its no-op in the place of the editor's command.
   const whole = await storedLog();

@@ -9,7 +9,7 @@ import { importStore } from '../../../../src/node/index.ts';
 import { nameOfStore } from '../../../../src/server/hosting/backup/backup-folder.ts';
 import { lastIndexOf, payloadKindOf, readStore } from '../../../../src/server/hosting/recovery/store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from '../../../../src/server/hosting/recovery/uncommitted-tail.ts';
-import { PeopleTable } from '../../../../src/features/access-control/table/access-table.ts';
+import { AccessTable } from '../../../../src/features/access-control/table/access-table.ts';
 import { writeStore } from '../../../../src/cli/store-export.ts';
 import type { LevelDatabase } from '../../../../src/storage/key-value/leveldb.ts';
 import { storeNewMember } from '../../../../src/storage/new-member.ts';
@@ -85,10 +85,10 @@ test('a log that ends in a later term is more up to date than a longer one', asy
 
 test('drops a tail only if a checkpoint within it has other permissions', async () => {
   const { database, group, command, stored } = await afterPowerLoss();
-  const lastWith = async (index: number, people: Uint8Array | null): Promise<number> =>
-    lastIndexOf(await withoutOverwrittenTail(database, group, stored, { generation: [], index, version: 1, people }));
-  const people = new PeopleTable().encode();
-  expect(await lastWith(command.index, people)).toBe(command.index - 1);
+  const lastWith = async (index: number, table: Uint8Array | null): Promise<number> =>
+    lastIndexOf(await withoutOverwrittenTail(database, group, stored, { generation: [], index, version: 1, table }));
+  const table = new AccessTable().encode();
+  expect(await lastWith(command.index, table)).toBe(command.index - 1);
   expect(await lastWith(command.index, null)).toBe(lastIndexOf(stored));
-  expect(await lastWith(command.index - 1, people)).toBe(lastIndexOf(stored));
+  expect(await lastWith(command.index - 1, table)).toBe(lastIndexOf(stored));
 });

@@ -19,7 +19,7 @@ const nothingAtHome: MemberProcessView = {
   pendingCommands: 0,
   pendingCommandBytes: 0,
   sessions: { size: 0, outcomeBytes: 0 },
-  people: null,
+  table: null,
   isKeepingSnapshot: false,
   bytesBeingRead: 0,
   linked: new Set(),

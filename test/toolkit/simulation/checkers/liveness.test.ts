@@ -8,7 +8,7 @@ import { untilExceptBacklog } from '../../../../toolkit/simulation/checkers/back
 import { checkAgreement, checkRepaired } from '../../../../toolkit/simulation/checkers/liveness.ts';
 import {
   registers,
-  registersOfPeople,
+  accessControlledRegisters,
   type Registers,
 } from '../../../../toolkit/simulation/clients/register-machine.ts';
 import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
@@ -125,27 +125,27 @@ describe('invariant L8', () => {
   });
 
   it('admits a device with an ordinary invite, not with the device link of a user who has left', () => {
-    const healed = healthyGroup({}, 0, registersOfPeople);
+    const healed = healthyGroup({}, 0, accessControlledRegisters);
     const { group, operator, leader } = healed;
     const leaver = group.processes.find(({ id }) => id !== leader.id) ?? expect.fail('the group has no follower');
     const device = hostOf(leaver.id);
-    const person = leader.people?.authorOf(device)?.id ?? expect.fail('the follower has no user');
+    const user = leader.table?.authorOf(device)?.id ?? expect.fail('the follower has no user');
     const id = inviteOf('link' as HostId);
     const operations: readonly Operation[] = [
       { kind: 'invite', invite: { id, label: 'link', role: 'editor', uses: null, until: null, isForDevice: true } },
-      { kind: 'remove', person },
+      { kind: 'remove', user },
     ];
     leaver.run(() => {
       for (const operation of operations) proposeOperation(leaver.member ?? expect.fail(), operation, () => undefined);
     });
-    expect(group.until(() => leader.people?.wasRemoved(device) === true, 5_000)).toBe(true);
-    expect(leader.people?.invite(id)).toMatchObject({ endedBy: null });
+    expect(group.until(() => leader.table?.wasRemoved(device) === true, 5_000)).toBe(true);
+    expect(leader.table?.invite(id)).toMatchObject({ endedBy: null });
     const newcomer = group.addProcess('n4.4');
     newcomer.start();
     expect(group.until(() => newcomer.isRunning, 5_000)).toBe(true);
     operator.heal();
     checkRepaired(healed);
-    expect(leader.people?.authorOf(hostOf(newcomer.id))?.role).toBe('editor');
+    expect(leader.table?.authorOf(hostOf(newcomer.id))?.role).toBe('editor');
   });
 });
 
