@@ -118,7 +118,7 @@ test("the guide's tests pass in Chromium, and are skipped with the reason in oth
   expect([chromium?.status, firefox?.status, webkit?.status]).toEqual(['expected', 'expected', 'expected']);
   expect(tests.flatMap(({ results }) => results.flatMap(({ errors }) => errors))).toEqual([]);
   const outcomes = tests.map(({ projectName, status, annotations }) =>
-    [projectName, status, ...annotations.map(({ description }) => description)].join(': '),
+    [projectName, status, ...annotations.flatMap(({ description }) => description ?? [])].join(': '),
   );
   const skipped = (name: string): string =>
     `${name}: skipped: the \`cluster\` fixture needs Chromium, but this project uses ${name}`;
