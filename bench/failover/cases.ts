@@ -13,7 +13,7 @@ import { measurePauses } from './write-pauses.ts';
 const processes = 3;
 
 export const failoverCases: Readonly<Record<string, readonly [about: string, (run: FailoverRun) => Promise<void>]>> = {
-  latency: ['a command at the owner of its name, and forwarded to it; floor: on a directory', measureLatency],
+  latency: ['a command at the owner of its namespace, and forwarded to it; floor: on a directory', measureLatency],
   sigterm: ['the pause of writes when the owner is shut down', (run) => measurePauses(run, 'sigterm')],
   sigkill: ['the same when it is killed', (run) => measurePauses(run, 'sigkill')],
   sigstop: ['the same when it freezes', (run) => measurePauses(run, 'sigstop')],

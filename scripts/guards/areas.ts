@@ -65,10 +65,10 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'wake-times': {
     sources: [
-      ...within('src/server/namespaces/due', 'due-replica.ts', 'due-watch.ts', 'name-waker.ts', 'wake-time.ts'),
+      ...within('src/server/namespaces/due', 'due-replica.ts', 'due-watch.ts', 'namespace-waker.ts', 'wake-time.ts'),
       'src/server/edge/object-alarm.ts',
     ],
-    tests: within('test/server', 'names/due/', 'edge/object-alarm'),
+    tests: within('test/server', 'namespaces/due/', 'edge/object-alarm'),
   },
   'sign-out': {
     sources: [

@@ -10,7 +10,7 @@ import { expiryScenarios } from '../../test/server-simulation/scenarios/expiry-s
 import { feedScenarios } from '../../test/server-simulation/scenarios/feed-scenarios.ts';
 import { hibernationScenarios } from '../../test/server-simulation/scenarios/hibernation-scenarios.ts';
 import { linkScenarios } from '../../test/server-simulation/scenarios/link-scenarios.ts';
-import { nameScenarios } from '../../test/server-simulation/scenarios/namespace-scenarios.ts';
+import { namespaceScenarios } from '../../test/server-simulation/scenarios/namespace-scenarios.ts';
 import { networkScenarios } from '../../test/server-simulation/scenarios/network-scenarios.ts';
 import { outboxScenarios } from '../../test/server-simulation/scenarios/outbox-scenarios.ts';
 import { overloadScenarios } from '../../test/server-simulation/scenarios/overload-scenarios.ts';
@@ -37,7 +37,7 @@ const allScenarios = {
   ...alarmScenarios,
   ...dueScenarios,
   ...feedScenarios,
-  ...nameScenarios,
+  ...namespaceScenarios,
   ...outboxScenarios,
   ...overloadScenarios,
   ...presenceScenarios,

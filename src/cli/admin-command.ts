@@ -11,7 +11,7 @@ import { backedUpNames, locateBackupFolder } from '../server/namespaces/backup-l
 import { OwnerRouter } from '../server/cluster/owner-router.ts';
 import { DirectoryStore } from '../server/stores/directory-store.ts';
 import { HttpPeerTransport } from '../server/node/http/peer-transport.ts';
-import { NameRegistry } from '../server/namespaces/namespace-registry.ts';
+import { NamespaceRegistry } from '../server/namespaces/namespace-registry.ts';
 import { nodePlatform } from '../server/node/node-platform.ts';
 import { Operations } from '../server/namespaces/operations.ts';
 import { moveDirectory } from '../server/stores/postgres/move-directory.ts';
@@ -73,7 +73,7 @@ async function runOnStore(
   const store = await (postgres === null
     ? openDirectory(given.data, mustExist)
     : openPostgres(postgres, { clock, log: warn, mustExist }));
-  const names = await NameRegistry.open({
+  const namespaces = await NamespaceRegistry.open({
     clock,
     files,
     store,
@@ -83,17 +83,17 @@ async function runOnStore(
     ...(folder !== null && { restoreFrom: locateBackupFolder(folder).root }),
   });
   const transport = new HttpPeerTransport();
-  const owners = new OwnerRouter({ names, clock, transport, warn: () => undefined });
-  const { cluster } = names.store;
+  const owners = new OwnerRouter({ namespaces, clock, transport, warn: () => undefined });
+  const { cluster } = namespaces.store;
   cluster?.join({ peers: owners.peers, work: [] });
   try {
     if (needsServer) await cluster?.wake();
-    if (needsServer && names.delegates.length === 0) throw noServer('this database');
+    if (needsServer && namespaces.delegates.length === 0) throw noServer('this database');
     return await runAdminRequest(new Operations({ clock, files, store, owners, settings }), request);
   } finally {
     owners.close();
     transport.close();
-    await names.close();
+    await namespaces.close();
   }
 }
 

@@ -16,7 +16,7 @@ import type { ServerSettings } from '../server/hosting/catalog/server-settings.t
 import { addTimingFlags, timingIn } from './timing-flags.ts';
 import { DirectoryStore } from '../server/stores/directory-store.ts';
 import { validateMountPath } from '../server/namespaces/http-options.ts';
-import type { NameStore } from '../server/namespaces/namespace-store.ts';
+import type { NamespaceStore } from '../server/namespaces/namespace-store.ts';
 import { nodePlatform } from '../server/node/node-platform.ts';
 import type { PostgresOption } from '../server/stores/postgres/postgres-option.ts';
 import { describeEvent, problemLog, type ServerLog } from '../server/namespaces/problem-log.ts';
@@ -125,14 +125,14 @@ export function addServe(program: Command): void {
   command
     .option(
       '--hibernate-after <seconds>',
-      'unload a name whose pages are idle for this long (default: never)',
+      'unload a namespace whose pages are idle for this long (default: never)',
       parseIdleSeconds,
     )
     .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
     .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
-    .option('--list', 'list the groups of all names')
-    .option('--delete <group-or-name>', 'delete a group, or all groups of a name')
-    .option('--name <name>', 'the name that --list, --delete, --recover or --restore applies to')
+    .option('--list', 'list the groups of all namespaces')
+    .option('--delete <group-or-name>', 'delete a group, or all groups of a namespace')
+    .option('--name <name>', 'the namespace that --list, --delete, --recover or --restore applies to')
     .option('--recover <group>', 'tell the running server to force-recover a group that has lost its quorum')
     .option(
       '--restore <file>',
@@ -165,7 +165,7 @@ async function openStore(
   init: ServerInit,
   log: Log,
   ending: AbortSignal,
-): Promise<NameStore | null> {
+): Promise<NamespaceStore | null> {
   if (store !== null) {
     const { openPostgres } = await import('../server/stores/postgres/open-postgres.ts');
     return openPostgres(store, { clock: nodePlatform().clock, log: init.log });

@@ -6,7 +6,7 @@ import { listen, SignalingServerError } from '../../signaling-server/server.ts';
 import type { LogOnlyGroup } from '../server/hosting/groups/leadership.ts';
 import { serveFile, type Site } from '../server/node/static/application-files.ts';
 import type { ServerSettings } from '../server/hosting/catalog/server-settings.ts';
-import type { NameStore } from '../server/namespaces/namespace-store.ts';
+import type { NamespaceStore } from '../server/namespaces/namespace-store.ts';
 import { NodeServer, pathOf } from '../server/node/node-server.ts';
 import type { Logger } from '../host/logger.ts';
 import type { ServerLog } from '../server/namespaces/problem-log.ts';
@@ -44,7 +44,7 @@ const requestMs = 30_000;
  * @param store closed with the server
  * @throws RaftError, SignalingServerError
  */
-export async function startServer(store: NameStore, init: ServerInit): Promise<RunningServer> {
+export async function startServer(store: NamespaceStore, init: ServerInit): Promise<RunningServer> {
   const { url: given, mountPath, files, signaling: options, log, logger, ...settings } = init;
   const { authorize, ...signaling } = options;
   const url = new ServerUrl(given ?? '/', mountPath);
@@ -69,7 +69,7 @@ export async function startServer(store: NameStore, init: ServerInit): Promise<R
       openStore: () => Promise.resolve(store),
       authorize: authorize && ((_request, _name, incoming) => incoming !== undefined && authorize(incoming)),
     });
-    const { names, warn } = server;
+    const { namespaces, warn } = server;
     route(http, url, server, files);
     const report: SignalingServerOptions['report'] = (event) => {
       if (event.type === 'notice') warn('connections', event.text);
@@ -81,7 +81,7 @@ export async function startServer(store: NameStore, init: ServerInit): Promise<R
     if (store.cluster === undefined) admin = await listenForAdmin(settings.data, server.operations);
     const members = {
       get groups() {
-        return names.servers.flatMap(({ core }) => core.groups);
+        return namespaces.servers.flatMap(({ core }) => core.groups);
       },
     };
     return { address: server.address(), members, close };

@@ -14,7 +14,8 @@ import type { FeedChange, ChangesOptions, FeedOptions } from './backend/feed/fee
 export interface FlotillaServer extends AsyncDisposable {
   /**
    * Returns the address for the `server` option of pages, including the server's public key. It is not secret.
-   * @param name the name of a document or tenant: up to 128 letters, digits, `-` and `_`. Default: the empty name.
+   * @param name the namespace of a document or tenant: up to 128 letters, digits, `-` and `_`. Default: the empty
+   *   namespace.
    * @throws RaftError INVALID_ARGUMENT for an invalid name, or if `url` is a path and no attached server listens yet
    */
   address(name?: string): string;
@@ -26,10 +27,10 @@ export interface FlotillaServer extends AsyncDisposable {
    */
   attach(http: Server): void;
   /**
-   * Opens the group of a name, and creates it if the name has none. Its state includes every command that was
+   * Opens the group of a namespace, and creates it if the namespace has none. Its state includes every command that was
    * acknowledged before the call. Calls share one replica, so open the group for each request and close it afterwards.
    * @throws RaftError NO_SUCH_GROUP, WRONG_MACHINE, UPGRADE_REQUIRED, TIMEOUT, ABORTED, CLOSED; INVALID_ARGUMENT, also
-   *   if the name has several groups and `id` is missing; STORAGE_LOST if the group awaits a restore
+   *   if the namespace has several groups and `id` is missing; STORAGE_LOST if the group awaits a restore
    */
   open<State, Command, Result>(
     options: BackendOpenOptions<State, Command, Result>,
@@ -39,14 +40,15 @@ export interface FlotillaServer extends AsyncDisposable {
   /** Handles a WebSocket upgrade if it is for this server, and returns whether it was. An alternative to `attach`. */
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): boolean;
   /**
-   * Ends a user's connections to a name. The pages reconnect, so `authorize` runs again. The user is not removed.
+   * Ends a user's connections to a namespace. The pages reconnect, so `authorize` runs again. The user is not removed.
    * @throws RaftError INVALID_ARGUMENT; TIMEOUT, CLOSED or a storage error, after which the call can be repeated
    */
   disconnect(options: DisconnectOptions): Promise<void>;
-  /** Lists the groups of all names, sorted by name and id. Opens none of them. */
+  /** Lists the groups of all namespaces, sorted by namespace and id. Opens none of them. */
   groups(): Promise<readonly ServerGroupInfo[]>;
   /**
-   * Deletes a group, or all groups of a name. Pages cannot register it again; only `restore` with a file undoes this.
+   * Deletes a group, or all groups of a namespace. Pages cannot register it again; only `restore` with a file undoes
+   * this.
    * @throws RaftError INVALID_ARGUMENT, NO_SUCH_GROUP; CLOSED or a storage error, after which the call can be repeated
    */
   delete(options: DeleteOptions): Promise<DeleteResult>;

@@ -23,7 +23,7 @@ import type { ServerLog } from './namespaces/problem-log.ts';
 import { validateMountPath, validateOrigins, validateUrl } from './namespaces/http-options.ts';
 import type { Authorize } from './namespaces/page-access.ts';
 
-/** Stores all names in a directory, which one process uses at a time. Requires the package `classic-level`. */
+/** Stores all namespaces in a directory, which one process uses at a time. Requires the package `classic-level`. */
 export interface DirectoryOption {
   /** The directory for the server's keys, logs and snapshots. It is created if necessary. */
   readonly directory: string;
@@ -51,17 +51,17 @@ export interface ServerOptions {
   readonly mountPath?: string;
   /** Where the data is stored: a directory, or `postgres(pool)`. Default: `{ directory: 'flotilla-data' }`. */
   readonly store?: DirectoryOption | PostgresOption;
-  /** Decides whether a page may connect to a name, and as which user. By default every page may, anonymously. */
+  /** Decides whether a page may connect to a namespace, and as which user. By default every page may, anonymously. */
   readonly authorize?: Authorize;
   /**
-   * Runs in the process that owns a name, while the name has a group and is in use, and after a restart if it was in
-   * use before. `signal` is aborted when that ends. The groups that it opens close with `signal`, and do not keep the
-   * name in use. If it throws, the error is logged, and it is called again with backoff.
+   * Runs in the process that owns a namespace, while the namespace has a group and is in use, and after a restart if it
+   * was in use before. `signal` is aborted when that ends. The groups that it opens close with `signal`, and do not
+   * keep the namespace in use. If it throws, the error is logged, and it is called again with backoff.
    */
   readonly onOpen?: (name: string, signal: AbortSignal) => unknown;
   /**
-   * Returns the machine of a name. If it has `due`, the server applies its scheduled commands without any visitor. By
-   * default they wait for the next writer.
+   * Returns the machine of a namespace. If it has `due`, the server applies its scheduled commands without any visitor.
+   * By default they wait for the next writer.
    */
   readonly machines?: (
     name: string,
@@ -90,11 +90,12 @@ export interface ServerOptions {
    * `due`. Otherwise a pause counts as at most one day. Default: false.
    */
   readonly serverTime?: boolean;
-  /** How long a group and its name stay loaded without clients, in milliseconds. Default: 30 seconds. */
+  /** How long a group and its namespace stay loaded without clients, in milliseconds. Default: 30 seconds. */
   readonly closeAfterMs?: number;
   /**
-   * How long a name with connected pages is idle before it hibernates, in milliseconds: it is unloaded until a page or
-   * the backend needs it, and its sockets stay open. At least 100. Default: `Infinity`, which disables hibernation.
+   * How long a namespace with connected pages is idle before it hibernates, in milliseconds: it is unloaded until a
+   * page or the backend needs it, and its sockets stay open. At least 100. Default: `Infinity`, which disables
+   * hibernation.
    */
   readonly hibernateAfterMs?: number;
   /** Deletes the groups that no client has opened for this many milliseconds. By default none are deleted. */

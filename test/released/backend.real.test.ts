@@ -163,7 +163,7 @@ test('the backup folder of c185246a restores the server after its disk was lost'
   const flotilla = await serve(today, { store: { directory: temporaryFolder() }, backup: { directory: backups }, log });
   await expect
     .poll(() => JSON.stringify(log.mock.calls))
-    .toContain('2 groups of 2 names are only in the backup folder');
+    .toContain('2 groups of 2 namespaces are only in the backup folder');
   const { report } = await flotilla.restore({ path: backups });
   expect(report).toContain('restored: 2, already present: 0, skipped as deleted: 1, failed: 0');
   // The server would otherwise wait several seconds for browsers that have later commands.

@@ -41,7 +41,7 @@ export async function handle<Result>(
 ): Promise<Result | null> {
   const { plan, deployed } = site;
   const machine = (site.backendMachines[deployed] ??= machineOf(plan, { version: deployed, fault: null }, report));
-  // Without an id, `open` creates a group if the name has none.
+  // Without an id, `open` creates a group if the namespace has none.
   const byName = plan.isCreatedByBackend && (site.id === null || site.kept !== null);
   if (!byName && site.id === null) return null;
   if (byName) site.opensByName++;

@@ -230,7 +230,7 @@ async function awaitTable(stage: Stage, site: Site, { id }: Write): Promise<void
   stage.report.count('table complete');
 }
 
-/** The feed delivers its backlog although nobody visits the name, also after a restart. */
+/** The feed delivers its backlog although nobody visits the namespace, also after a restart. */
 async function awaitBacklog(stage: Stage, site: Site): Promise<void> {
   const { table, ledger } = site;
   if (table === null || ledger.needsMarker) return;
@@ -239,10 +239,13 @@ async function awaitBacklog(stage: Stage, site: Site): Promise<void> {
   );
 }
 
-/** O1: whatever has happened to a group, its name belongs to its creator, and a backend's name has no other group. */
+/**
+ * O1: whatever has happened to a group, its namespace belongs to its creator, and a backend's namespace has no other
+ * group.
+ */
 function checkOwner({ server, report }: Stage, { id, name, plan }: Site): void {
   const run = server.ownerOf(plan.serverName)?.run ?? server.serving;
-  const index = run?.names?.find(plan.serverName)?.core.deps.index;
+  const index = run?.namespaces?.find(plan.serverName)?.core.deps.index;
   if (index === undefined) return;
   const isRight = plan.isCreatedByBackend ? index.backendGroup === id && index.size === 1 : !index.isBackendName;
   if (!isRight) report.fail('one-name', `the name of ${name} has changed hands`);

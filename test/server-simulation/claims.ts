@@ -1,8 +1,8 @@
-/** Records the claims of a store, and checks that a process claims a name once at a time. */
-import type { NameStore } from '../../src/server/namespaces/namespace-store.ts';
+/** Records the claims of a store, and checks that a process claims a namespace once at a time. */
+import type { NamespaceStore } from '../../src/server/namespaces/namespace-store.ts';
 import type { Report } from './report.ts';
 
-export function watchClaims(store: NameStore, report: Report, who: string): NameStore {
+export function watchClaims(store: NamespaceStore, report: Report, who: string): NamespaceStore {
   const claim = store.claim.bind(store);
   const owned = new Set<string>();
   store.claim = async (name, options) => {

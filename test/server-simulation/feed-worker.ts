@@ -9,7 +9,10 @@ import type { Stage } from './stage.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 
 const retryMs = 500;
-/** The errors that last until a page or an operator acts. The feed of another group of the name continues meanwhile. */
+/**
+ * The errors that last until a page or an operator acts. The feed of another group of the namespace continues
+ * meanwhile.
+ */
 const lasting: readonly RaftErrorCode[] = ['NO_SUCH_GROUP', 'STORAGE_LOST', 'QUOTA_EXCEEDED'];
 /** The errors of a fault or a deployment, after which the server calls `onOpen` again. */
 const passing: readonly RaftErrorCode[] = ['STORAGE_FAILED', 'UPGRADE_REQUIRED'];

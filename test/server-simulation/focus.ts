@@ -167,7 +167,7 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
     ],
   },
   hibernation: {
-    // Frequent backups would open the names, and hide a page that fails to wake its server.
+    // Frequent backups would open the namespaces, and hide a page that fails to wake its server.
     server: { backupEveryMs: dayMs },
     sequences: [
       ['founder returns', 'newcomer', 'settle', 'wake by a write', 'wake by a read', 'wake by the backend'],

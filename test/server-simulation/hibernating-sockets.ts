@@ -1,21 +1,21 @@
-/** The signaling sockets of one name on a simulated server that hibernates, as a Durable Object keeps them. */
+/** The signaling sockets of one namespace on a simulated server that hibernates, as a Durable Object keeps them. */
 import { EventEmitter } from 'node:events';
 import type { PageAuthorization } from '../../src/server/hosting/connections/page-connections.ts';
 import { Hibernation, type PageSockets } from '../../src/server/namespaces/hibernation/hibernation.ts';
-import type { NameRegistry } from '../../src/server/namespaces/namespace-registry.ts';
-import type { NamedServer } from '../../src/server/namespaces/namespace-server.ts';
+import type { NamespaceRegistry } from '../../src/server/namespaces/namespace-registry.ts';
+import type { NamespaceServer } from '../../src/server/namespaces/namespace-server.ts';
 import type { Report } from './report.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 import type { SimSocket } from './world/web-socket.ts';
 
 export interface HibernatingSocketsInit {
   readonly process: SimProcess;
-  readonly names: NameRegistry;
+  readonly namespaces: NamespaceRegistry;
   readonly name: string;
   readonly afterMs: number;
   readonly report: Report;
   /** Starts a signaling connection. */
-  readonly connect: (server: NamedServer, socket: SimSocket, authorization: PageAuthorization | undefined) => void;
+  readonly connect: (server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization | undefined) => void;
 }
 
 export class HibernatingSockets implements PageSockets<SimSocket> {
@@ -31,25 +31,25 @@ export class HibernatingSockets implements PageSockets<SimSocket> {
   }
 
   #newInstance(): Hibernation<SimSocket> {
-    const { process, names, name, afterMs, report } = this.#init;
+    const { process, namespaces, name, afterMs, report } = this.#init;
     return new Hibernation({
       ...{ clock: process, afterMs, sockets: this },
       open() {
         report.tell(`a page wakes the name ${name}`);
         report.count('name woken by a page');
-        return names.use(name, () => undefined);
+        return namespaces.use(name, () => undefined);
       },
       close: (server) => {
         report.tell(`the name ${name} hibernates`);
         report.count('name hibernated');
-        names.hibernate(server);
+        namespaces.hibernate(server);
         // The runtime evicts the object.
         this.hibernation = this.#newInstance();
       },
     });
   }
 
-  accept(server: NamedServer, socket: SimSocket, authorization: PageAuthorization): void {
+  accept(server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization): void {
     socket.on('message', (data: Buffer, isBinary: boolean) => {
       if (this.hibernation.received(socket, isBinary ? data : data.toString()) !== null) return;
       this.#sockets.get(socket)?.emit('message', data, isBinary);
@@ -84,11 +84,11 @@ export class HibernatingSockets implements PageSockets<SimSocket> {
     this.#sockets.set(socket, null);
   }
 
-  resume(socket: SimSocket, server: NamedServer): void {
+  resume(socket: SimSocket, server: NamespaceServer): void {
     this.#connect(socket, server, this.#authorizations.get(socket));
   }
 
-  #connect(socket: SimSocket, server: NamedServer, authorization: PageAuthorization | undefined): void {
+  #connect(socket: SimSocket, server: NamespaceServer, authorization: PageAuthorization | undefined): void {
     const view = new SocketView(socket);
     this.#sockets.set(socket, view);
     this.#init.connect(server, view as unknown as SimSocket, authorization);

@@ -7,7 +7,7 @@ import type { AccessTable } from '../../src/features/access-control/table/access
 import type { FeatureContext } from '../../src/host/feature-context.ts';
 import { type HostId, hostOf } from '../../src/ids.ts';
 import type { AuthorizedAccount } from '../../src/server/hosting/connections/page-connections.ts';
-import type { NamedServer } from '../../src/server/namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../../src/server/namespaces/namespace-server.ts';
 import type { Propose } from '../../src/transport/messages.ts';
 import { type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
@@ -52,8 +52,8 @@ export class LinkWatch {
     if (answer !== undefined) this.#connections.set(name, answer);
   }
 
-  /** Adds the check to the loaded groups of a name. As their last feature, it sees only accepted messages. */
-  watch({ core }: NamedServer): void {
+  /** Adds the check to the loaded groups of a namespace. As their last feature, it sees only accepted messages. */
+  watch({ core }: NamespaceServer): void {
     for (const { id } of core.groups) {
       const context = core.deps.groups.loaded(id)?.recovery.context;
       if (context === undefined || this.#watched.has(context)) continue;

@@ -7,7 +7,7 @@ import type { ServerApi } from './server-process.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
 
-/** The replica closes with the signal, and must not keep its name or its group open until then. */
+/** The replica closes with the signal, and must not keep its namespace or its group open until then. */
 async function replicate({ report, scheduler }: Stage, site: Site, { backend }: ServerApi): Promise<void> {
   const { id, plan, deployed } = site;
   if (id === null) return;

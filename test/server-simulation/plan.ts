@@ -7,11 +7,11 @@ export const dayMs: number = 24 * hourMs;
 
 export interface GroupPlan {
   readonly name: string;
-  /** The name on the server that hosts it, as in `/g/NAME`. */
+  /** The namespace on the server that hosts it, as in `/g/NAME`. */
   readonly serverName: string;
   /** The first machine version that has `may`; null for a group without access control. */
   readonly accessControlFrom: 1 | 2 | null;
-  /** Whether pages open it by its name. */
+  /** Whether pages open it by its namespace. */
   readonly isRoom: boolean;
   readonly hasOutbox: boolean;
   /** Whether version 2 defines `migrateCommand` and `revertCommand`. */
@@ -45,9 +45,9 @@ export interface ServerPlan {
   readonly timing?: TimingOptions | undefined;
   readonly maxFeedBytes?: number;
   readonly serverTime?: boolean;
-  /** The number of other names' pages that are in the queue of each process when it starts. */
+  /** The number of other namespaces' pages that are in the queue of each process when it starts. */
   readonly crowd?: number;
-  /** Set if its names hibernate, as at the edge. */
+  /** Set if its namespaces hibernate, as at the edge. */
   readonly hibernateAfterMs?: number;
   /** Whether they do so as in Node instead, where the process retains their claims and sockets. */
   readonly hibernatesInNode?: true;
@@ -57,7 +57,7 @@ export interface ServerPlan {
 export interface Plan {
   readonly groups: readonly GroupPlan[];
   readonly server: ServerPlan;
-  /** Whether the server is part of an application, with names and a backend. */
+  /** Whether the server is part of an application, with namespaces and a backend. */
   readonly hasBackend: boolean;
   readonly browsers: number;
   /** The share of browsers that can reach other browsers. */
@@ -77,7 +77,7 @@ export interface Plan {
   readonly hasMachines?: boolean;
 }
 
-/** Seeds from here on have names and a backend. Those below run `flotilla serve` at its root address. */
+/** Seeds from here on have namespaces and a backend. Those below run `flotilla serve` at its root address. */
 export const firstBackendSeed = 4_000_000_000;
 
 /** Seeds from here on also have accounts. */
@@ -138,7 +138,7 @@ export function drawPlan(dice: Dice): Plan {
   };
 }
 
-/** Adds the choices of the seeds from `firstBackendSeed` on. Two groups may share a name. */
+/** Adds the choices of the seeds from `firstBackendSeed` on. Two groups may share a namespace. */
 export function withBackend(plan: Plan, dice: Dice): Plan {
   const groups = plan.groups.map((group) => ({
     ...group,
@@ -168,7 +168,7 @@ export function withCluster(plan: Plan, dice: Dice): Plan {
   return { ...(dice.chance(1 / 3) ? withAccounts(plan) : plan), server, rounds: 1 };
 }
 
-/** As at the edge, every group has a name, and the server keeps its vote. */
+/** As at the edge, every group has a namespace, and the server keeps its vote. */
 export function withHibernation(plan: Plan, dice: Dice): Plan {
   const groups = plan.groups.map((group) => ({ ...group, serverName: group.serverName || 'team' }));
   const server = { ...plan.server, keepsVote: true, hibernateAfterMs: dice.pick([200, 1000, 1000, 3000]) };
@@ -220,7 +220,7 @@ export function withSomeTimers(plan: Plan, dice: Dice): Plan {
   return { ...plan, groups, hasMachines: plan.hasBackend && dice.chance(0.85) };
 }
 
-/** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its name. */
+/** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its namespace. */
 export function withPossibleCreators(plan: Plan): Plan {
   const isAlone = (group: GroupPlan): boolean =>
     plan.groups.every((other) => other === group || other.serverName !== group.serverName);

@@ -9,7 +9,7 @@ import type { Attempt } from '../../src/server/namespaces/attempt.ts';
 import type { Target } from '../../src/server/cluster/peer-client.ts';
 import type { SocketRequest } from '../../src/server/cluster/peer-messages.ts';
 import type { PageAuthorization } from '../../src/server/hosting/connections/page-connections.ts';
-import type { NamedServer } from '../../src/server/namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../../src/server/namespaces/namespace-server.ts';
 import { routeOf } from '../../src/server/namespaces/namespaces.ts';
 import type { PageResponse } from '../../src/server/namespaces/page-requests.ts';
 import type { Authorize } from '../../src/server/namespaces/page-access.ts';
@@ -57,14 +57,14 @@ export class SimRouter implements SocketAdapter {
     });
   }
 
-  /** Accepts a page's WebSocket at the owner of its name, as `HttpRouter.upgrade` does. */
+  /** Accepts a page's WebSocket at the owner of its namespace, as `HttpRouter.upgrade` does. */
   async accept({ url, protocols }: SimHandshake, upgrade: Upgrade): Promise<void> {
     const { pages, sockets, report } = this.#init;
     const route = routeOf(url.pathname);
     const forward = (target: Target, request: SocketRequest): Promise<Attempt<null>> =>
       this.#forwardPage(target, request, upgrade);
     if (route?.kind === 'link') {
-      const accept = (server: NamedServer): void => upgrade((socket) => acceptLink(server, route.ticket, socket));
+      const accept = (server: NamespaceServer): void => upgrade((socket) => acceptLink(server, route.ticket, socket));
       if (!(await sockets.link(route.name, route.ticket, { accept, forward }))) upgrade(null);
       return;
     }
@@ -75,7 +75,7 @@ export class SimRouter implements SocketAdapter {
     const { name } = route;
     const readRequest = (): Request => new Request(url, { headers: { 'sec-websocket-protocol': protocols.join() } });
     const result = await pages.connect({ name, origin: undefined, readRequest }, (authorization) => {
-      const accept = (server: NamedServer): void =>
+      const accept = (server: NamespaceServer): void =>
         upgrade((socket) => this.#acceptPage(server, socket, authorization));
       return sockets.signaling(name, { address: '', authorization }, { accept, forward });
     });
@@ -85,13 +85,13 @@ export class SimRouter implements SocketAdapter {
     upgrade((socket) => closeWith(socket as unknown as WebSocket, code, message));
   }
 
-  #acceptPage(server: NamedServer, socket: SimSocket, authorization: PageAuthorization): void {
+  #acceptPage(server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization): void {
     const hibernating = this.#hibernating.get(server.name);
     if (hibernating === undefined) this.#connect(server, socket, authorization);
     else hibernating.accept(server, socket, authorization);
   }
 
-  /** Opens a socket to the owner of a name, which ends with the owner's lease. */
+  /** Opens a socket to the owner of a namespace, which ends with the owner's lease. */
   #forward(target: Target, request: SocketRequest, take: TakeSocket): Promise<Attempt<null>> {
     const { owners, peers, report } = this.#init;
     return owners.peers.connect(target, request, (to) =>
@@ -150,8 +150,8 @@ export class SimRouter implements SocketAdapter {
     if (refused !== null) upgrade(null);
   }
 
-  /** Lets a name that has been opened hibernate after `afterMs`. */
-  watchName(server: NamedServer, afterMs: number): void {
+  /** Lets a namespace that has been opened hibernate after `afterMs`. */
+  watchName(server: NamespaceServer, afterMs: number): void {
     const { name } = server;
     const init = { ...this.#init, name, afterMs };
     const sockets =
@@ -160,11 +160,11 @@ export class SimRouter implements SocketAdapter {
     sockets.hibernation.opened(server);
   }
 
-  #connect(server: NamedServer, socket: SimSocket, authorization: PageAuthorization | undefined): void {
+  #connect(server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization | undefined): void {
     const topics = server.core.deps.connections.topicsFor(authorization);
-    const { names } = this.#init;
+    const { namespaces } = this.#init;
     const own = new SocketHold(() => socket.terminate());
-    const adopted = names.hibernating?.adopt(server, topics, { authorization, hold: own }) ?? topics;
+    const adopted = namespaces.hibernating?.adopt(server, topics, { authorization, hold: own }) ?? topics;
     const connection = new Connection(socket as unknown as WebSocket, '', adopted, defaultSignalingServerOptions);
     hold(server, socket, own);
     this.#connections.add(connection);
@@ -173,7 +173,7 @@ export class SimRouter implements SocketAdapter {
     const { name: firstName } = connection;
     socket.on('message', () => {
       links?.renamed(firstName, connection.name);
-      links?.watch(names.find(server.name) ?? server);
+      links?.watch(namespaces.find(server.name) ?? server);
     });
     socket.once('close', () => this.#connections.delete(connection));
   }
@@ -197,12 +197,12 @@ export class SimRouter implements SocketAdapter {
   }
 }
 
-function acceptLink(server: NamedServer, ticket: string, socket: SimSocket): void {
+function acceptLink(server: NamespaceServer, ticket: string, socket: SimSocket): void {
   hold(server, socket);
   server.core.acceptor.accept(ticket, socket);
 }
 
-function hold(server: NamedServer, socket: SimSocket, own = new SocketHold(() => socket.terminate())): void {
+function hold(server: NamespaceServer, socket: SimSocket, own = new SocketHold(() => socket.terminate())): void {
   socket.once('close', () => own.release());
   own.take(server);
 }

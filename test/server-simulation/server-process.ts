@@ -13,9 +13,9 @@ import { LeasedStore } from '../../src/server/stores/leases/leased-store.ts';
 import type { DisconnectOptions } from '../../src/server/namespaces/account.ts';
 import { disconnect } from '../../src/server/namespaces/disconnect.ts';
 import type { MachinesByName } from '../../src/server/backend/due-machines.ts';
-import { NameRegistry, type NameRegistryInit } from '../../src/server/namespaces/namespace-registry.ts';
-import type { NameStore } from '../../src/server/namespaces/namespace-store.ts';
-import { pathOfName } from '../../src/server/namespaces/namespaces.ts';
+import { NamespaceRegistry, type NamespaceRegistryInit } from '../../src/server/namespaces/namespace-registry.ts';
+import type { NamespaceStore } from '../../src/server/namespaces/namespace-store.ts';
+import { pathOfNamespace } from '../../src/server/namespaces/namespaces.ts';
 import { Operations } from '../../src/server/namespaces/operations.ts';
 import {
   describeEvent,
@@ -80,7 +80,7 @@ export interface ServerProcessInit {
 const openDatabase = ({ process, disk }: ServerProcessInit): Promise<LevelDatabase> =>
   LevelDatabase.openWith(() => Promise.resolve(disk.open(process)), 'data');
 
-async function openStore(init: ServerProcessInit, log: ServerLog): Promise<NameStore> {
+async function openStore(init: ServerProcessInit, log: ServerLog): Promise<NamespaceStore> {
   const { process, database } = init;
   if (database === null) return DirectoryStore.open(await openDatabase(init));
   const randomId = (): string => crypto.randomUUID();
@@ -96,7 +96,7 @@ const settingsOf = ({ plan, files }: ServerProcessInit): Omit<ServerSettings, 'l
 });
 
 /** What the registry, the sweep and the operations are opened with. */
-const platformOf = async (init: ServerProcessInit, log: ServerLog): Promise<Omit<NameRegistryInit, 'log'>> => ({
+const platformOf = async (init: ServerProcessInit, log: ServerLog): Promise<Omit<NamespaceRegistryInit, 'log'>> => ({
   store: watchClaims(await openStore(init, log), init.report, init.name),
   clock: init.process,
   files: init.files.open(init.process),
@@ -111,7 +111,7 @@ export async function restoreOffline(init: ServerProcessInit): Promise<RestoreRe
     ...(await platformOf(init, () => undefined)),
     settings: { ...settingsOf(init), backups: null, forgetAfterMs: null },
   };
-  const owners = await NameRegistry.open({ ...platform, log: () => undefined, restoreFrom: folder });
+  const owners = await NamespaceRegistry.open({ ...platform, log: () => undefined, restoreFrom: folder });
   return new Operations({ ...platform, owners }).restore({ path: folder }).finally(() => owners.close());
 }
 
@@ -151,7 +151,7 @@ export class ServerProcess {
       const changes: ChangeFeeds['changes'] = (options) => scopes.run(scope, () => feeds.changes(options));
       return onOpen?.({ process, backend, feeds: { changes } }, name, signal);
     };
-    const opened: NameRegistryInit['opened'] = (server) => {
+    const opened: NamespaceRegistryInit['opened'] = (server) => {
       if (plan.hibernatesInNode) return;
       if (plan.hibernateAfterMs !== undefined) this.router?.watchName(server, plan.hibernateAfterMs);
     };
@@ -170,20 +170,20 @@ export class ServerProcess {
       createAdapter: (routing) => new SimRouter({ ...routing, process, peers, report, accounts }),
     });
     this.#assembly = assembly;
-    this.#init.alarm?.install(process, assembly.names);
+    this.#init.alarm?.install(process, assembly.namespaces);
     this.addCrowd(plan.crowd ?? 0);
-    assembly.names.setAddress(address);
+    assembly.namespaces.setAddress(address);
     this.servingSince = process.trueNow;
   }
 
-  /** Fills the queue with the pages of other names, which stay silent during their turns. */
+  /** Fills the queue with the pages of other namespaces, which stay silent during their turns. */
   addCrowd(pages: number): void {
     for (let i = 0; i < pages; i++) this.#arrivals.enter({}, () => undefined);
   }
 
   #log(event: ServerLogEvent): void {
     const { name, subject, problem } = event;
-    // A group has only one name.
+    // A group has only one namespace.
     const key = name === '' || subject.startsWith('group ') ? subject : `${name}: ${subject}`;
     if (problem === null) this.advice.delete(key);
     else this.advice.set(key, problem);
@@ -191,8 +191,8 @@ export class ServerProcess {
     this.#init.report.tell(`${this.#init.database === null ? 'server' : this.#init.name} log: ${describeEvent(event)}`);
   }
 
-  get names(): NameRegistry | null {
-    return this.#assembly?.names ?? null;
+  get namespaces(): NamespaceRegistry | null {
+    return this.#assembly?.namespaces ?? null;
   }
 
   get router(): SimRouter | null {
@@ -200,34 +200,34 @@ export class ServerProcess {
   }
 
   get isServing(): boolean {
-    return this.process.isAlive && this.names !== null && !this.isClosing;
+    return this.process.isAlive && this.namespaces !== null && !this.isClosing;
   }
 
   /** Whether `/healthz` responds with 200. */
   get isHealthy(): boolean {
     const { isStalled, computer, trueNow } = this.process;
-    const problem = this.names?.store.cluster?.problem ?? null;
+    const problem = this.namespaces?.store.cluster?.problem ?? null;
     return this.isServing && !isStalled && computer.offlineUntil <= trueNow && problem === null;
   }
 
   /** What applications pass as `server`. */
   address(name: string): string {
-    return `${url}${pathOfName(name)}#${this.names?.key.publicKey ?? ''}`;
+    return `${url}${pathOfNamespace(name)}#${this.namespaces?.key.publicKey ?? ''}`;
   }
 
-  /** The core of the empty name, which is always open. Null while the process starts. */
+  /** The core of the empty namespace, which is always open. Null while the process starts. */
   get core(): ServerCore | null {
-    return this.names?.find('')?.core ?? null;
+    return this.namespaces?.find('')?.core ?? null;
   }
 
-  /** The groups that are loaded, in all names. */
+  /** The groups that are loaded, in all namespaces. */
   get groups(): readonly LogOnlyGroup[] {
-    return this.names?.servers.flatMap(({ core }) => core.groups) ?? [];
+    return this.namespaces?.servers.flatMap(({ core }) => core.groups) ?? [];
   }
 
-  /** The readiness of each open name. */
+  /** The readiness of each open namespace. */
   get readiness(): readonly Readiness[] {
-    return this.names?.servers.map(({ core }) => core.readiness()) ?? [];
+    return this.namespaces?.servers.map(({ core }) => core.readiness()) ?? [];
   }
 
   describe(): string {

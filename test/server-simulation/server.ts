@@ -1,7 +1,7 @@
 /** The server's computers, its storage, which outlives the processes, and the faults that the workload causes there. */
 import type { LogOnlyGroup } from '../../src/server/hosting/groups/leadership.ts';
 import type { RestoreResult } from '../../src/server/hosting/procedures/restore.ts';
-import { pathOfName } from '../../src/server/namespaces/namespaces.ts';
+import { pathOfNamespace } from '../../src/server/namespaces/namespaces.ts';
 import type { PageResponse } from '../../src/server/namespaces/page-requests.ts';
 import { Balancer, type ServerMachine } from './cluster/balancer.ts';
 import { SimDatabase } from './cluster/database.ts';
@@ -141,24 +141,24 @@ export class SimServer {
     return all[Math.floor(this.#network.scheduler.now / 10) % all.length] ?? null;
   }
 
-  /** The machine whose process the shared database has as the owner of a name. */
+  /** The machine whose process the shared database has as the owner of a namespace. */
   ownerOf(name: string): ServerMachine | null {
     const id = this.database?.tables.claimantOf(name) ?? null;
-    return this.machines.find(({ run }) => run?.names?.store.cluster?.process === id) ?? null;
+    return this.machines.find(({ run }) => run?.namespaces?.store.cluster?.process === id) ?? null;
   }
 
-  /** The groups that are loaded, except by a previous owner of their name. */
+  /** The groups that are loaded, except by a previous owner of their namespace. */
   get groups(): readonly LogOnlyGroup[] {
     return this.#allServing.flatMap((run) =>
-      (run.names?.servers ?? [])
+      (run.namespaces?.servers ?? [])
         .filter(({ name }) => this.database === null || this.ownerOf(name)?.run === run)
         .flatMap(({ core }) => core.groups),
     );
   }
 
-  /** Whether no open name has a visitor, a loaded group or a running `onOpen`. */
-  get areNamesIdle(): boolean {
-    return this.#allServing.flatMap(({ names }) => names?.servers ?? []).every(({ isIdle }) => isIdle);
+  /** Whether no open namespace has a visitor, a loaded group or a running `onOpen`. */
+  get areNamespacesIdle(): boolean {
+    return this.#allServing.flatMap(({ namespaces }) => namespaces?.servers ?? []).every(({ isIdle }) => isIdle);
   }
 
   /** Since when it has served without any fault; in the future while there is one. */
@@ -231,9 +231,9 @@ export class SimServer {
     };
   }
 
-  /** The address of a name, as applications were given it. */
+  /** The address of a namespace, as applications were given it. */
   addressOf(name: string): string {
-    return this.address.replace('#', `${pathOfName(name)}#`);
+    return this.address.replace('#', `${pathOfNamespace(name)}#`);
   }
 
   /** `--restore FOLDER` in a process of its own. Fails if the server runs. */

@@ -1,6 +1,6 @@
-/** Gives a name of a simulated server the alarm of a Durable Object. Its storage outlives the processes. */
+/** Gives a namespace of a simulated server the alarm of a Durable Object. Its storage outlives the processes. */
 import { type AlarmStorage, ObjectAlarm } from '../../src/server/edge/object-alarm.ts';
-import type { NameRegistry } from '../../src/server/namespaces/namespace-registry.ts';
+import type { NamespaceRegistry } from '../../src/server/namespaces/namespace-registry.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 
 const alarmMs = 10_000;
@@ -31,10 +31,10 @@ export class SimAlarm {
   }
 
   /** Adds the alarm to the later claims of a process. */
-  install(process: SimProcess, names: NameRegistry): void {
+  install(process: SimProcess, namespaces: NamespaceRegistry): void {
     const alarm = this.newInstance(process);
-    const claim = names.store.claim.bind(names.store);
-    names.store.claim = async (name, options) => {
+    const claim = namespaces.store.claim.bind(namespaces.store);
+    namespaces.store.claim = async (name, options) => {
       const claimed = await claim(name, options);
       if (name !== this.#name || 'process' in claimed) return claimed;
       return { ...claimed, alarm, markActive: (isActive) => alarm.markActive(isActive) };
@@ -42,7 +42,7 @@ export class SimAlarm {
     process.every(1000, () => {
       if (this.dueAt === null || process.wallTime() < this.dueAt) return;
       this.dueAt = null;
-      void alarm.fired(() => names.use(this.#name, (server) => server.activate(), { isVisit: false }));
+      void alarm.fired(() => namespaces.use(this.#name, (server) => server.activate(), { isVisit: false }));
     });
   }
 }

@@ -11,7 +11,7 @@ const onTimeMs = 1000;
 /** A server stores only approximately when it has stopped counting the time. */
 const toleranceMs = 1000;
 
-/** Whether the server's option `machines` covers the group, which must be the only one of its name. */
+/** Whether the server's option `machines` covers the group, which must be the only one of its namespace. */
 function isInMachines({ plan, sites }: Stage, site: Site): boolean {
   const isAlone = sites.every((other) => other === site || other.plan.serverName !== site.plan.serverName);
   return plan.hasMachines === true && isAlone;

@@ -14,7 +14,7 @@ export interface Timer {
   readonly fired: { readonly at: number; readonly writes: number } | null;
 }
 
-/** Long enough for a name to close in between. */
+/** Long enough for a namespace to close in between. */
 export const longestDelayMs = 25_000;
 const delaysMs = [longestDelayMs, 2000, null, 15_000, 0, 7000, 300];
 

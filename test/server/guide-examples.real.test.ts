@@ -38,37 +38,41 @@ function run(source: string, env: NodeJS.ProcessEnv = {}): ChildProcess {
 const statusOf = async (port: string, path: string): Promise<number> =>
   (await fetch(`http://127.0.0.1:${port}${path}`)).status;
 
-test.skipIf(!hasPostgres)('the mirror survives a database restart and the deletion of its name', slow, async () => {
-  const database = cluster();
-  const url = new URL(database.url());
-  await database.query(firstBlock('change-feed', 'sql'));
-  // The first insert waits, so that the restart interrupts a transaction.
-  await database.query(`CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+test.skipIf(!hasPostgres)(
+  'the mirror survives a database restart and the deletion of its namespace',
+  slow,
+  async () => {
+    const database = cluster();
+    const url = new URL(database.url());
+    await database.query(firstBlock('change-feed', 'sql'));
+    // The first insert waits, so that the restart interrupts a transaction.
+    await database.query(`CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
       IF pg_postmaster_start_time() < '${new Date().toISOString()}' THEN PERFORM pg_sleep(100); END IF; RETURN NEW; END $$;
     CREATE TRIGGER stall BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION stall()`);
-  const child = run(
-    `${firstBlock('change-feed', 'ts')}
+    const child = run(
+      `${firstBlock('change-feed', 'ts')}
     flotilla.attach((await import('node:http')).createServer().listen(0, '127.0.0.1'));
     const order = async (item) => (await flotilla.open({ name: 'shop', machine: orders })).propose(item);
     process.on('message', (item) => flotilla.delete({ name: 'shop' }).then(() => order(item)));
     await order('tea');
     await order('milk');`,
-    {
-      PGHOST: url.hostname,
-      PGPORT: url.port,
-      PGUSER: url.username,
-      PGPASSWORD: url.password,
-      PGDATABASE: url.pathname.slice(1),
-    },
-  );
-  const stalled = () => database.query("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
-  await expect.poll(stalled, polling).toHaveLength(1);
-  await database.restart();
-  const rows = () => database.query('SELECT item FROM orders ORDER BY number');
-  await expect.poll(rows, polling).toEqual([{ item: 'tea' }, { item: 'milk' }]);
-  child.send('rice');
-  await expect.poll(rows, polling).toEqual([{ item: 'rice' }]);
-});
+      {
+        PGHOST: url.hostname,
+        PGPORT: url.port,
+        PGUSER: url.username,
+        PGPASSWORD: url.password,
+        PGDATABASE: url.pathname.slice(1),
+      },
+    );
+    const stalled = () => database.query("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
+    await expect.poll(stalled, polling).toHaveLength(1);
+    await database.restart();
+    const rows = () => database.query('SELECT item FROM orders ORDER BY number');
+    await expect.poll(rows, polling).toEqual([{ item: 'tea' }, { item: 'milk' }]);
+    child.send('rice');
+    await expect.poll(rows, polling).toEqual([{ item: 'rice' }]);
+  },
+);
 
 test.skipIf(!hasPostgres)('the server on PostgreSQL survives a crash of the database', slow, async () => {
   const port = String(await freePort());

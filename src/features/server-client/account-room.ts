@@ -40,7 +40,7 @@ const isDeviceRefused = (error: unknown): boolean =>
   error instanceof RaftError && (error.code === 'INVITE_ENDED' || error.code === 'REMOVED');
 
 function reportReplaced(group: AnyGroup, previous: GroupId): void {
-  const message = `this name has restarted without the data of the group ${previous}, which this browser still has: open it with openGroup`;
+  const message = `this namespace has restarted without the data of the group ${previous}, which this browser still has: open it with openGroup`;
   group.control.reportConflict(previous, new RaftError('ROOM_CONFLICT', message, { cause: [group.id, previous] }));
 }
 
@@ -102,7 +102,7 @@ interface AccountRoomInit {
   readonly host: Host;
   readonly request: OpenRequest;
   readonly target: JoinTarget;
-  /** The id under which the name's group is stored. */
+  /** The id under which the namespace's group is stored. */
   readonly room: GroupId;
   readonly call: Call;
   /** Aborted with the call, and when the host closes. */
@@ -135,7 +135,7 @@ class AccountRoom {
     const { host, request, room, call, signal } = this.#init;
     this.#wasAdmitted = false;
     const records = await host.groups();
-    // The backend may have deleted the name's group and created another one.
+    // The backend may have deleted the namespace's group and created another one.
     const [stored] = records
       .filter((record) => record.room === room && (call.id ?? record.group) === record.group)
       .sort((one, other) => (other.usedAt ?? 0) - (one.usedAt ?? 0));
@@ -250,7 +250,7 @@ class AccountRoom {
   ): Promise<AnyGroup> {
     const { host, request, target, room, call } = this.#init;
     if ((call.id ?? grant.group) !== grant.group) {
-      throw new RaftError('NO_SUCH_GROUP', `the group of the name "${target.name}" has another id than \`id\``);
+      throw new RaftError('NO_SUCH_GROUP', `the group of the namespace "${target.name}" has another id than \`id\``);
     }
     this.#wasAdmitted = true;
     const stored = await this.#storedFor(grant.group, user);

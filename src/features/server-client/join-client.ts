@@ -21,7 +21,7 @@ export interface JoinTarget {
 export type JoinOutcome =
   | { readonly kind: 'admitted'; readonly answer: JoinAnswer }
   | { readonly kind: 'refused'; readonly code: string; readonly error: RaftError }
-  /** The user has no account, or pages have created the name's groups. */
+  /** The user has no account, or pages have created the namespace's groups. */
   | { readonly kind: 'room' }
   /** Something responds that does not know the route, such as a server before 0.3. */
   | { readonly kind: 'unsupported' }

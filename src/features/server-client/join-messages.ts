@@ -92,7 +92,7 @@ export interface OpenedJoinRequest extends JoinRequest {
 }
 
 /**
- * Decrypts a request, and verifies that its device has signed it for this name.
+ * Decrypts a request, and verifies that its device has signed it for this namespace.
  * @throws RangeError
  */
 export async function openJoinRequest(key: ServerKey, name: string, body: Uint8Array): Promise<OpenedJoinRequest> {

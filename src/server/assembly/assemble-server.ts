@@ -10,9 +10,9 @@ import { PeerServer } from '../cluster/peer-server.ts';
 import { SocketRouter } from '../cluster/socket-router.ts';
 import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 import type { Attempt } from '../namespaces/attempt.ts';
-import { NameWaker } from '../namespaces/due/namespace-waker.ts';
-import { NameRegistry, type NameRegistryInit } from '../namespaces/namespace-registry.ts';
-import { NameSweep } from '../namespaces/namespace-sweep.ts';
+import { NamespaceWaker } from '../namespaces/due/namespace-waker.ts';
+import { NamespaceRegistry, type NamespaceRegistryInit } from '../namespaces/namespace-registry.ts';
+import { NamespaceSweep } from '../namespaces/namespace-sweep.ts';
 import { Operations } from '../namespaces/operations.ts';
 import { PageRouter } from '../namespaces/page-router.ts';
 import { problemLog } from '../namespaces/problem-log.ts';
@@ -20,7 +20,7 @@ import type { PageAccess } from '../namespaces/page-access.ts';
 
 /** The parts of a server that a runtime passes its requests and sockets to. */
 export interface ServerRouting {
-  readonly names: NameRegistry;
+  readonly namespaces: NamespaceRegistry;
   readonly owners: OwnerRouter;
   readonly pages: PageRouter;
   readonly sockets: SocketRouter;
@@ -30,14 +30,14 @@ export interface ServerRouting {
 
 /** The sockets of a runtime. */
 export interface SocketAdapter {
-  /** Connects the server's end of a backend's socket to the other process that owns its name. */
+  /** Connects the server's end of a backend's socket to the other process that owns its namespace. */
   forwardBackend(target: Target, pair: SocketPair): Promise<Attempt<null>>;
   /** Closes the connections of pages. */
   close(): void | Promise<void>;
 }
 
 export interface AssemblyInit<Adapter>
-  extends Omit<NameRegistryInit, 'machines'>, Pick<BackendInit, 'address' | 'scopes'> {
+  extends Omit<NamespaceRegistryInit, 'machines'>, Pick<BackendInit, 'address' | 'scopes'> {
   readonly machines?: MachinesByName | undefined;
   readonly access: PageAccess;
   readonly transport: PeerTransport;
@@ -48,7 +48,7 @@ export interface AssemblyInit<Adapter>
 
 export interface ServerAssembly<Adapter> extends ServerRouting, BackendParts {
   readonly adapter: Adapter;
-  readonly sweep: NameSweep;
+  readonly sweep: NamespaceSweep;
   readonly operations: Operations;
   /** Shuts down gracefully, and closes the store. */
   close(): Promise<void>;
@@ -66,16 +66,16 @@ export async function assembleServer<Adapter extends SocketAdapter>(
 ): Promise<ServerAssembly<Adapter>> {
   const { access, address, scopes, transport, warn, createAdapter, onOpen, machines, ...registry } = init;
   const { clock, files, store, settings, log, arrivals } = registry;
-  const names = await NameRegistry.open({
+  const namespaces = await NamespaceRegistry.open({
     ...registry,
     machines: machines && dueMachines(machines, (): BackendParts['backend'] => backend),
     onOpen: onOpen && ((name, signal): unknown => backend.runInScope({ name, signal }, () => onOpen(name, signal))),
   });
-  const owners = new OwnerRouter({ names, clock, transport, warn });
-  const peerServer = store.cluster === undefined ? null : new PeerServer(names, clock, store.cluster.process);
+  const owners = new OwnerRouter({ namespaces, clock, transport, warn });
+  const peerServer = store.cluster === undefined ? null : new PeerServer(namespaces, clock, store.cluster.process);
   const pages = new PageRouter({ access, clock, owners, arrivals, warn, explain: explainShutdown });
-  const sockets = new SocketRouter(names, owners);
-  const routing = { names, owners, pages, sockets, peerServer };
+  const sockets = new SocketRouter(namespaces, owners);
+  const routing = { namespaces, owners, pages, sockets, peerServer };
   const adapter = createAdapter(routing);
   const { backend, feeds } = assembleBackend({
     clock,
@@ -85,28 +85,28 @@ export async function assembleServer<Adapter extends SocketAdapter>(
     lingerMs: Math.min(lingerMs, settings.closeAfterMs),
     connect: (name, isPassive) =>
       isPassive
-        ? connectLocally(names, clock, name, true)
+        ? connectLocally(namespaces, clock, name, true)
         : connectToOwner(owners, clock, name, (target, pair) => adapter.forwardBackend(target, pair)),
   });
   const upkeep = { clock, files, store, owners, settings };
-  const sweep = new NameSweep({ ...upkeep, hibernating: names.hibernating, logProblem: problemLog(log, '') });
-  const waker = machines && new NameWaker({ clock, names, log });
-  store.cluster?.join({ peers: owners.peers, work: waker ? [names, waker, sweep] : [names, sweep] });
+  const sweep = new NamespaceSweep({ ...upkeep, hibernating: namespaces.hibernating, logProblem: problemLog(log, '') });
+  const waker = machines && new NamespaceWaker({ clock, namespaces, log });
+  store.cluster?.join({ peers: owners.peers, work: waker ? [namespaces, waker, sweep] : [namespaces, sweep] });
   const operations = new Operations(upkeep, () => sweep.recount());
   // Resume in a later task, when the application has the server that `onOpen` refers to.
-  if (onOpen !== undefined) clock.later(() => void names.resume());
+  if (onOpen !== undefined) clock.later(() => void namespaces.resume());
 
   async function close(): Promise<void> {
     sweep.stop();
     waker?.stop();
     feeds.close();
     // Leadership must be transferred before the connections close.
-    const closingGroups = names.closeGroups();
+    const closingGroups = namespaces.closeGroups();
     backend.close();
     owners.close();
     await closingGroups;
     await adapter.close();
-    await names.close();
+    await namespaces.close();
   }
   return { ...routing, adapter, backend, feeds, sweep, operations, close };
 }

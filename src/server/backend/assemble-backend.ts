@@ -3,7 +3,7 @@ import { Backend, type BackendInit } from './backend.ts';
 import { ChangeFeeds, type ChangeFeedsInit } from './feed/change-feeds.ts';
 
 export interface BackendPartsInit extends BackendInit {
-  readonly owner: ChangeFeedsInit['names'];
+  readonly owner: ChangeFeedsInit['namespaces'];
 }
 
 export interface BackendParts {
@@ -13,6 +13,6 @@ export interface BackendParts {
 
 export function assembleBackend(init: BackendPartsInit): BackendParts {
   const backend = new Backend(init);
-  const feeds = new ChangeFeeds({ names: init.owner, clock: init.clock, backend });
+  const feeds = new ChangeFeeds({ namespaces: init.owner, clock: init.clock, backend });
   return { backend, feeds };
 }

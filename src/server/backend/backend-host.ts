@@ -1,6 +1,6 @@
 /**
- * Opens the hosts of a backend. They have the host key of a name and store nothing on disk. Their features omit the
- * registration with the server, which would be an HTTP request to the public URL.
+ * Opens the hosts of a backend. They have the host key of a namespace and store nothing on disk. Their features omit
+ * the registration with the server, which would be an HTTP request to the public URL.
  */
 import { scoped } from '../../clock.ts';
 import { featuresWith } from '../../features/feature-set.ts';
@@ -18,7 +18,7 @@ import type { WebSocketFactory } from '../../transport/signaling/signaling-clien
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 
 export interface BackendHostInit extends Pick<Platform, 'database' | 'shared' | 'clock' | 'isGuest'> {
-  /** Opens a socket to the owner of the name. */
+  /** Opens a socket to the owner of the namespace. */
   readonly connect: WebSocketFactory;
   /** Creates a further feature of the host's group. */
   readonly feature?: ((context: FeatureContext) => GroupFeature) | undefined;

@@ -1,6 +1,6 @@
 /**
- * A backend's replica of one group. It is a secondary tab of the server: it has the name's host key, lives in memory,
- * and never acquires the store's lock, so it never votes and is not in the configuration.
+ * A backend's replica of one group. It is a secondary tab of the server: it has the namespace's host key, lives in
+ * memory, and never acquires the store's lock, so it never votes and is not in the configuration.
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -30,7 +30,7 @@ export interface BackendReplicaInit {
   readonly machine: AnyMachine;
   readonly options: OpeningOptions<unknown>;
   readonly connect: () => WebSocket;
-  /** Returns the name's address for pages. Throws while that is not known. */
+  /** Returns the namespace's address for pages. Throws while that is not known. */
   readonly address: () => string;
 }
 
@@ -223,7 +223,7 @@ export class BackendReplica {
     const { stopped, signaling } = this.group.status();
     if (found === null || stopped !== null) return;
     if (found.kind === 'empty' || found.kind === 'missing') {
-      this.close(new RaftError('NO_SUCH_GROUP', `the group of the name "${name}" was deleted`));
+      this.close(new RaftError('NO_SUCH_GROUP', `the group of the namespace "${name}" was deleted`));
     } else if (found.kind === 'found' && hostOf(found.record.member) !== this.#host.id) {
       this.close(new RaftError('RECOVERED', 'the server has restored the group with another host key: open it again'));
     } else if (signaling === 'connecting') {

@@ -1,6 +1,6 @@
 /**
- * Implements `FlotillaServer.open`. It reaches the owner of a name only through calls with plain data and through a
- * socket, so the owner may be this process, another one, or a simulated one.
+ * Implements `FlotillaServer.open`. It reaches the owner of a namespace only through calls with plain data and through
+ * a socket, so the owner may be this process, another one, or a simulated one.
  */
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -40,11 +40,11 @@ export interface BackendInit {
   readonly clock: Clock;
   readonly owner: OwnerCaller;
   /**
-   * Opens a signaling connection to the owner of a name, without authorization and hidden from pages.
-   * @param isPassive whether the connection neither claims the name nor keeps it open
+   * Opens a signaling connection to the owner of a namespace, without authorization and hidden from pages.
+   * @param isPassive whether the connection neither claims the namespace nor keeps it open
    */
   readonly connect: (name: string, isPassive: boolean) => WebSocket;
-  /** Returns a name's address for pages. Throws while that is not known. */
+  /** Returns a namespace's address for pages. Throws while that is not known. */
   readonly address: (name: string) => string;
   readonly scopes: ScopeStorage;
   /** How long a replica stays open after its last handle is closed. */
@@ -75,7 +75,7 @@ export class Backend {
   readonly #replicas = new Map<SharedReplica, OpenScope | undefined>();
   /** The replicas that take further users, by scope and key. Those outside any scope are under the backend itself. */
   readonly #shared = new WeakMap<OpenScope | Backend, Map<string, SharedReplica>>();
-  /** Why a replica has not reached the owner of its name, by the replica's `closed` signal. */
+  /** Why a replica has not reached the owner of its namespace, by the replica's `closed` signal. */
   readonly #outages = new WeakMap<AbortSignal, string>();
   /** The call that has opened each replica. */
   readonly #firstCalls = new WeakMap<SharedReplica, OpenCall>();
@@ -125,7 +125,7 @@ export class Backend {
     const { name, signal, timeoutMs = defaultTimeoutMs } = options;
     const { scope } = this;
     throwIfAborted(signal);
-    // `onOpen` runs because its name has a group. It must not create another one after that group was deleted.
+    // `onOpen` runs because its namespace has a group. It must not create another one after that group was deleted.
     const create = options.create !== false && options.id === undefined && scope?.name !== name;
     const call = { ...options, create, scope, settings };
     const outcome = create ? 'unknown' : 'not-done';
@@ -134,7 +134,7 @@ export class Backend {
     const onAbort = (): void => cancel.abort(signal && aborted(signal, outcome));
     const stopTimer = this.#init.clock.after(Math.min(timeoutMs, maxTimerMs), () => {
       const why = (shared?.replica === null ? this.#outages.get(shared.closed) : null) ?? whyWaiting(shared);
-      const message = `the group of the name "${name}" did not open in ${timeoutMs} ms: ${why}`;
+      const message = `the group of the namespace "${name}" did not open in ${timeoutMs} ms: ${why}`;
       cancel.abort(new RaftError('TIMEOUT', message, { outcome }));
     });
     signal?.addEventListener('abort', onAbort);
@@ -237,8 +237,8 @@ export class Backend {
   }
 
   /**
-   * Looks up the group of a name, and creates it if `create` is true and the name has none.
-   * @param onUnavailable called each time that no process has served the name, before the next attempt
+   * Looks up the group of a namespace, and creates it if `create` is true and the namespace has none.
+   * @param onUnavailable called each time that no process has served the namespace, before the next attempt
    */
   async findOrCreate(
     options: AnyOpenOptions,
@@ -258,17 +258,17 @@ export class Backend {
       if (found.kind === 'found') return found;
       if (found.kind === 'pending') await pause(clock, pollMs);
       else if (found.kind === 'empty' && create === true) {
-        // The owner refuses the group if another caller was first, or if the name was discarded and has a new key.
+        // The owner refuses the group if another caller was first, or if the namespace was discarded and has a new key.
         const created = await newGroup(machine, found, clock, signal, backendOpeningOptions.pick(options));
         await owner.call(name, 'createGroup', created).catch(pending);
       } else if (found.kind === 'several') {
-        const message = `the name "${name}" has ${found.count} groups: pass the \`id\` of the one to open`;
+        const message = `the namespace "${name}" has ${found.count} groups: pass the \`id\` of the one to open`;
         throw new RaftError('INVALID_ARGUMENT', message);
       } else if (found.kind === 'awaits-restore') {
-        const message = `the group of the name "${name}" is in the backup folder but not in the store: restore it`;
+        const message = `the group of the namespace "${name}" is in the backup folder but not in the store: restore it`;
         throw new RaftError('STORAGE_LOST', message);
       } else {
-        throw new RaftError('NO_SUCH_GROUP', `the name "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
+        throw new RaftError('NO_SUCH_GROUP', `the namespace "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
       }
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Connects a backend to the owner of a name: a pair of in-memory sockets, whose other end is a signaling `Connection`
- * or is forwarded to another process. It bypasses `authorize` and the limits on connections.
+ * Connects a backend to the owner of a namespace: a pair of in-memory sockets, whose other end is a signaling
+ * `Connection` or is forwarded to another process. It bypasses `authorize` and the limits on connections.
  */
 import { Buffer } from 'node:buffer';
 import { EventEmitter } from 'node:events';
@@ -11,18 +11,23 @@ import type { Clock } from '../../clock.ts';
 import type { Attempt } from '../namespaces/attempt.ts';
 import type { OwnerRouter } from '../cluster/owner-router.ts';
 import type { Target } from '../cluster/peer-client.ts';
-import type { NameRegistry } from '../namespaces/namespace-registry.ts';
-import type { NamedServer } from '../namespaces/namespace-server.ts';
+import type { NamespaceRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamespaceServer } from '../namespaces/namespace-server.ts';
 
 const open = 1;
 const closed = 3;
 
 /** See `BackendInit.connect`. */
-export function connectLocally(names: NameRegistry, clock: Clock, name: string, isPassive: boolean): WebSocket {
+export function connectLocally(
+  namespaces: NamespaceRegistry,
+  clock: Clock,
+  name: string,
+  isPassive: boolean,
+): WebSocket {
   const pair = new SocketPair(clock);
-  const accept = (server: NamedServer): void => acceptBackend(server, pair, clock, isPassive);
-  const server = names.find(name);
-  if (!isPassive) names.use(name, accept).catch(() => pair.terminate());
+  const accept = (server: NamespaceServer): void => acceptBackend(server, pair, clock, isPassive);
+  const server = namespaces.find(name);
+  if (!isPassive) namespaces.use(name, accept).catch(() => pair.terminate());
   else if (server === null) pair.terminate();
   else accept(server);
   return pair.client as unknown as WebSocket;
@@ -40,7 +45,7 @@ export function connectToOwner(
 ): WebSocket {
   const pair = new SocketPair(clock);
   const done = { kind: 'done', value: null } as const;
-  const local = (server: NamedServer): Attempt<null> => {
+  const local = (server: NamespaceServer): Attempt<null> => {
     acceptBackend(server, pair, clock, false);
     return done;
   };
@@ -52,7 +57,7 @@ export function connectToOwner(
 
 /** Serves the connection of a backend, which may run in another process. */
 export function acceptBackend(
-  server: NamedServer,
+  server: NamespaceServer,
   socket: SocketPair | ServerSocket,
   clock: Clock,
   isPassive: boolean,

@@ -11,7 +11,7 @@ import type { OpeningOptions } from '../../host/opening-options.ts';
 import { identityOf } from '../../identity/host-keys.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { MemoryDatabase } from '../../storage/memory.ts';
-import type { EmptyName, NewGroup } from '../namespaces/backend-calls.ts';
+import type { EmptyNamespace, NewGroup } from '../namespaces/backend-calls.ts';
 import { openBackendHost } from './backend-host.ts';
 
 /** `NewGroup` has only a log. */
@@ -44,7 +44,7 @@ function refuseToConnect(): never {
 /** @throws RaftError INVALID_ARGUMENT for a machine that cannot start; ABORTED */
 export async function newGroup(
   machine: AnyMachine,
-  { hostKey, inherited = [] }: EmptyName,
+  { hostKey, inherited = [] }: EmptyNamespace,
   clock: Clock,
   signal: AbortSignal,
   options: OpeningOptions<unknown> = {},

@@ -24,13 +24,16 @@ export const backendOpeningOptions: OptionSubset<NotForBackends> = openingOption
 /** Options of `FlotillaServer.open`. `timeoutMs` (default: 10,000) and `signal` apply to the call, not to the group. */
 export interface BackendOpenOptions<State, Command, Result>
   extends CallOptions, Omit<OpeningOptions<unknown>, NotForBackends> {
-  /** The name of the document or tenant: up to 128 letters, digits, `-` and `_`. */
+  /** The namespace of the document or tenant: up to 128 letters, digits, `-` and `_`. */
   readonly name: string;
   /** The group's state machine, as the pages have it. */
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The group to open, if pages have registered several under the name. With `id`, no group is created. */
+  /** The group to open, if pages have registered several under the namespace. With `id`, no group is created. */
   readonly id?: GroupId | undefined;
-  /** Whether to create the group if the name has none. With false, the call fails with NO_SUCH_GROUP. Default: true. */
+  /**
+   * Whether to create the group if the namespace has none. With false, the call fails with NO_SUCH_GROUP. Default:
+   * true.
+   */
   readonly create?: boolean | undefined;
 }
 

@@ -1,4 +1,6 @@
-/** The in-memory database of a backend's replica. The name's owner supplies its record and stores its invite keys. */
+/**
+ * The in-memory database of a backend's replica. The namespace's owner supplies its record and stores its invite keys.
+ */
 import { Buffer } from 'node:buffer';
 import { type Clock, pause } from '../../clock.ts';
 import { emptyState } from '../../core/initial-state.ts';

@@ -1,16 +1,16 @@
 /**
- * Finds the process that owns a name, and delivers calls and sockets to it. The process that is asked first claims the
- * name. While a name changes hands, requests wait. The clock and the transport are injected, so the same code runs in
- * Node and in the simulation. On a store that is not shared, everything goes straight to the registry.
+ * Finds the process that owns a namespace, and delivers calls and sockets to it. The process that is asked first claims
+ * the namespace. While a namespace changes hands, requests wait. The clock and the transport are injected, so the same
+ * code runs in Node and in the simulation. On a store that is not shared, everything goes straight to the registry.
  */
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { Backoff } from '../../retry.ts';
 import { type ProblemLog, messageOf } from '../hosting/catalog/server-settings.ts';
-import type { NameRegistry, UseOptions } from '../namespaces/namespace-registry.ts';
+import type { NamespaceRegistry, UseOptions } from '../namespaces/namespace-registry.ts';
 import type { Cluster, RemoteOwner } from '../namespaces/namespace-store.ts';
-import type { NamedServer } from '../namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../namespaces/namespace-server.ts';
 import {
   type CallArgument,
   type CallKind,
@@ -29,16 +29,16 @@ import {
 import { PeerClient, type PeerTransport, type Target } from './peer-client.ts';
 
 export interface OwnerRouterInit {
-  readonly names: NameRegistry;
+  readonly namespaces: NamespaceRegistry;
   readonly clock: Clock;
   readonly transport: PeerTransport;
   /** Logs that another process cannot be reached. */
   readonly warn: ProblemLog;
 }
 
-/** What to do at the owner of a name, if that is this process and if it is another. */
+/** What to do at the owner of a namespace, if that is this process and if it is another. */
 export interface Delivery<Value> extends UseOptions {
-  local(server: NamedServer): Attempt<Value> | Promise<Attempt<Value>>;
+  local(server: NamespaceServer): Attempt<Value> | Promise<Attempt<Value>>;
   remote(target: Target): Promise<Attempt<Value>>;
   /** Whether an attempt that may have run is repeated. */
   readonly isRepeatable: boolean;
@@ -56,7 +56,7 @@ export class OwnerRouter implements OwnerCaller {
   readonly peers: PeerClient;
   readonly #init: OwnerRouterInit;
   readonly #cluster: Cluster | undefined;
-  /** The remote owners that were looked up since the last heartbeat, by name. */
+  /** The remote owners that were looked up since the last heartbeat, by namespace. */
   readonly #owners = new Map<string, RemoteOwner>();
   /** The requests and sockets that depend on another process. */
   readonly #watches = new Set<{ readonly process: string; readonly end: (reason: Error) => void }>();
@@ -66,23 +66,23 @@ export class OwnerRouter implements OwnerCaller {
   #isClosed = false;
 
   constructor(init: OwnerRouterInit) {
-    const { names, clock, transport } = init;
+    const { namespaces, clock, transport } = init;
     this.#init = init;
-    this.#cluster = names.store.cluster;
-    this.peers = new PeerClient(names.key, clock, transport);
+    this.#cluster = namespaces.store.cluster;
+    this.peers = new PeerClient(namespaces.key, clock, transport);
     this.#stopListening = this.#cluster?.onHeartbeat(() => {
       this.#owners.clear();
       this.#endWatches();
     });
   }
 
-  /** See `NameRegistry.find`. */
-  find(name: string): NamedServer | null {
-    return this.#init.names.find(name);
+  /** See `NamespaceRegistry.find`. */
+  find(name: string): NamespaceServer | null {
+    return this.#init.namespaces.find(name);
   }
 
   call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
-    if (this.#cluster === undefined) return this.#init.names.call(name, kind, argument);
+    if (this.#cluster === undefined) return this.#init.namespaces.call(name, kind, argument);
     return this.deliver(name, {
       ...useOptionsOf(kind, argument),
       isRepeatable: repeatableCalls.has(kind),
@@ -92,9 +92,10 @@ export class OwnerRouter implements OwnerCaller {
   }
 
   /**
-   * Runs a delivery at the owner of a name, which is claimed if it has none.
-   * @throws OwnerUnavailable TIMEOUT or STORAGE_FAILED if no process serves the name; RaftError CLOSED during shutdown,
-   *   and with the outcome `unknown` if a delivery that is not repeatable was interrupted; any error of the delivery
+   * Runs a delivery at the owner of a namespace, which is claimed if it has none.
+   * @throws OwnerUnavailable TIMEOUT or STORAGE_FAILED if no process serves the namespace; RaftError CLOSED during
+   *   shutdown, and with the outcome `unknown` if a delivery that is not repeatable was interrupted; any error of the
+   *   delivery
    */
   async deliver<Value>(name: string, delivery: Delivery<Value>): Promise<Value> {
     const { clock } = this.#init;
@@ -115,7 +116,7 @@ export class OwnerRouter implements OwnerCaller {
         this.#owners.delete(name);
         if (attempt.kind === 'interrupted') outcome = 'unknown';
         if (outcome === 'unknown' && !delivery.isRepeatable) {
-          const message = `the owner of the name "${name}" failed during the call, which may have run: ${attempt.why}`;
+          const message = `the owner of the namespace "${name}" failed during the call, which may have run: ${attempt.why}`;
           throw new RaftError('CLOSED', message, { outcome });
         }
         // An attempt that the deadline has cut short says less than the one before.
@@ -127,7 +128,7 @@ export class OwnerRouter implements OwnerCaller {
     }
   }
 
-  /** Makes one attempt at the other process that owns a name, if there is one. Claims nothing. */
+  /** Makes one attempt at the other process that owns a namespace, if there is one. Claims nothing. */
   async forward<Value>(name: string, remote: Delivery<Value>['remote']): Promise<Attempt<Value>> {
     const deadline = new AbortController();
     const stopTimer = this.#init.clock.after(waitMs, () => deadline.abort());
@@ -135,7 +136,7 @@ export class OwnerRouter implements OwnerCaller {
       this.#checkServing('not-done');
       const lookup = Promise.resolve(this.#owners.get(name) ?? this.#cluster?.ownerOf(name) ?? null);
       const owner = await unlessAborted(deadline.signal, lookup);
-      if (owner === null) return { kind: 'refused', why: 'no other process owns the name' };
+      if (owner === null) return { kind: 'refused', why: 'no other process owns the namespace' };
       return await this.#attemptAt(owner, { name, isOwnerUnreachable: false }, remote, deadline.signal);
     } finally {
       stopTimer();
@@ -156,7 +157,7 @@ export class OwnerRouter implements OwnerCaller {
         'needs a port of its own that the others can connect to: check the firewall, or set its `address`';
       this.#init.warn(`process at ${owner.address}`, reason);
     }
-    return new OwnerUnavailable('TIMEOUT', `the name "${name}" is unavailable: ${reason}`, { outcome });
+    return new OwnerUnavailable('TIMEOUT', `the namespace "${name}" is unavailable: ${reason}`, { outcome });
   }
 
   /** @param suspect the process that the previous attempt could not reach */
@@ -166,11 +167,11 @@ export class OwnerRouter implements OwnerCaller {
     suspect: string | undefined,
     deadline: AbortSignal,
   ): Promise<Located<Attempt<Value>>> {
-    const { names } = this.#init;
+    const { namespaces } = this.#init;
     const isOwnerUnreachable = suspect !== undefined;
     const options = { ...delivery, isOwnerUnreachable };
-    const local = (server: NamedServer): ReturnType<typeof delivery.local> => delivery.local(server);
-    if (this.#cluster === undefined) return names.use(name, local, options);
+    const local = (server: NamespaceServer): ReturnType<typeof delivery.local> => delivery.local(server);
+    if (this.#cluster === undefined) return namespaces.use(name, local, options);
     let owner: RemoteOwner | null;
     try {
       owner = await unlessAborted(deadline, this.#locate(name, options, suspect));
@@ -183,19 +184,19 @@ export class OwnerRouter implements OwnerCaller {
       const remote = (target: Target): Promise<Attempt<Value>> => delivery.remote(target);
       return { ...(await this.#attemptAt(owner, { name, isOwnerUnreachable }, remote, deadline)), owner };
     }
-    if (names.find(name) === null) return { kind: 'refused', why: 'this process has given the name up' };
-    return names.use(name, local, options);
+    if (namespaces.find(name) === null) return { kind: 'refused', why: 'this process has given the namespace up' };
+    return namespaces.use(name, local, options);
   }
 
-  /** Returns the process to send a request to, or null for this one, which then has the name open. */
+  /** Returns the process to send a request to, or null for this one, which then has the namespace open. */
   async #locate(name: string, options: UseOptions, suspect: string | undefined): Promise<RemoteOwner | null> {
-    const { names } = this.#init;
-    if (names.find(name) !== null) return null;
+    const { namespaces } = this.#init;
+    if (namespaces.find(name) !== null) return null;
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
     await this.#cluster?.wake();
-    const { delegates } = names;
-    const owner = await (delegates.length === 0 ? names.claim(name, options) : this.#cluster?.ownerOf(name));
+    const { delegates } = namespaces;
+    const owner = await (delegates.length === 0 ? namespaces.claim(name, options) : this.#cluster?.ownerOf(name));
     if (delegates.length > 0 && (!owner || owner.process === suspect)) {
       const others = delegates.filter(({ process }) => process !== suspect);
       return others[this.#turn++ % others.length] ?? delegates[0] ?? null;

@@ -22,13 +22,13 @@ export interface SignalingRequest {
   readonly authorization?: PageAuthorization;
 }
 
-/** A WebSocket that is forwarded to the owner of a name. */
+/** A WebSocket that is forwarded to the owner of a namespace. */
 export type SocketRequest =
   | (SignalingRequest & { readonly kind: 'signaling' })
   | { readonly kind: 'link'; readonly ticket: string }
   | { readonly kind: 'backend' };
 
-/** The name that a request is for. The target claims it if no process owns it, except for a link. */
+/** The namespace that a request is for. The target claims it if no process owns it, except for a link. */
 export interface Destination extends ClaimOptions {
   readonly name: string;
 }

@@ -4,7 +4,7 @@ import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import type { NameRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamespaceRegistry } from '../namespaces/namespace-registry.ts';
 import { type CallArgument, type CallKind, isCallKind, useOptionsOf } from '../namespaces/owner-calls.ts';
 import { attemptCall, isOutage } from '../namespaces/attempt.ts';
 import { type Answer, type Destination, encodeError, PeerCipher, type RequestHead } from './peer-messages.ts';
@@ -13,7 +13,7 @@ import { type Answer, type Destination, encodeError, PeerCipher, type RequestHea
 const challengeMs = 30_000;
 
 export class PeerServer {
-  readonly #names: NameRegistry;
+  readonly #namespaces: NamespaceRegistry;
   readonly #clock: Clock;
   readonly #cipher: PeerCipher;
   /**
@@ -23,10 +23,10 @@ export class PeerServer {
   readonly #challenges = new Map<string, { readonly issuedAt: number; readonly used: Set<string> }>();
 
   /** @param process the id of this process */
-  constructor(names: NameRegistry, clock: Clock, process: string) {
-    this.#names = names;
+  constructor(namespaces: NamespaceRegistry, clock: Clock, process: string) {
+    this.#namespaces = namespaces;
     this.#clock = clock;
-    this.#cipher = new PeerCipher(names.key, process);
+    this.#cipher = new PeerCipher(namespaces.key, process);
   }
 
   /** Returns the head of a request, or null if it is forged, for another process, expired or replayed. */
@@ -74,7 +74,7 @@ export class PeerServer {
 
   async #lease(process: string): Promise<Answer> {
     try {
-      return { kind: 'done', value: await this.#names.store.cluster?.hasLease(process) };
+      return { kind: 'done', value: await this.#namespaces.store.cluster?.hasLease(process) };
     } catch (error) {
       return { kind: 'refused', why: messageOf(error) };
     }
@@ -86,10 +86,10 @@ export class PeerServer {
     argument: CallArgument<CallKind>,
   ): Promise<Answer> {
     if (!isCallKind(kind)) {
-      return encodeError(new RaftError('NOT_SUPPORTED', `the owner of the name "${name}" runs an older version`));
+      return encodeError(new RaftError('NOT_SUPPORTED', `the owner of the namespace "${name}" runs an older version`));
     }
     const options = { isOwnerUnreachable, ...useOptionsOf(kind, argument) };
-    return this.#names
+    return this.#namespaces
       .use(name, (server): Promise<Answer> => attemptCall(server, kind, argument).catch(encodeError), options)
       .catch((error: unknown) => (isOutage(error) ? { kind: 'refused', why: messageOf(error) } : encodeError(error)));
   }

@@ -49,7 +49,7 @@ export function namespaceOf(env: unknown, binding: string): ObjectNamespace {
   throw invalid(`env has no Durable Object binding ${binding}: add ${entry} to durable_objects.bindings`);
 }
 
-/** What a signature is for: the Worker's requests to the object of a name, or that object's link tickets. */
+/** What a signature is for: the Worker's requests to the object of a namespace, or that object's link tickets. */
 type Purpose = 'request' | 'ticket';
 
 export const signatureOf = ({ privateKey }: ServerKey, purpose: Purpose, name: string): string =>

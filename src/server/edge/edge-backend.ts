@@ -13,8 +13,8 @@ import { disconnect } from '../namespaces/disconnect.ts';
 import type { DeleteResult } from '../namespaces/delete-call.ts';
 import type { ChangeFeeds } from '../backend/feed/change-feeds.ts';
 import type { FeedChange, ChangesOptions, FeedOptions } from '../backend/feed/feed-options.ts';
-import type { NameRegistry } from '../namespaces/namespace-registry.ts';
-import { pathOfName, validateName } from '../namespaces/namespaces.ts';
+import type { NamespaceRegistry } from '../namespaces/namespace-registry.ts';
+import { pathOfNamespace, validateName } from '../namespaces/namespaces.ts';
 import type { DeleteOptions } from '../namespaces/operations.ts';
 import { type OwnerCaller, runCall } from '../namespaces/owner-calls.ts';
 import { keyOf } from './bindings.ts';
@@ -23,7 +23,7 @@ import { ObjectClient, type ObjectClientInit, validateEdgeName } from './object-
 
 export interface WorkerBackendInit extends ObjectClientInit {
   /** In an object: its name, which is reached without a request, and the registry that serves it. */
-  readonly own?: { readonly name: string; readonly names: NameRegistry };
+  readonly own?: { readonly name: string; readonly namespaces: NamespaceRegistry };
 }
 
 const scopes = new AsyncLocalStorage<OpenScope | undefined>();
@@ -48,17 +48,17 @@ export class WorkerBackend implements EdgeBackend {
       // A run of `onOpen` can outlive the registry of its object.
       if (name !== own?.name || this.#isClosed) return client.call(name, kind, argument);
       // If these calls were visits, an `onOpen` that keeps retrying would keep its object awake.
-      return own.names.use(name, (server) => runCall(server, kind, argument), { isVisit: false });
+      return own.namespaces.use(name, (server) => runCall(server, kind, argument), { isVisit: false });
     };
     this.#init = init;
     this.#owner = { call };
     const { backend, feeds } = assembleBackend({
       clock,
       scopes,
-      owner: { call, find: (name) => own?.names.find(name) ?? null },
+      owner: { call, find: (name) => own?.namespaces.find(name) ?? null },
       lingerMs: 0,
       connect: (name, isPassive) =>
-        name === own?.name ? connectLocally(own.names, clock, name, isPassive) : client.connect(name),
+        name === own?.name ? connectLocally(own.namespaces, clock, name, isPassive) : client.connect(name),
       address: (name) => this.address(name),
     });
     this.#backend = backend;
@@ -78,7 +78,7 @@ export class WorkerBackend implements EdgeBackend {
   }
 
   address(name: string): string {
-    const path = pathOfName(validateEdgeName(name));
+    const path = pathOfNamespace(validateEdgeName(name));
     const url = this.#init.url();
     if (url === null) throw invalid('the address is not known: pass the request to `backend`, or a full `url`');
     return `${url}${path}#${keyOf(this.#init.env).publicKey}`;
@@ -109,7 +109,7 @@ export class WorkerBackend implements EdgeBackend {
     const { name, id } = validateDelete(options);
     const result = await this.#owner.call(name, 'delete', (id ?? null) as GroupId | null);
     if (result.deleted.length > 0) return result;
-    throw new RaftError('NO_SUCH_GROUP', `the name "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
+    throw new RaftError('NO_SUCH_GROUP', `the namespace "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
   }
 
   async recover(options: Required<DeleteOptions>): Promise<string> {

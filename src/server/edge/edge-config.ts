@@ -120,7 +120,7 @@ export function configOf(given: Options): EdgeConfig {
   };
 }
 
-/** Returns the server's URL without a name, or null if that depends on a request and there is none. */
+/** Returns the server's URL without a namespace, or null if that depends on a request and there is none. */
 export function urlOf({ origin, prefix }: EdgeConfig, request?: Request): string | null {
   const known = origin ?? (request && new URL(request.url).origin.replace(/^http/, 'ws'));
   return known === undefined ? null : known + prefix;

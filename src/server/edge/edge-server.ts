@@ -9,7 +9,7 @@ import type { FeedChange, ChangesOptions, FeedOptions } from '../backend/feed/fe
 import type { Logger } from '../../host/logger.ts';
 import type { ServerLog } from '../namespaces/problem-log.ts';
 
-/** The limits on the connections of one name. They have the defaults of `flotilla serve`, except for `pingMs`. */
+/** The limits on the connections of one namespace. They have the defaults of `flotilla serve`, except for `pingMs`. */
 export interface EdgeLimits {
   readonly maxConnections?: number;
   readonly maxConnectionsPerAddress?: number;
@@ -35,10 +35,10 @@ export interface EdgeOptions<Env> {
   /** The name of the Durable Object binding for `GroupObject`. Default: `GROUPS`. */
   readonly binding?: string;
   /**
-   * Decides whether a page may connect to a name. Return the user's account, or `true` to accept the page anonymously.
-   * Return `notNow` if you cannot decide at the moment; taking longer than 8 s means the same.
-   * The page is refused if this returns anything else, or throws an error. It runs in the Worker, before
-   * any object is addressed. By default every page may connect, anonymously.
+   * Decides whether a page may connect to a namespace. Return the user's account, or `true` to accept the page
+   * anonymously. Return `notNow` if you cannot decide at the moment; taking longer than 8 s means the same. The page is
+   * refused if this returns anything else, or throws an error. It runs in the Worker, before any object is addressed.
+   * By default every page may connect, anonymously.
    * @param request the page's request, without its body. The page's token is in the `Authorization: Bearer` header. It
    *   has cookies only if the page's origin is the Worker's own, or is listed in `allowedOrigins`.
    */
@@ -54,14 +54,15 @@ export interface EdgeOptions<Env> {
     | typeof notNow
     | Promise<Account | boolean | null | undefined | typeof notNow>;
   /**
-   * Runs in the object of a name, while the name has a group and is in use, and after a crash if it was in use before.
-   * `signal` is aborted when that ends. The groups that it opens close with `signal`, and do not keep the name in use.
-   * If it throws, the error is logged, and it is called again with backoff, which reaches 6 hours in an idle name.
+   * Runs in the object of a namespace, while the namespace has a group and is in use, and after a crash if it was in
+   * use before. `signal` is aborted when that ends. The groups that it opens close with `signal`, and do not keep the
+   * namespace in use. If it throws, the error is logged, and it is called again with backoff, which reaches 6 hours in
+   * an idle namespace.
    */
   readonly onOpen?: (name: string, signal: AbortSignal, env: Env) => unknown;
   /**
-   * Returns the machine of a name. If it has `due`, the server applies its scheduled commands without any visitor. By
-   * default they wait for the next writer.
+   * Returns the machine of a namespace. If it has `due`, the server applies its scheduled commands without any visitor.
+   * By default they wait for the next writer.
    */
   readonly machines?: (
     name: string,
@@ -75,9 +76,12 @@ export interface EdgeOptions<Env> {
   /** Returns a client's IP address, for the limits per address. Default: the header `CF-Connecting-IP`. */
   readonly addressOf?: (request: Request) => string;
   readonly limits?: EdgeLimits;
-  /** How many groups pages may register in one name: per user or token with `authorize`, else in total. Default: 16. */
+  /**
+   * How many groups pages may register in one namespace: per user or token with `authorize`, else in total. Default:
+   * 16.
+   */
   readonly maxGroups?: number;
-  /** The maximum size of all groups of one name together, in bytes. Default: 32 MB. */
+  /** The maximum size of all groups of one namespace together, in bytes. Default: 32 MB. */
   readonly maxGroupBytes?: number;
   /**
    * How far a change feed may lag, in bytes of log entries, before the server stops retaining the log for it. At most a
@@ -92,8 +96,8 @@ export interface EdgeOptions<Env> {
   /** How long an object stays active without clients, in milliseconds. Default: 10 seconds. */
   readonly closeAfterMs?: number;
   /**
-   * How long a name must be without commands, reads and relayed presence before its object hibernates although pages
-   * are connected, in milliseconds. At least 100; `Infinity` keeps it awake. Default: 10 seconds.
+   * How long a namespace must be without commands, reads and relayed presence before its object hibernates although
+   * pages are connected, in milliseconds. At least 100; `Infinity` keeps it awake. Default: 10 seconds.
    */
   readonly hibernateAfterMs?: number;
   /** Receives the problems that need an operator's attention. By default they go to `console.warn`. */
@@ -104,7 +108,8 @@ export interface EdgeOptions<Env> {
 
 /**
  * The application's access to its groups, in a Worker or in `onOpen`. It bypasses `authorize`. The methods are those of
- * `FlotillaServer`, and also throw INVALID_ARGUMENT for the empty name, or if the binding or the secret is missing.
+ * `FlotillaServer`, and also throw INVALID_ARGUMENT for the empty namespace, or if the binding or the secret is
+ * missing.
  */
 export interface EdgeBackend {
   /**
@@ -113,7 +118,7 @@ export interface EdgeBackend {
    */
   address(name: string): string;
   /**
-   * Opens the group of a name, and creates it if the name has none. Its state includes every command that was
+   * Opens the group of a namespace, and creates it if the namespace has none. Its state includes every command that was
    * acknowledged before the call. Each call starts its own replica. Close the group before the request ends.
    * @throws RaftError NO_SUCH_GROUP, WRONG_MACHINE, UPGRADE_REQUIRED, TIMEOUT, ABORTED, INVALID_ARGUMENT
    */
@@ -121,7 +126,7 @@ export interface EdgeBackend {
     options: BackendOpenOptions<State, Command, Result>,
   ): Promise<Group<State, Command, Result>>;
   /**
-   * Ends a user's connections to a name. The pages reconnect, so `authorize` runs again. The user is not removed.
+   * Ends a user's connections to a namespace. The pages reconnect, so `authorize` runs again. The user is not removed.
    * @throws RaftError INVALID_ARGUMENT; TIMEOUT, CLOSED or a storage error, after which the call can be repeated
    */
   disconnect(options: DisconnectOptions): Promise<void>;
@@ -136,7 +141,7 @@ export interface EdgeBackend {
   /** Unregisters a change feed whose consumer has stopped, and returns whether it was registered. */
   removeFeed(options: FeedOptions): Promise<boolean>;
   /**
-   * Deletes a group, or without `id` all groups of a name. Pages cannot register it again.
+   * Deletes a group, or without `id` all groups of a namespace. Pages cannot register it again.
    * @throws RaftError INVALID_ARGUMENT, NO_SUCH_GROUP; CLOSED or a storage error, after which the call can be repeated
    */
   delete(options: {
@@ -150,7 +155,7 @@ export interface EdgeBackend {
   recover(options: { readonly name: string; readonly id: string }): Promise<string>;
 }
 
-/** The Durable Object of one name. Only the runtime calls its methods. */
+/** The Durable Object of one namespace. Only the runtime calls its methods. */
 export interface EdgeObject {
   fetch(request: Request): Promise<Response>;
   alarm(): Promise<void>;

@@ -1,14 +1,14 @@
-/** The Durable Object of one name. It passes the runtime's events to its server and its sockets. */
+/** The Durable Object of one namespace. It passes the runtime's events to its server and its sockets. */
 import { invalid } from '../../arguments.ts';
 import { systemClock } from '../../system-clock.ts';
 import { encodeError } from '../cluster/peer-messages.ts';
 import { Hibernation } from '../namespaces/hibernation/hibernation.ts';
-import type { NamedServer } from '../namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../namespaces/namespace-server.ts';
 import type { CallArgument, CallKind } from '../namespaces/owner-calls.ts';
 import { keyOf, signatureOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
 import type { EdgeObject } from './edge-server.ts';
-import { activeNameIn, scheduledNameIn } from './object-alarm.ts';
+import { activeNamespaceIn, scheduledNamespaceIn } from './object-alarm.ts';
 import { answerWith, headOf, type ObjectHead, readBody } from './object-requests.ts';
 import { ObjectServer } from './object-server.ts';
 import { ObjectSockets } from './object-sockets.ts';
@@ -19,7 +19,7 @@ import { type ObjectContext, upgraded } from './workers-runtime.ts';
 const minAlarmMs = 1000;
 const maxAlarmMs = 10_000;
 
-export class NameObject implements EdgeObject {
+export class NamespaceObject implements EdgeObject {
   readonly #config: EdgeConfig;
   readonly #context: ObjectContext;
   readonly #env: unknown;
@@ -27,9 +27,9 @@ export class NameObject implements EdgeObject {
   readonly #sockets: ObjectSockets;
   readonly #hibernation: Hibernation<WebSocket>;
   readonly #alarmMs: number;
-  /** Null until a request or the alarm has provided the name. */
+  /** Null until a request or the alarm has provided the namespace. */
   #server: ObjectServer | null = null;
-  /** The server's URL without a name. A link must use the host of its page, so the latest page determines it. */
+  /** The server's URL without a namespace. A link must use the host of its page, so the latest page determines it. */
   #url: string | null;
 
   constructor(config: EdgeConfig, context: ObjectContext, env: unknown) {
@@ -64,10 +64,10 @@ export class NameObject implements EdgeObject {
       }
       case 'signaling': {
         const page = { name: head.name, url: head.url, network: head.address, authorization: head.authorization };
-        return server.use((named) => upgraded(this.#sockets.acceptPage(named, page)));
+        return server.use((opened) => upgraded(this.#sockets.acceptPage(opened, page)));
       }
       case 'backend':
-        return server.use((named) => upgraded(this.#sockets.acceptBackend(named)));
+        return server.use((opened) => upgraded(this.#sockets.acceptBackend(opened)));
       case 'link': {
         const socket = this.#sockets.acceptLink(server.current, head.ticket);
         return socket === null ? answerWith({ kind: 'done', value: null }) : upgraded(socket);
@@ -97,7 +97,7 @@ export class NameObject implements EdgeObject {
     }));
   }
 
-  #opened(server: NamedServer): void {
+  #opened(server: NamespaceServer): void {
     server.core.acceptor.ticketSuffix = signatureOf(keyOf(this.#env), 'ticket', server.name);
     this.#hibernation.opened(server);
   }
@@ -111,7 +111,8 @@ export class NameObject implements EdgeObject {
 
   async alarm(): Promise<void> {
     const { storage } = this.#context;
-    const active = scheduledNameIn(storage) ?? (this.#config.onOpen === undefined ? null : activeNameIn(storage));
+    const active =
+      scheduledNamespaceIn(storage) ?? (this.#config.onOpen === undefined ? null : activeNamespaceIn(storage));
     if (active === null) return;
     this.#url ??= active.url;
     await this.#serverOf(active.name).alarm();

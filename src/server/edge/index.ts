@@ -1,11 +1,13 @@
-/** `flotilla/edge`: connects pages and hosts their groups in a Cloudflare Worker, with a Durable Object per name. */
+/**
+ * `flotilla/edge`: connects pages and hosts their groups in a Cloudflare Worker, with a Durable Object per namespace.
+ */
 import type { FeedChange } from '../backend/feed/feed-options.ts';
 import { validator } from '../../arguments.ts';
 import { systemClock } from '../../system-clock.ts';
 import { WorkerBackend } from './edge-backend.ts';
 import { configOf, urlOf } from './edge-config.ts';
 import type { EdgeOptions, EdgeServer } from './edge-server.ts';
-import { NameObject } from './group-object.ts';
+import { NamespaceObject } from './group-object.ts';
 import { WorkerRouter } from './worker-router.ts';
 import type { ObjectContext } from './workers-runtime.ts';
 
@@ -30,7 +32,7 @@ export function edgeServer<Env = unknown>(options: EdgeOptions<Env> = {}): EdgeS
   const config = configOf(options as EdgeOptions<unknown>);
   const router = new WorkerRouter(config);
   return {
-    GroupObject: class GroupObject extends NameObject {
+    GroupObject: class GroupObject extends NamespaceObject {
       constructor(context: object, env: Env) {
         super(config, context as ObjectContext, env);
       }

@@ -9,10 +9,13 @@ import type { WakeRecord, WakeTime } from '../namespaces/due/wake-time.ts';
 import type { WorkAlarm } from '../namespaces/namespace-store.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 
-/** The note of a name whose `onOpen` may have unfinished work. An alarm has no request that could provide the name. */
-export interface ActiveName {
+/**
+ * The note of a namespace whose `onOpen` may have unfinished work. An alarm has no request that could provide the
+ * namespace.
+ */
+export interface ActiveNamespace {
   readonly name: string;
-  /** The server's URL without a name, if a request has provided it. */
+  /** The server's URL without a namespace, if a request has provided it. */
   readonly url: string | null;
   /** When the work was first postponed, in Unix milliseconds. */
   readonly stalledAt?: number;
@@ -22,8 +25,8 @@ export interface ActiveName {
   readonly alarmAt?: number;
 }
 
-/** The note of a name that has a wake time. */
-export interface ScheduledName extends Required<Omit<ActiveName, 'stalledAt'>> {
+/** The note of a namespace that has a wake time. */
+export interface ScheduledNamespace extends Required<Omit<ActiveNamespace, 'stalledAt'>> {
   readonly time: WakeTime;
 }
 
@@ -52,22 +55,22 @@ function readNote(storage: AlarmStorage, key: string): unknown {
   return note === undefined ? null : JSON.parse(new TextDecoder().decode(note));
 }
 
-/** Returns the name if its `onOpen` may have unfinished work. Opens no database. */
-export const activeNameIn = (storage: AlarmStorage): ActiveName | null =>
-  readNote(storage, activeKey) as ActiveName | null;
+/** Returns the namespace if its `onOpen` may have unfinished work. Opens no database. */
+export const activeNamespaceIn = (storage: AlarmStorage): ActiveNamespace | null =>
+  readNote(storage, activeKey) as ActiveNamespace | null;
 
-export const scheduledNameIn = (storage: AlarmStorage): ScheduledName | null =>
-  readNote(storage, scheduledKey) as ScheduledName | null;
+export const scheduledNamespaceIn = (storage: AlarmStorage): ScheduledNamespace | null =>
+  readNote(storage, scheduledKey) as ScheduledNamespace | null;
 
 export class ObjectAlarm implements WorkAlarm {
   readonly #init: ObjectAlarmInit;
-  /** Whether this instance of the object runs `onOpen`. `starting` while the alarm opens the name. */
+  /** Whether this instance of the object runs `onOpen`. `starting` while the alarm opens the namespace. */
   #state: 'stopped' | 'starting' | 'running' = 'stopped';
   /** Whether this instance applies the scheduled commands. The alarm then only guards against a crash. */
   #isWatching = false;
   waitedMs = 0;
   readonly wakeRecord: WakeRecord = {
-    read: () => Promise.resolve(scheduledNameIn(this.#init.storage)?.time ?? null),
+    read: () => Promise.resolve(scheduledNamespaceIn(this.#init.storage)?.time ?? null),
     write: (time) => this.#schedule(time),
   };
 
@@ -92,7 +95,7 @@ export class ObjectAlarm implements WorkAlarm {
   async postpone(): Promise<void> {
     const { storage, clock, alarmMs } = this.#init;
     const now = clock.wallTime();
-    const stalledAt = activeNameIn(storage)?.stalledAt ?? now;
+    const stalledAt = activeNamespaceIn(storage)?.stalledAt ?? now;
     const pauseMs = Math.min(2 * alarmMs + Math.max(0, now - stalledAt), longestPauseMs);
     this.#state = 'stopped';
     await this.#store({ stalledAt, attempts: 0 }, pauseMs * (1 - jitter * clock.random()));
@@ -100,12 +103,12 @@ export class ObjectAlarm implements WorkAlarm {
 
   /**
    * Handles the alarm. The next one is durable before the attempt starts, because the runtime retries only six times.
-   * @param start opens the name and starts `onOpen`
+   * @param start opens the namespace and starts `onOpen`
    */
   async fired(start: () => Promise<void>): Promise<void> {
     const { storage, clock } = this.#init;
-    const active = activeNameIn(storage);
-    const scheduled = scheduledNameIn(storage);
+    const active = activeNamespaceIn(storage);
+    const scheduled = scheduledNamespaceIn(storage);
     const now = clock.wallTime();
     if (active !== null && (scheduled === null || (active.alarmAt ?? now) <= now)) await this.#resume(active, start);
     if (scheduled !== null) await this.#wake(start);
@@ -113,7 +116,7 @@ export class ObjectAlarm implements WorkAlarm {
 
   async #wake(start: () => Promise<void>): Promise<void> {
     const { storage, clock } = this.#init;
-    const note = scheduledNameIn(storage);
+    const note = scheduledNamespaceIn(storage);
     if (note === null || note.alarmAt > clock.wallTime()) return this.#arm();
     const isWatching = this.#isWatching;
     const attempts = isWatching ? 0 : note.attempts + 1;
@@ -131,12 +134,12 @@ export class ObjectAlarm implements WorkAlarm {
     const { storage, name, url } = this.#init;
     this.#isWatching = time?.at === 'unknown';
     if (time === null) return this.#write(scheduledKey, null);
-    const attempts = this.#isWatching ? (scheduledNameIn(storage)?.attempts ?? 0) : 0;
+    const attempts = this.#isWatching ? (scheduledNamespaceIn(storage)?.attempts ?? 0) : 0;
     const alarmAt = time.at === 'unknown' ? this.#guardAt(attempts) : time.at;
     return this.#write(scheduledKey, { name, url: url(), time, attempts, alarmAt });
   }
 
-  async #resume(note: ActiveName, start: () => Promise<void>): Promise<void> {
+  async #resume(note: ActiveNamespace, start: () => Promise<void>): Promise<void> {
     const { clock, alarmMs } = this.#init;
     if (this.#state === 'running') return this.#arm();
     const now = clock.wallTime();
@@ -152,13 +155,13 @@ export class ObjectAlarm implements WorkAlarm {
       });
   }
 
-  #store(change: Partial<ActiveName>, delayMs: number): Promise<void> {
+  #store(change: Partial<ActiveNamespace>, delayMs: number): Promise<void> {
     const { storage, clock, name, url } = this.#init;
     const alarmAt = Math.round(clock.wallTime() + delayMs);
-    return this.#write(activeKey, { ...activeNameIn(storage), ...change, name, url: url(), alarmAt });
+    return this.#write(activeKey, { ...activeNamespaceIn(storage), ...change, name, url: url(), alarmAt });
   }
 
-  async #write(key: string, note: ActiveName | ScheduledName | null): Promise<void> {
+  async #write(key: string, note: ActiveNamespace | ScheduledNamespace | null): Promise<void> {
     const { storage } = this.#init;
     if (note === null) storage.kv.delete(key);
     else storage.kv.put(key, new TextEncoder().encode(JSON.stringify(note)));
@@ -167,10 +170,10 @@ export class ObjectAlarm implements WorkAlarm {
 
   #arm(): Promise<void> {
     const { storage } = this.#init;
-    const active = activeNameIn(storage);
+    const active = activeNamespaceIn(storage);
     const storedAt = this.#state === 'running' ? undefined : active?.alarmAt;
     const activeAt = active === null ? Infinity : (storedAt ?? this.#guardAt(0));
-    const at = Math.min(activeAt, scheduledNameIn(storage)?.alarmAt ?? Infinity);
+    const at = Math.min(activeAt, scheduledNamespaceIn(storage)?.alarmAt ?? Infinity);
     return at === Infinity ? storage.deleteAlarm() : storage.setAlarm(at);
   }
 }

@@ -1,4 +1,6 @@
-/** Reaches the objects of names from a Worker, or from another object. It holds no connection between two calls. */
+/**
+ * Reaches the objects of namespaces from a Worker, or from another object. It holds no connection between two calls.
+ */
 import { invalid } from '../../arguments.ts';
 import { type Clock, pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -18,7 +20,7 @@ export interface ObjectClientInit {
   readonly env: unknown;
   readonly binding: string;
   readonly clock: Clock;
-  /** Returns the server's URL without a name, if it is known. */
+  /** Returns the server's URL without a namespace, if it is known. */
   readonly url: () => string | null;
 }
 
@@ -33,7 +35,8 @@ const isOverload = (error: unknown): boolean =>
 
 /** @throws RaftError INVALID_ARGUMENT */
 export function validateEdgeName(name: string): string {
-  if (validateName(name, 'name') === '') throw invalid('name must not be empty: at the edge, each group has a name');
+  if (validateName(name, 'name') === '')
+    throw invalid('name must not be empty: at the edge, each group has a namespace');
   return name;
 }
 
@@ -49,7 +52,7 @@ export class ObjectClient implements OwnerCaller {
     return this.#send(name, { kind: 'call', call: kind }, argument);
   }
 
-  /** Opens a WebSocket to the object of a name. Resolves to null for an unknown link ticket. */
+  /** Opens a WebSocket to the object of a namespace. Resolves to null for an unknown link ticket. */
   async openSocket(name: string, request: SocketRequest): Promise<WorkerSocket | null> {
     return (await this.#send(name, request)) as WorkerSocket | null;
   }
@@ -75,13 +78,13 @@ export class ObjectClient implements OwnerCaller {
     const key = await checkedKeyOf(env);
     const id = namespace.idFromName(validateEdgeName(name));
     if (clock.now() < (this.#overloadedUntil.get(name) ?? Number.NEGATIVE_INFINITY)) {
-      throw new RaftError('TIMEOUT', `the object of the name "${name}" is overloaded: try again later`, {
+      throw new RaftError('TIMEOUT', `the object of the namespace "${name}" is overloaded: try again later`, {
         outcome: 'not-done',
       });
     }
     const isRepeatable = action.kind !== 'call' || repeatableCalls.has(action.call);
     const fail = (cause: unknown): never => {
-      const message = `the object of the name "${name}" failed during a request: ${messageOf(cause)}`;
+      const message = `the object of the namespace "${name}" failed during a request: ${messageOf(cause)}`;
       const details = { outcome: 'unknown', cause } as const;
       if (isOverload(cause)) this.#overloadedUntil.set(name, clock.now() + overloadPauseMs);
       if (!isRepeatable) throw new RaftError('CLOSED', message, details);

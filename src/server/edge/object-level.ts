@@ -1,4 +1,4 @@
-/** Adapts a Durable Object's storage to the `Level` interface, on which a name's database runs. */
+/** Adapts a Durable Object's storage to the `Level` interface, on which a namespace's database runs. */
 import type { Level, LevelRange, LevelOperation } from '../../storage/key-value/leveldb-connection.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 

@@ -1,6 +1,7 @@
 /**
- * The requests of a Worker to the object of a name. The Worker creates them itself and copies nothing from a client's
- * request. They are signed, so an object refuses a client's request even if the application's code forwards one.
+ * The requests of a Worker to the object of a namespace. The Worker creates them itself and copies nothing from a
+ * client's request. They are signed, so an object refuses a client's request even if the application's code forwards
+ * one.
  */
 import { decode, encode } from '../../encoding/msgpack.ts';
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
@@ -13,7 +14,7 @@ export type ObjectAction = SocketRequest | { readonly kind: 'call'; readonly cal
 
 export type ObjectHead = ObjectAction & {
   readonly name: string;
-  /** The server's URL without a name, if the sender knows it. */
+  /** The server's URL without a namespace, if the sender knows it. */
   readonly url: string | null;
 };
 

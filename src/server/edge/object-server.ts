@@ -1,6 +1,6 @@
 /**
- * The server in an object: the registry of `flotilla/server` on the object's storage. It exists only while the name is
- * open, because its timers keep the object in memory, which is billed.
+ * The server in an object: the registry of `flotilla/server` on the object's storage. It exists only while the
+ * namespace is open, because its timers keep the object in memory, which is billed.
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -10,8 +10,8 @@ import type { ServerFiles } from '../hosting/catalog/server-files.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
 import { join } from '../namespaces/join-call.ts';
 import { keep } from '../namespaces/keep-call.ts';
-import { NameRegistry } from '../namespaces/namespace-registry.ts';
-import type { NamedServer } from '../namespaces/namespace-server.ts';
+import { NamespaceRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamespaceServer } from '../namespaces/namespace-server.ts';
 import { type CallArgument, type CallKind, isCallKind } from '../namespaces/owner-calls.ts';
 import type { PageRequest, PageResponse } from '../namespaces/page-requests.ts';
 import { WorkerBackend } from './edge-backend.ts';
@@ -26,11 +26,11 @@ export interface ObjectServerInit extends ObjectStoreInit {
   readonly url: () => string | null;
   /** See `ObjectAlarmInit`. */
   readonly alarmMs: number;
-  /** Called each time that the name has been opened. */
-  readonly opened: (server: NamedServer) => void;
+  /** Called each time that the namespace has been opened. */
+  readonly opened: (server: NamespaceServer) => void;
 }
 
-/** The interval at which the server checks whether its name has been released. */
+/** The interval at which the server checks whether its namespace has been released. */
 const checkMs = 100;
 
 const refuse = (): Promise<never> => Promise.reject(new RaftError('NOT_SUPPORTED', 'a Durable Object has no files'));
@@ -45,7 +45,7 @@ const noFiles: ServerFiles = {
 };
 
 interface Assembly {
-  readonly names: NameRegistry;
+  readonly namespaces: NamespaceRegistry;
   readonly backend: WorkerBackend;
 }
 
@@ -64,19 +64,19 @@ export class ObjectServer {
     this.#alarm = new ObjectAlarm(init);
   }
 
-  /** The server of the name, if it is open. */
-  get current(): NamedServer | null {
-    return this.#assembly?.names.find(this.#init.name) ?? null;
+  /** The server of the namespace, if it is open. */
+  get current(): NamespaceServer | null {
+    return this.#assembly?.namespaces.find(this.#init.name) ?? null;
   }
 
-  /** See `NameRegistry.hibernate`. */
-  hibernate(server: NamedServer): void {
-    this.#assembly?.names.hibernate(server);
+  /** See `NamespaceRegistry.hibernate`. */
+  hibernate(server: NamespaceServer): void {
+    this.#assembly?.namespaces.hibernate(server);
   }
 
-  /** Runs an action with the server of the name, which is opened if necessary. */
-  use<Result>(action: (server: NamedServer) => Result | Promise<Result>): Promise<Result> {
-    return this.#with(({ names }) => names.use(this.#init.name, action));
+  /** Runs an action with the server of the namespace, which is opened if necessary. */
+  use<Result>(action: (server: NamespaceServer) => Result | Promise<Result>): Promise<Result> {
+    return this.#with(({ namespaces }) => namespaces.use(this.#init.name, action));
   }
 
   async call(kind: CallKind, argument: CallArgument<CallKind>): Promise<unknown> {
@@ -84,21 +84,21 @@ export class ObjectServer {
     if (!isCallKind(kind)) throw new RaftError('NOT_SUPPORTED', `the object of "${name}" runs an older version`);
     if (kind === 'keep' || kind === 'join')
       return this.use((server) => this.#answer(server, kind, argument as PageRequest));
-    return this.#with(({ names }) => names.call<CallKind>(name, kind, argument));
+    return this.#with(({ namespaces }) => namespaces.call<CallKind>(name, kind, argument));
   }
 
   /** Answers a request that is encrypted to the Worker's key, or to the one that the object was created with. */
-  async #answer({ core, name }: NamedServer, kind: 'keep' | 'join', request: PageRequest): Promise<PageResponse> {
+  async #answer({ core, name }: NamespaceServer, kind: 'keep' | 'join', request: PageRequest): Promise<PageResponse> {
     const shared = this.#init.key;
     const key = core.key.publicKey !== shared.publicKey && (await opens(core.key, request)) ? core.key : shared;
     return kind === 'keep' ? keep(core, request, key) : join({ ...core.deps, key }, name, request);
   }
 
-  /** Opens the name for a scheduled command, or for work that was postponed or that a crash has interrupted. */
+  /** Opens the namespace for a scheduled command, or for work that was postponed or that a crash has interrupted. */
   alarm(): Promise<void> {
     const { name, config } = this.#init;
-    const start = ({ names }: Assembly): Promise<void> =>
-      names.use(name, (server) => server.activate(), { isVisit: false });
+    const start = ({ namespaces }: Assembly): Promise<void> =>
+      namespaces.use(name, (server) => server.activate(), { isVisit: false });
     const report = (error: unknown): void =>
       config.log({ name, subject: 'onOpen', problem: `it was not resumed, and is tried again: ${messageOf(error)}` });
     return this.#alarm.fired(() => this.#with(start).catch(report));
@@ -118,7 +118,7 @@ export class ObjectServer {
     const { settings, log, logger, onOpen, machines, binding } = config;
     const clock = this.#clock;
     const store = new ObjectStore(this.#init, this.#alarm);
-    const names = await NameRegistry.open({
+    const namespaces = await NamespaceRegistry.open({
       clock,
       store,
       settings,
@@ -131,15 +131,15 @@ export class ObjectServer {
       url: () => url() ?? `ws://localhost${config.prefix}`,
       onOpen: onOpen && ((_, signal): unknown => backend.runInScope({ name, signal }, () => onOpen(name, signal, env))),
     });
-    const backend: WorkerBackend = new WorkerBackend({ env, binding, clock, url, own: { name, names } });
+    const backend: WorkerBackend = new WorkerBackend({ env, binding, clock, url, own: { name, namespaces } });
     const stopChecking = clock.every(checkMs, () => {
       if (this.#calls > 0 || store.isClaimed) return;
       stopChecking();
       this.#opening = this.#assembly = null;
       backend.close();
-      void names.close();
+      void namespaces.close();
     });
-    return (this.#assembly = { names, backend });
+    return (this.#assembly = { namespaces, backend });
   }
 }
 

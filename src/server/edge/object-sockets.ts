@@ -1,6 +1,6 @@
 /**
  * The WebSockets of an object: the signaling connections of pages and backends, which use the hibernation API, and the
- * separate link sockets of older pages. Each keeps its name open, and is closed with it.
+ * separate link sockets of older pages. Each keeps its namespace open, and is closed with it.
  */
 import type { Refusal } from '../../../signaling-server/admission.ts';
 import { Connection } from '../../../signaling-server/connection.ts';
@@ -10,7 +10,7 @@ import type { Clock } from '../../clock.ts';
 import { fromPage, fromServer } from '../../features/server-client/hibernation-messages.ts';
 import { acceptBackend } from '../backend/local-socket.ts';
 import type { PageSockets } from '../namespaces/hibernation/hibernation.ts';
-import type { NamedServer } from '../namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../namespaces/namespace-server.ts';
 import { refusedSocket, SignalingSocket, tooLarge } from './signaling-socket.ts';
 import { type PageAttachment, setSuspended, suspendedPage } from './suspended-page.ts';
 import { autoResponse, closeSocket, type ObjectContext, socketPair, type WorkerSocket } from './workers-runtime.ts';
@@ -39,7 +39,7 @@ export class ObjectSockets implements PageSockets<WebSocket> {
   }
 
   /** Accepts the signaling connection of an authorized page, and returns the client's end. */
-  acceptPage(server: NamedServer, page: PageAttachment): WorkerSocket {
+  acceptPage(server: NamespaceServer, page: PageAttachment): WorkerSocket {
     const refusal = this.#makeRoom(page.network);
     if (refusal !== null) return refusedSocket(refusal);
     const { client, server: own } = this.#accept('page');
@@ -47,7 +47,7 @@ export class ObjectSockets implements PageSockets<WebSocket> {
     return client;
   }
 
-  #connectPage(server: NamedServer, own: WebSocket, page: PageAttachment): void {
+  #connectPage(server: NamespaceServer, own: WebSocket, page: PageAttachment): void {
     const socket = this.#adapt(own, 2 * this.#options.maxMessageBytes);
     this.#attachments.set(own, page);
     const release = server.hold(() => socket.terminate());
@@ -92,7 +92,7 @@ export class ObjectSockets implements PageSockets<WebSocket> {
     known.detach();
   }
 
-  resume(socket: WebSocket, server: NamedServer): void {
+  resume(socket: WebSocket, server: NamespaceServer): void {
     const page = suspendedPage(socket);
     setSuspended(socket, null);
     if (page === null) return;
@@ -104,14 +104,14 @@ export class ObjectSockets implements PageSockets<WebSocket> {
     closeSocket(socket, closeStatus.draining, 'draining: this server cannot open its data at the moment');
   }
 
-  acceptBackend(server: NamedServer): WorkerSocket {
+  acceptBackend(server: NamespaceServer): WorkerSocket {
     const { client, server: own } = this.#accept('backend');
     acceptBackend(server, this.#adapt(own).asServerSocket, this.#clock, false);
     return client;
   }
 
-  /** Accepts the WebSocket of a link. Returns null unless the name is open and has issued the ticket. */
-  acceptLink(server: NamedServer | null, ticket: string): WorkerSocket | null {
+  /** Accepts the WebSocket of a link. Returns null unless the namespace is open and has issued the ticket. */
+  acceptLink(server: NamespaceServer | null, ticket: string): WorkerSocket | null {
     if (server?.core.acceptor.isExpected(ticket) !== true) return null;
     const { client, server: socket } = socketPair();
     socket.binaryType = 'arraybuffer';
@@ -175,7 +175,7 @@ export class ObjectSockets implements PageSockets<WebSocket> {
       const message = `the limit of ${maxConnectionsPerAddress} connections per IP address is reached`;
       return this.#evictIdlest(ofNetwork, { code: 'address-full', message });
     }
-    const message = `the limit of ${maxConnections} connections per name is reached`;
+    const message = `the limit of ${maxConnections} connections per namespace is reached`;
     return all.length < maxConnections ? null : this.#evictIdlest(all, { code: 'server-full', message });
   }
 

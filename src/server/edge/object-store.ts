@@ -1,15 +1,15 @@
 /**
- * The store of an object: the database of its one name. The platform runs one instance of an object at a time, and
+ * The store of an object: the database of its one namespace. The platform runs one instance of an object at a time, and
  * fails the storage operations of one that it has replaced, so a claim needs no lease.
  */
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
 import { entryPrefix, type IndexEntry } from '../hosting/catalog/group-index.ts';
 import { storedServerKey, storeServerKey } from '../hosting/catalog/server-keys.ts';
-import type { CatalogEntry, Claim, NameStore } from '../namespaces/namespace-store.ts';
+import type { CatalogEntry, Claim, NamespaceStore } from '../namespaces/namespace-store.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import { BaseLevelDatabase } from '../../storage/key-value/leveldb-base.ts';
-import { activeNameIn, type ObjectAlarm } from './object-alarm.ts';
+import { activeNamespaceIn, type ObjectAlarm } from './object-alarm.ts';
 import { ObjectLevel } from './object-level.ts';
 import type { ObjectStorage } from './workers-runtime.ts';
 
@@ -22,7 +22,7 @@ export interface ObjectStoreInit {
 /** The note in which the example of release 0.2.0 has stored an object's own key. */
 const releasedKeyNote = 'key';
 
-export class ObjectStore implements NameStore {
+export class ObjectStore implements NamespaceStore {
   readonly hasPermanentRoot = false;
   readonly #init: ObjectStoreInit;
   readonly #alarm: ObjectAlarm;
@@ -55,9 +55,9 @@ export class ObjectStore implements NameStore {
     const { storage, key, name } = this.#init;
     const open = (): Promise<ObjectLevel> => Promise.resolve(new ObjectLevel(storage));
     // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- the subclass adds only a static method
-    const database: LevelDatabase = await BaseLevelDatabase.openWith(open, `of the name ${name}`);
+    const database: LevelDatabase = await BaseLevelDatabase.openWith(open, `of the namespace ${name}`);
     const ownKey = (await storedServerKey(database)) ?? (await adoptReleasedKey(database));
-    // An address with the object's own key may be in use before the name has a group.
+    // An address with the object's own key may be in use before the namespace has a group.
     const isDisposable = (ownKey ?? key).publicKey === key.publicKey;
     this.#database = database;
     return {
@@ -79,10 +79,10 @@ export class ObjectStore implements NameStore {
 
   activeNames(): Promise<readonly string[]> {
     const { storage, name } = this.#init;
-    return Promise.resolve(activeNameIn(storage) === null ? [] : [name]);
+    return Promise.resolve(activeNamespaceIn(storage) === null ? [] : [name]);
   }
 
-  /** The alarm wakes the name, so the index is empty. */
+  /** The alarm wakes the namespace, so the index is empty. */
   namesToWake(): Promise<readonly string[]> {
     return Promise.resolve([]);
   }

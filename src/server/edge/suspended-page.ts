@@ -4,7 +4,7 @@ import type { PageAuthorization } from '../hosting/connections/page-connections.
 /** What a new instance needs in order to connect a page again. */
 export interface PageAttachment {
   readonly name: string;
-  /** The server's URL without a name. */
+  /** The server's URL without a namespace. */
   readonly url: string | null;
   /** The page's IP address or IPv6 network. */
   readonly network: string;

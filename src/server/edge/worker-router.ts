@@ -1,11 +1,14 @@
-/** The Worker's `fetch`: authorizes the requests of pages, and passes those that it accepts to the object of a name. */
+/**
+ * The Worker's `fetch`: authorizes the requests of pages, and passes those that it accepts to the object of a
+ * namespace.
+ */
 import { networkOf, type Refusal } from '../../../signaling-server/admission.ts';
 import { RaftError } from '../../errors.ts';
 import { encodeResponse, requestIn, requestProtocol } from '../../features/server-client/socket-request.ts';
 import { systemClock } from '../../system-clock.ts';
 import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 import { strippedPrefixProblem } from '../namespaces/http-options.ts';
-import { pathOfName, routeOf } from '../namespaces/namespaces.ts';
+import { pathOfNamespace, routeOf } from '../namespaces/namespaces.ts';
 import { type PageHandshake, PageRouter } from '../namespaces/page-router.ts';
 import { problemLog } from '../namespaces/problem-log.ts';
 import { PageAccess } from '../namespaces/page-access.ts';
@@ -33,7 +36,7 @@ const handshakeOf = ({ name, request }: Exchange): PageHandshake => ({
 const plain = (status: number, text: string): Response =>
   new Response(text, { status, headers: { 'access-control-allow-origin': '*', 'cache-control': 'no-store' } });
 
-const notFound = (): Response => plain(404, 'a name has an address such as /g/board\n');
+const notFound = (): Response => plain(404, 'a namespace has an address such as /g/board\n');
 
 const refusalStatus: Partial<Record<Refusal['code'], number>> = { unauthorized: 401, unavailable: 503 };
 const refusedRequest = ({ code, message }: Refusal): Response => plain(refusalStatus[code] ?? 403, `${message}\n`);
@@ -102,7 +105,10 @@ export class WorkerRouter {
     if (authorized.kind === 'refused') return refusedRequest(authorized.refusal);
     try {
       namespaceOf(env, this.#config.binding);
-      return plain(200, `${urlOf(this.#config, request)}${pathOfName(name)}#${(await checkedKeyOf(env)).publicKey}`);
+      return plain(
+        200,
+        `${urlOf(this.#config, request)}${pathOfNamespace(name)}#${(await checkedKeyOf(env)).publicKey}`,
+      );
     } catch (error) {
       return plain(500, `${pages.report(name, error)}\n`);
     }
@@ -118,7 +124,7 @@ export class WorkerRouter {
     return upgradeTo(result.kind === 'refused' ? refusedSocket(result.refusal) : result.value, request);
   }
 
-  /** A link has no token. Its ticket proves that an authorized connection to the name has preceded it. */
+  /** A link has no token. Its ticket proves that an authorized connection to the namespace has preceded it. */
   async #link({ request, env, name, pages, objects }: Exchange, ticket: string): Promise<Response> {
     try {
       if (!isSigned(ticket, await checkedKeyOf(env), 'ticket', name)) return notFound();

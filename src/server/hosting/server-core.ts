@@ -17,7 +17,7 @@ import type { HostLinks } from '../../node/node-host.ts';
 import type { ArrivalQueue } from './connections/arrival-queue.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
 import { Backups } from './backup/backups.ts';
-import { ExpiredName } from './groups/expired-namespace.ts';
+import { ExpiredNamespace } from './groups/expired-namespace.ts';
 import { deleteGroup, finishDeletions } from './groups/group-deletion.ts';
 import { GroupExpiry } from './procedures/group-expiry.ts';
 import { FeedReads } from './feeds/feed-reads.ts';
@@ -58,7 +58,7 @@ export interface ServerPlatform {
   readonly checkClaim?: (() => Promise<void>) | undefined;
 }
 
-/** What `/readyz` counts: groups with a problem, feeds that lag, and names whose `onOpen` throws. */
+/** What `/readyz` counts: groups with a problem, feeds that lag, and namespaces whose `onOpen` throws. */
 export type ReadinessCause = ProblemCause | 'feed-behind' | 'on-open-failed';
 
 /** The body of `/readyz`. */
@@ -162,7 +162,7 @@ export class ServerCore {
       recoverLost: (group) => recoverLostGroup(deps, group),
     };
     const groups = new HostedGroups(hosting);
-    const deps: ServerDeps = { ...hosting, key, files, expired: new ExpiredName({ ...hosting, groups }), groups };
+    const deps: ServerDeps = { ...hosting, key, files, expired: new ExpiredNamespace({ ...hosting, groups }), groups };
     database.derivedFields = ['signaling', 'machine', 'usedAt'];
     database.onGroupUpdated = (group, change) => {
       const isRelevant = 'rooms' in change || 'keys' in change || 'generation' in change;
@@ -205,7 +205,7 @@ export class ServerCore {
     const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
     settings.logProblem('restore', index.awaitedCount === 0 ? null : advice);
     const served = index.backendGroup ?? 'none of them';
-    const surplus = `this name belongs to the backend, which gets ${served}, but has further groups. List them, open them by id to save their data, and delete them by id`;
+    const surplus = `this namespace belongs to the backend, which gets ${served}, but has further groups. List them, open them by id to save their data, and delete them by id`;
     settings.logProblem('surplus groups', index.surplusCount === 0 ? null : surplus);
   }
 
@@ -217,7 +217,7 @@ export class ServerCore {
     return restore(this.deps, path).finally(() => this.#logIndexProblems());
   }
 
-  /** Like `restore` for a folder, with a result that can be combined with those of other names. */
+  /** Like `restore` for a folder, with a result that can be combined with those of other namespaces. */
   restoreFolder(path: string): Promise<FolderOutcome> {
     return restoreFolder(this.deps, new BackupFolder(this.deps.files, path)).finally(() => this.#logIndexProblems());
   }
@@ -260,7 +260,7 @@ export class ServerCore {
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
     await this.deps.groups.close();
     await this.deps.backups?.close();
-    // The database of a hibernating name stays open, and must not keep the groups in memory.
+    // The database of a hibernating namespace stays open, and must not keep the groups in memory.
     this.deps.database.onGroupUpdated = ignoreUpdate;
   }
 }

@@ -1,15 +1,15 @@
-/** The outcomes of one attempt to reach the owner of a name, and the attempt to run a call at this process. */
+/** The outcomes of one attempt to reach the owner of a namespace, and the attempt to run a call at this process. */
 import { RaftError } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
-import type { NamedServer } from './namespace-server.ts';
+import type { NamespaceServer } from './namespace-server.ts';
 import { type CallArgument, type CallKind, type CallResult, runCall } from './owner-calls.ts';
 
 export type Attempt<Value> = { readonly kind: 'done'; readonly value: Value } | FailedAttempt;
 
 export interface FailedAttempt {
   /**
-   * - `refused`: nothing has run, because the process does not own the name or cannot open it now.
+   * - `refused`: nothing has run, because the process does not own the namespace or cannot open it now.
    * - `unreachable`: nothing has run, because the process is not at its address.
    * - `interrupted`: the request may have run.
    */
@@ -17,7 +17,7 @@ export interface FailedAttempt {
   readonly why: string;
 }
 
-/** No process has served a name in time. Callers that have no deadline, or their own, try again. */
+/** No process has served a namespace in time. Callers that have no deadline, or their own, try again. */
 export class OwnerUnavailable extends RaftError {}
 
 /** The calls that may be repeated although they may have run, because their effect and their result stay valid. */
@@ -49,7 +49,7 @@ export const isOutage = (error: unknown): boolean =>
 
 /** Runs a call on a shared store, where the claim may end at any moment. */
 export async function attemptCall<Kind extends CallKind>(
-  server: NamedServer,
+  server: NamespaceServer,
   kind: Kind,
   argument: CallArgument<Kind>,
 ): Promise<Attempt<CallResult<Kind>>> {

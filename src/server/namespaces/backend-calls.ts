@@ -1,4 +1,4 @@
-/** The calls of a backend at the owner of a name: find the name's group, create it, store invite keys. */
+/** The calls of a backend at the owner of a namespace: find the namespace's group, create it, store invite keys. */
 import type { Index, NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { KeyBytes } from '../../identity/host-keys.ts';
@@ -13,7 +13,9 @@ import type { GroupRecord } from '../../storage/database.ts';
 import { storeNewMember } from '../../storage/new-member.ts';
 import { inheritedRights } from './inherited-rights.ts';
 
-/** What a backend needs in order to replicate a group. It contains the name's private key and the group's secrets. */
+/**
+ * What a backend needs in order to replicate a group. It contains the namespace's private key and the group's secrets.
+ */
 export interface FoundGroup {
   readonly kind: 'found';
   readonly hostKey: KeyBytes;
@@ -32,8 +34,8 @@ export interface FoundGroup {
   readonly stored?: { readonly state: PersistentState; readonly snapshot: readonly Uint8Array[] };
 }
 
-/** A name without a group. */
-export interface EmptyName {
+/** A namespace without a group. */
+export interface EmptyNamespace {
   readonly kind: 'empty';
   /** The key with which a new group must be created. */
   readonly hostKey: KeyBytes;
@@ -43,8 +45,8 @@ export interface EmptyName {
 
 export type GroupLookup =
   | FoundGroup
-  | EmptyName
-  /** The name has groups, but not the requested one. */
+  | EmptyNamespace
+  /** The namespace has groups, but not the requested one. */
   | { readonly kind: 'missing' }
   | { readonly kind: 'several'; readonly count: number }
   | { readonly kind: 'awaits-restore' }
@@ -58,7 +60,7 @@ export interface NewGroup {
 }
 
 /**
- * Looks up a group of a name.
+ * Looks up a group of a namespace.
  * @param id null for the group that a backend has created, or else the only one
  */
 export async function findGroup(deps: ServerDeps, id: GroupId | null): Promise<GroupLookup> {
@@ -129,9 +131,9 @@ export async function readRolledBack(deps: ServerDeps, id: GroupId): Promise<Gro
 }
 
 /**
- * Stores a backend's new group as the only one of a name. The group exists once its record is written, which is the
- * last step. The next start removes an index entry without a record.
- * @returns false if the name has a group, or another host key than the creator has used
+ * Stores a backend's new group as the only one of a namespace. The group exists once its record is written, which is
+ * the last step. The next start removes an index entry without a record.
+ * @returns false if the namespace has a group, or another host key than the creator has used
  */
 export async function createGroup(deps: ServerDeps, { record, state }: NewGroup): Promise<boolean> {
   const { index, database, groups, host, clock, expired, settings } = deps;

@@ -1,4 +1,4 @@
-/** Deletes one group of a name, or all, at the name's owner. */
+/** Deletes one group of a namespace, or all, at the namespace's owner. */
 import type { GroupId } from '../../ids.ts';
 import type { ServerCore } from '../hosting/server-core.ts';
 

@@ -31,7 +31,7 @@ export function enableErasure(deps: ServerDeps, id: GroupId): Promise<ErasurePro
   });
 }
 
-/** Waits until the member has discarded its history, and then erases the user from the name's other records. */
+/** Waits until the member has discarded its history, and then erases the user from the namespace's other records. */
 export function finishErasure(deps: ServerDeps, { group, user }: ErasureRequest): Promise<ErasureProgress> {
   return withReplica(deps, group, async ({ member, lastSeen }) => {
     const { raft, snapshots, machine } = member.components;

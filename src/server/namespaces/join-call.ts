@@ -1,5 +1,5 @@
 /**
- * `POST /g/NAME/join` at the owner of a name: admits a page's device to the backend's group, as the user that
+ * `POST /g/NAME/join` at the owner of a namespace: admits a page's device to the backend's group, as the user that
  * `authorize` has returned. The server's log-only member proposes the operation, so this needs no application code.
  */
 import { exclusionOf } from '../../core/configuration.ts';
@@ -58,11 +58,11 @@ export async function join(deps: ServerDeps, name: string, { visitor, body }: Pa
   const visit = await meetExpiredGroup(deps, { user, role }, request);
   if (visit !== null) return visit === 'removed' ? removedUser : useStoredGroup;
   if (index.isFreeForBackend) {
-    return refusal(409, 'no-group', `the name "${name}" has no group yet: the backend must call \`open\` first`);
+    return refusal(409, 'no-group', `the namespace "${name}" has no group yet: the backend must call \`open\` first`);
   }
   const id = index.backendGroup;
   if (id === null) {
-    // This browser has signed in to the name before, so an ordinary room would be its second group.
+    // This browser has signed in to the namespace before, so an ordinary room would be its second group.
     const isRecordLost = request.member !== null && index.tombstones.all.size === 0;
     return isRecordLost ? useStoredGroup : ordinaryRoom;
   }

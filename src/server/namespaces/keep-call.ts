@@ -1,5 +1,5 @@
 /**
- * `POST /keep` at the owner of a name: a page registers its group with the server. The invite is encrypted to the
+ * `POST /keep` at the owner of a namespace: a page registers its group with the server. The invite is encrypted to the
  * server's key, so a proxy that terminates TLS cannot read it.
  */
 import { RaftError } from '../../errors.ts';
@@ -33,13 +33,13 @@ async function checkAccount(
     if (accountAccess(await expired.table(), { user: user as PersonId, role }) === 'writer') return null;
     return refuse(403, 'read-only', 'it has expired, and only a user with write access can bring it back');
   }
-  // Such a link admits only the host key that was lost with the database. The group would just take the name.
+  // Such a link admits only the host key that was lost with the database. The group would just take the namespace.
   if (key !== noInviteKey || (settings.name ?? '') === '' || !(await index.isEmpty())) return null;
   expired.reportReplaced(group);
   return refuse(409, 'no-group', 'the server has no record of it');
 }
 
-/** @param key the key that the invite is encrypted to, if the name accepts more than one */
+/** @param key the key that the invite is encrypted to, if the namespace accepts more than one */
 export async function keep(
   core: ServerCore,
   { visitor, body }: PageRequest,

@@ -1,4 +1,7 @@
-/** The server of one name, from its claim until its release. It tracks what uses the name, to tell when it is idle. */
+/**
+ * The server of one namespace, from its claim until its release. It tracks what uses the namespace, to tell when it is
+ * idle.
+ */
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -18,12 +21,12 @@ import { type WakeRecord, wakeRecordIn, type WakeTime } from './due/wake-time.ts
 import { OpenHook } from './open-hook.ts';
 import { OutstandingWork } from './outstanding-work.ts';
 import type { Claim } from './namespace-store.ts';
-import { pathOfName } from './namespaces.ts';
+import { pathOfNamespace } from './namespaces.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
-import { loggerOfName } from './server-logger.ts';
+import { loggerOfNamespace } from './server-logger.ts';
 
-/** What all names of a server share. */
-export interface NamedServerInit {
+/** What all namespaces of a server share. */
+export interface NamespaceServerInit {
   readonly clock: Clock;
   /** The clock of the members and their links. Default: the system's clock. */
   readonly hostClock?: Clock;
@@ -32,15 +35,15 @@ export interface NamedServerInit {
   readonly quota: GroupQuota;
   readonly loadLimit: LoadLimit;
   readonly arrivals?: ArrivalQueue;
-  /** Whether other processes can claim the names too. */
+  /** Whether other processes can claim the namespaces too. */
   readonly isShared: boolean;
-  /** Returns the server's URL, without a name or key. */
+  /** Returns the server's URL, without a namespace or key. */
   readonly url: () => string;
   readonly settings: Omit<ServerSettings, 'logProblem'>;
   readonly log: ServerLog;
   /** Receives the events of the hosted groups. */
   readonly logger?: Logger | undefined;
-  /** Runs while a name is in use and has a group. See `ServerOptions.onOpen`. */
+  /** Runs while a namespace is in use and has a group. See `ServerOptions.onOpen`. */
   readonly onOpen?: ((name: string, signal: AbortSignal) => unknown) | undefined;
   /** Applies scheduled commands without a visitor. */
   readonly machines?: DueMachines | undefined;
@@ -48,16 +51,16 @@ export interface NamedServerInit {
   readonly restoreFrom?: string;
 }
 
-/** How long a name without groups stays open after its last use. It is short, because any page can open one. */
+/** How long a namespace without groups stays open after its last use. It is short, because any page can open one. */
 const closeEmptyAfterMs = 2000;
-/** How long `abandon` waits for the last writes and backups before it releases the name. */
+/** How long `abandon` waits for the last writes and backups before it releases the namespace. */
 const abandonMs = 500;
 
 const checkClaim = ({ database }: Claim): Promise<void> => database.connection.read(async (level) => level.check?.());
 
 const wakeRecordOf = ({ alarm, database }: Claim): WakeRecord => alarm?.wakeRecord ?? wakeRecordIn(database);
 
-export class NamedServer {
+export class NamespaceServer {
   readonly name: string;
   readonly core: ServerCore;
   readonly work: OutstandingWork;
@@ -66,15 +69,21 @@ export class NamedServer {
   readonly #claim: Claim;
   readonly #ending = new AbortController();
   readonly #clock: Clock;
-  /** The connections and calls that use this name, each with the function that ends it. */
+  /** The connections and calls that use this namespace, each with the function that ends it. */
   readonly #holds = new Set<{ readonly end: () => void }>();
-  /** The functions that end the connections which do not keep this name open. */
+  /** The functions that end the connections which do not keep this namespace open. */
   readonly #passive = new Set<{ readonly end: () => void }>();
   readonly #hook: OpenHook | null;
   #usedAt = Number.NEGATIVE_INFINITY;
   #closingCore: Promise<void> | null = null;
 
-  private constructor(name: string, core: ServerCore, claim: Claim, init: NamedServerInit, stored: WakeTime | null) {
+  private constructor(
+    name: string,
+    core: ServerCore,
+    claim: Claim,
+    init: NamespaceServerInit,
+    stored: WakeTime | null,
+  ) {
     const { clock, onOpen, machines } = init;
     // Every running call listens to this signal.
     setMaxListeners(0, this.#ending.signal);
@@ -99,14 +108,14 @@ export class NamedServer {
     this.due = machines === undefined ? null : new DueWatch({ machines, ...watched });
   }
 
-  /** Opens the server of a claimed name. Releases the claim if that fails. */
-  static async open(name: string, claim: Claim, init: NamedServerInit): Promise<NamedServer> {
+  /** Opens the server of a claimed namespace. Releases the claim if that fails. */
+  static async open(name: string, claim: Claim, init: NamespaceServerInit): Promise<NamespaceServer> {
     const { clock, key, quota, loadLimit, settings } = init;
     const { database, lost } = claim;
     const released = new AbortController();
     const files = fencedFiles(fencedFiles(init.files, lost), released.signal);
     const release: Claim['release'] = (how) => {
-      released.abort(new RaftError('CLOSED', 'this process has released the name'));
+      released.abort(new RaftError('CLOSED', 'this process has released the namespace'));
       return claim.release(how);
     };
     const backups = settings.backups && {
@@ -114,8 +123,8 @@ export class NamedServer {
       directory: backupFolderOf(settings.backups.directory, name),
     };
     const log = problemLog(init.log, name);
-    const logger = init.logger && loggerOfName(init.logger, name);
-    // `NameSweep` logs the names that await a restore in one line.
+    const logger = init.logger && loggerOfNamespace(init.logger, name);
+    // `NamespaceSweep` logs the namespaces that await a restore in one line.
     const logProblem: typeof log = (subject, problem) => {
       if (lost.aborted || released.signal.aborted) return;
       // A single failed operation must not replace a lasting problem, such as a full disk.
@@ -135,13 +144,13 @@ export class NamedServer {
           database,
           checkClaim: init.isShared ? () => checkClaim(claim) : undefined,
           openHost: (links) => openHostWith(database, { ...links, logger, clock: init.hostClock }),
-          url: () => init.url() + pathOfName(name),
+          url: () => init.url() + pathOfNamespace(name),
         },
         { ...settings, name, backups, logProblem },
         init.restoreFrom === undefined ? undefined : backupFolderOf(init.restoreFrom, name),
       );
       const lent: Claim = { ...claim, release, markActive: (is) => claim.markActive(is) };
-      return new NamedServer(name, core, lent, init, wakeTime);
+      return new NamespaceServer(name, core, lent, init, wakeTime);
     } catch (error) {
       await release('keep').catch(() => undefined);
       throw error;
@@ -153,15 +162,15 @@ export class NamedServer {
     return this.#ending.signal;
   }
 
-  /** Rejects if another process has claimed the name. */
+  /** Rejects if another process has claimed the namespace. */
   checkClaim(): Promise<void> {
     return checkClaim(this.#claim);
   }
 
   /**
-   * Keeps the name open until the returned function is called.
-   * @param end disconnects the holder if the name closes first
-   * @param isVisit whether the name stays open for `closeAfterMs` afterwards
+   * Keeps the namespace open until the returned function is called.
+   * @param end disconnects the holder if the namespace closes first
+   * @param isVisit whether the namespace stays open for `closeAfterMs` afterwards
    */
   hold(end: () => void = () => undefined, isVisit = true): () => void {
     const hold = { end };
@@ -172,7 +181,7 @@ export class NamedServer {
     };
   }
 
-  /** Like `hold`, for a busy consumer of `onOpen`. It keeps the name open only until its work stalls. */
+  /** Like `hold`, for a busy consumer of `onOpen`. It keeps the namespace open only until its work stalls. */
   holdForFeed(): () => void {
     const release = this.hold(undefined, this.#claim.alarm === undefined);
     const end = this.work.begin();
@@ -182,14 +191,14 @@ export class NamedServer {
     };
   }
 
-  /** Calls `end` when the name closes, without keeping it open. Returns a function that cancels the call. */
+  /** Calls `end` when the namespace closes, without keeping it open. Returns a function that cancels the call. */
   whenClosed(end: () => void): () => void {
     const passive = { end };
     this.#passive.add(passive);
     return () => void this.#passive.delete(passive);
   }
 
-  /** Starts `onOpen` and `due`, which run until the name is unused. Call it when a page or a backend connects. */
+  /** Starts `onOpen` and `due`, which run until the namespace is unused. Call it when a page or a backend connects. */
   activate(): void {
     // The previous owner may have ended with a backlog.
     if (this.#hook?.isActive === false) this.core.feeds.backlog.assumeBehind('unseen');
@@ -230,12 +239,14 @@ export class NamedServer {
     };
   }
 
-  /** Runs `onOpen` while a feed is behind (H8), and ends it if the name is unused. The name then becomes idle. */
+  /**
+   * Runs `onOpen` while a feed is behind (H8), and ends it if the namespace is unused. The namespace then becomes idle.
+   */
   tick(): void {
     this.due?.tick();
     const behind = this.work.behind();
     if (behind.length > 0 && this.#hook?.isPostponed !== true) this.activate();
-    // A consumer that is working holds the name.
+    // A consumer that is working holds the namespace.
     if (this.#holds.size === 0 && behind.some(({ isLagging }) => isLagging)) this.#hook?.repeatAfter(laggingMs);
     this.#endIfUnused();
     if (this.due !== null && this.#isUnused) this.due.rest();
@@ -259,7 +270,7 @@ export class NamedServer {
     groups.unloadUnvisited();
   }
 
-  /** Whether nothing has used the name for `closeAfterMs`, and all its groups are unloaded. */
+  /** Whether nothing has used the namespace for `closeAfterMs`, and all its groups are unloaded. */
   get isIdle(): boolean {
     // G4: the next owner would not know of the `disconnect`.
     if (this.core.deps.connections.hasRecentDisconnects) return false;
@@ -277,7 +288,9 @@ export class NamedServer {
     return Math.max(this.#usedAt, this.work.usedAt);
   }
 
-  /** Returns whether nothing but the caller's `holds` connections needs the name: no call, backend or running work. */
+  /**
+   * Returns whether nothing but the caller's `holds` connections needs the namespace: no call, backend or running work.
+   */
   isHeldOnlyBy(holds: number): boolean {
     if (this.#holds.size - this.work.busyCount > holds) return false;
     return this.work.state() !== 'running' && this.due?.isBusy !== true;
@@ -290,7 +303,9 @@ export class NamedServer {
     return (this.#closingCore = this.due?.close(unloaded) ?? unloaded);
   }
 
-  /** Unloads the groups, ends the remaining connections, and releases the name. Deletes a database without data. */
+  /**
+   * Unloads the groups, ends the remaining connections, and releases the namespace. Deletes a database without data.
+   */
   async close(): Promise<void> {
     await this.closeGroups();
     for (const { end } of [...this.#holds, ...this.#passive]) end();
@@ -301,8 +316,8 @@ export class NamedServer {
   }
 
   /**
-   * Closes an idle name whose pages have been disconnected. Its members stop at once and stay the leaders (Z3), so that
-   * nothing is committed after the caller's last check. `onOpen` ends until the next visit or alarm.
+   * Closes an idle namespace whose pages have been disconnected. Its members stop at once and stay the leaders (Z3), so
+   * that nothing is committed after the caller's last check. `onOpen` ends until the next visit or alarm.
    */
   async hibernate(): Promise<void> {
     this.due?.rest();
@@ -316,8 +331,8 @@ export class NamedServer {
   }
 
   /**
-   * Ends the name as a crash would, and releases it promptly, so that another process continues. The connections are
-   * cut first, so that no page takes over the leadership. Does not wait for `onOpen` to return; `closeGroups` does.
+   * Ends the namespace as a crash would, and releases it promptly, so that another process continues. The connections
+   * are cut first, so that no page takes over the leadership. Does not wait for `onOpen` to return; `closeGroups` does.
    */
   async abandon(reason: unknown): Promise<void> {
     this.#ending.abort(reason);
@@ -337,7 +352,7 @@ export class NamedServer {
 
 /**
  * Returns a view of `files` that rejects every change, with the signal's reason, once `ended` is aborted. A previous
- * owner of a name must not change its backup folder, which the next owner writes to as well.
+ * owner of a namespace must not change its backup folder, which the next owner writes to as well.
  */
 function fencedFiles(files: ServerFiles, ended: AbortSignal): ServerFiles {
   const fenced = (change: () => Promise<void>): Promise<void> =>

@@ -1,43 +1,43 @@
-/** The interface of the storage behind a server: a database for each name, which one process owns at a time. */
+/** The interface of the storage behind a server: a database for each namespace, which one process owns at a time. */
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
 import type { IndexEntry } from '../hosting/catalog/group-index.ts';
 import type { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { WakeRecord } from './due/wake-time.ts';
 
-/** Opens a name later without a visitor, so that work that has stalled need not keep it open (Z6). */
+/** Opens a namespace later without a visitor, so that work that has stalled need not keep it open (Z6). */
 export interface WorkAlarm {
-  /** About how long the name has paused before the current attempt; 0 if a visitor has started it. */
+  /** About how long the namespace has paused before the current attempt; 0 if a visitor has started it. */
   readonly waitedMs: number;
-  /** Replaces the note in the name's database. */
+  /** Replaces the note in the namespace's database. */
   readonly wakeRecord: WakeRecord;
-  /** Schedules the next attempt. The name stays marked as active. */
+  /** Schedules the next attempt. The namespace stays marked as active. */
   postpone(): Promise<void>;
 }
 
-/** This process's ownership of a name. */
+/** This process's ownership of a namespace. */
 export interface Claim {
   readonly database: LevelDatabase;
   /**
-   * Aborted, with an error that gives the reason, when another process owns the name or the store has lost writes.
+   * Aborted, with an error that gives the reason, when another process owns the namespace or the store has lost writes.
    * From then on `database` rejects reads and writes. Not aborted by `release`, which must be called in either case.
    */
   readonly lost: AbortSignal;
   /**
-   * Records whether `onOpen` may have unfinished work for the name. The record is durable before any later write to
-   * `database`, and outlives the claim.
+   * Records whether `onOpen` may have unfinished work for the namespace. The record is durable before any later write
+   * to `database`, and outlives the claim.
    */
   markActive(isActive: boolean): Promise<void>;
-  /** Present where an open name is billed. */
+  /** Present where an open namespace is billed. */
   readonly alarm?: WorkAlarm | undefined;
   /**
-   * Closes the database and gives up the name.
+   * Closes the database and gives up the namespace.
    * @param how `discard` also deletes the database, which has nothing worth keeping
    */
   release(how: 'keep' | 'discard'): Promise<void>;
 }
 
-/** Another process that owns a name, and whose lease has not expired. */
+/** Another process that owns a namespace, and whose lease has not expired. */
 export interface RemoteOwner {
   readonly process: string;
   /** What it has passed to `setAddress`, such as `http://10.0.0.7:8080/sync`; null if it has not. */
@@ -90,7 +90,7 @@ export interface Cluster {
   setAddress(address: string | null): void;
   /** Returns the IP address from which this process connects to the database; null for a Unix socket. */
   localHost(): string | null;
-  /** Returns the other process that owns a name, or null if none does. Claims nothing. */
+  /** Returns the other process that owns a namespace, or null if none does. Claims nothing. */
   ownerOf(name: string): Promise<RemoteOwner | null>;
   /** Returns whether a process had a lease at the last heartbeat, or has been returned as an owner since. */
   isAlive(process: string): boolean;
@@ -106,32 +106,35 @@ export interface CatalogEntry extends IndexEntry {
   readonly group: GroupId;
 }
 
-/** Finds names by their `WakeTime`, without claiming any. Times are in Unix milliseconds. */
+/** Finds namespaces by their `WakeTime`, without claiming any. Times are in Unix milliseconds. */
 export interface WakeIndex {
-  /** Lists the names whose time is at most `until`, the earliest first, unless another running process owns them. */
+  /**
+   * Lists the namespaces whose time is at most `until`, the earliest first, unless another running process owns them.
+   */
   namesToWake(until: number): Promise<readonly string[]>;
   nextWakeAt(): Promise<number | null>;
 }
 
-export interface NameStore extends WakeIndex {
-  /** Whether the empty name is always open, unless it hibernates. `countGroups` then leaves out its groups. */
+export interface NamespaceStore extends WakeIndex {
+  /** Whether the empty namespace is always open, unless it hibernates. `countGroups` then leaves out its groups. */
   readonly hasPermanentRoot: boolean;
   /** The number of synced writes since the store was opened. */
   readonly syncs: number;
   /** Present if several processes can share the store. */
   readonly cluster?: Cluster;
-  /** Returns the key that all names share. A new store adopts the result of `create`. */
+  /** Returns the key that all namespaces share. A new store adopts the result of `create`. */
   serverKey(create: () => Promise<ServerKey>): Promise<ServerKey>;
   /**
-   * Takes ownership of a name, and creates its database if necessary, unless another process owns it. A process claims
-   * a name once at a time. A name that is still recorded as this process's, after a failed release, can be claimed.
+   * Takes ownership of a namespace, and creates its database if necessary, unless another process owns it. A process
+   * claims a namespace once at a time. A namespace that is still recorded as this process's, after a failed release,
+   * can be claimed.
    */
   claim(name: string, options: ClaimOptions): Promise<Claim | RemoteOwner>;
-  /** Lists the names that are marked with `markActive`, and that no running process owns. */
+  /** Lists the namespaces that are marked with `markActive`, and that no running process owns. */
   activeNames(): Promise<readonly string[]>;
-  /** Lists the groups of all names, without claiming any. */
+  /** Lists the groups of all namespaces, without claiming any. */
   listGroups(): Promise<readonly CatalogEntry[]>;
-  /** Counts the groups that an owner has registered in all names, or without `owner` all groups. */
+  /** Counts the groups that an owner has registered in all namespaces, or without `owner` all groups. */
   countGroups(owner?: string | null): Promise<number>;
   close(): Promise<void>;
 }

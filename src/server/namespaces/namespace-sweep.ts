@@ -1,7 +1,7 @@
 /**
- * Maintains the names that nobody opens. It finds from the catalog and the backup folder which names have a backup
- * due, an expired group, or groups that the store has lost, and asks only their owners to do the work. The calls are
- * idempotent, so any number of processes may sweep one store.
+ * Maintains the namespaces that nobody opens. It finds from the catalog and the backup folder which namespaces have a
+ * backup due, an expired group, or groups that the store has lost, and asks only their owners to do the work. The calls
+ * are idempotent, so any number of processes may sweep one store.
  */
 import type { GroupId } from '../../ids.ts';
 import { BackupFolder } from '../hosting/backup/backup-folder.ts';
@@ -10,14 +10,14 @@ import { expiryCheckMs, isExpired } from '../hosting/procedures/group-expiry.ts'
 import { isIncomplete } from '../hosting/catalog/group-index.ts';
 import { type ProblemLog, messageOf, suggestCommand } from '../hosting/catalog/server-settings.ts';
 import { backedUpNames, backupFolderOf } from './backup-layout.ts';
-import { forEachName } from './for-each-namespace.ts';
-import type { HibernatingNames } from './hibernation/hibernating-namespaces.ts';
-import type { CatalogEntry, NameStore } from './namespace-store.ts';
+import { forEachNamespace } from './for-each-namespace.ts';
+import type { HibernatingNamespaces } from './hibernation/hibernating-namespaces.ts';
+import type { CatalogEntry, NamespaceStore } from './namespace-store.ts';
 import type { OperationsInit } from './operations.ts';
 
-export interface NameSweepInit extends OperationsInit {
-  readonly store: NameStore;
-  readonly hibernating: HibernatingNames | null;
+export interface NamespaceSweepInit extends OperationsInit {
+  readonly store: NamespaceStore;
+  readonly hibernating: HibernatingNamespaces | null;
   readonly logProblem: ProblemLog;
 }
 
@@ -26,12 +26,12 @@ const maxSweepMs = 3_600_000;
 /** How often those groups are counted again while there are any. Browsers and other processes may restore them. */
 const recountMs = 5000;
 
-export class NameSweep {
-  readonly #init: NameSweepInit;
+export class NamespaceSweep {
+  readonly #init: NamespaceSweepInit;
   readonly #timers: readonly (() => void)[];
-  /** The number of groups that await a restore, by name. */
+  /** The number of groups that await a restore, by namespace. */
   #awaited: ReadonlyMap<string, number> = new Map();
-  /** The same for groups that are only in the backup folder, because their name has not been opened yet. */
+  /** The same for groups that are only in the backup folder, because their namespace has not been opened yet. */
   readonly #unreserved = new Map<string, number>();
   /** The `usedAt` of each group that has no backup, usually for lack of data. It gets one attempt in each interval. */
   #withoutBackup: ReadonlyMap<string, number | null> = new Map();
@@ -45,7 +45,7 @@ export class NameSweep {
   readonly #counted = new Promise<void>((resolve) => (this.#onCounted = resolve));
 
   /** Starts the first sweep. */
-  constructor(init: NameSweepInit) {
+  constructor(init: NamespaceSweepInit) {
     const { clock, settings } = init;
     const { backups, forgetAfterMs } = settings;
     const everyMs = Math.min(
@@ -62,7 +62,9 @@ export class NameSweep {
     void this.sweep();
   }
 
-  /** Returns the number of groups that await a restore, by name. Leaves out a permanent root, which counts its own. */
+  /**
+   * Returns the number of groups that await a restore, by namespace. Leaves out a permanent root, which counts its own.
+   */
   async awaited(): Promise<ReadonlyMap<string, number>> {
     await this.#counted;
     return new Map([...this.#awaited, ...this.#unreserved]);
@@ -80,11 +82,16 @@ export class NameSweep {
       .then((problem) => {
         this.#sweeping = null;
         this.#onCounted();
-        this.#logProblem('maintenance', problem && `not every name is backed up and checked for expiry: ${problem}`);
+        this.#logProblem(
+          'maintenance',
+          problem && `not every namespace is backed up and checked for expiry: ${problem}`,
+        );
       }));
   }
 
-  /** See `WorkSource`. During a pause, sweeps use a copy of the catalog, and reach the store only for a due name. */
+  /**
+   * See `WorkSource`. During a pause, sweeps use a copy of the catalog, and reach the store only for a due namespace.
+   */
   async hasWork(): Promise<boolean> {
     const { store, settings } = this.#init;
     const isNeeded = settings.backups !== null || settings.forgetAfterMs !== null || this.#awaited.size > 0;
@@ -106,17 +113,17 @@ export class NameSweep {
     const { store, files, owners, settings } = this.#init;
     const catalog = await this.#readCatalog();
     const problems: string[] = [];
-    const each = (names: Iterable<string>, action: (name: string) => Promise<void>): Promise<void> =>
-      forEachName(names, async (name) => {
+    const each = (namespaces: Iterable<string>, action: (name: string) => Promise<void>): Promise<void> =>
+      forEachNamespace(namespaces, async (name) => {
         if (this.#isStopped) return;
-        await action(name).catch((error: unknown) => problems.push(`name "${name}": ${messageOf(error)}`));
+        await action(name).catch((error: unknown) => problems.push(`namespace "${name}": ${messageOf(error)}`));
       });
     const due = new Set<string>();
     if (!this.#isReconciled && settings.backups !== null) {
-      const names = await backedUpNames(files, settings.backups.directory);
-      // The empty name also backs up the server's key.
+      const namespaces = await backedUpNames(files, settings.backups.directory);
+      // The empty namespace also backs up the server's key.
       if (!store.hasPermanentRoot) due.add('');
-      await each([...due, ...names], async (name) => {
+      await each([...due, ...namespaces], async (name) => {
         const lost = await this.#countLost(name, catalog.get(name) ?? []);
         if (lost > 0) this.#unreserved.set(name, lost);
       });
@@ -141,7 +148,7 @@ export class NameSweep {
     return problems[0] ?? null;
   }
 
-  /** Reads the catalog by name, and counts the groups that await a restore. */
+  /** Reads the catalog by namespace, and counts the groups that await a restore. */
   async #readCatalog(): Promise<ReadonlyMap<string, readonly CatalogEntry[]>> {
     const { store, settings, hibernating } = this.#init;
     const catalog = new Map<string, CatalogEntry[]>();
@@ -155,7 +162,7 @@ export class NameSweep {
       const entries = catalog.get(name) ?? [];
       catalog.set(name, entries);
       entries.push(entry);
-      // Opening a name reserves all its groups, so the catalog is authoritative from then on.
+      // Opening a namespace reserves all its groups, so the catalog is authoritative from then on.
       if (entry.restore !== undefined) this.#unreserved.delete(name);
       if (entry.restore !== 'awaited') continue;
       awaited.set(name, (awaited.get(name) ?? 0) + 1);
@@ -163,7 +170,7 @@ export class NameSweep {
     }
     this.#awaited = awaited;
     const command = suggestCommand(settings, 'restore', settings.backups?.directory ?? 'BACKUP_FOLDER');
-    const advice = `${total} groups of ${awaited.size} names are only in the backup folder. Run: ${command}`;
+    const advice = `${total} groups of ${awaited.size} namespaces are only in the backup folder. Run: ${command}`;
     this.#logProblem('restore of names', total === 0 ? null : advice);
     return catalog;
   }
@@ -173,7 +180,7 @@ export class NameSweep {
     return settings.backups && new BackupFolder(files, backupFolderOf(settings.backups.directory, name));
   }
 
-  /** Counts the groups in a name's backup folder that are neither in the catalog nor marked as deleted. */
+  /** Counts the groups in a namespace's backup folder that are neither in the catalog nor marked as deleted. */
   async #countLost(name: string, entries: readonly CatalogEntry[]): Promise<number> {
     const folder = this.#folderOf(name);
     if (folder === null) return 0;
@@ -185,7 +192,7 @@ export class NameSweep {
     return lost;
   }
 
-  /** Returns whether a name hibernates here, or may in another process. Its groups are then still in use (Z9). */
+  /** Returns whether a namespace hibernates here, or may in another process. Its groups are then still in use (Z9). */
   async #mayHibernate(name: string): Promise<boolean> {
     const { hibernating, store } = this.#init;
     return hibernating !== null && (hibernating.has(name) || Boolean(await store.cluster?.ownerOf(name)));
@@ -202,7 +209,8 @@ export class NameSweep {
     const wallTime = clock.wallTime();
     if (forgetAfterMs !== null) {
       if (entries.some((entry) => isExpired(entry, wallTime, forgetAfterMs))) return true;
-      // A group that was loaded when its owner ended gets its date, from which it expires, when the name is opened.
+      // A group that was loaded when its owner ended gets its date, from which it expires, when the namespace is
+      // opened.
       if (entries.some(({ usedAt }) => usedAt === null) && !(await this.#mayHibernate(name))) return true;
     }
     const folder = this.#folderOf(name);

@@ -1,10 +1,10 @@
 /**
- * Names, and the URL paths that belong to them. A name is a server with its own store, signaling topics and groups.
- * `/g/NAME` is its path, and the empty name is at the server's root.
+ * Namespaces, and the URL paths that belong to them. A namespace is a server with its own store, signaling topics and
+ * groups. `/g/NAME` is its path, and the empty namespace is at the server's root.
  */
 import { validator, type Validator } from '../../arguments.ts';
 
-/** What a request path refers to, within one name. */
+/** What a request path refers to, within one namespace. */
 export type Route = { readonly name: string } & (
   | { readonly kind: 'signaling' }
   | { readonly kind: 'link'; readonly ticket: string }
@@ -22,10 +22,10 @@ export const validateName: Validator = validator(
   (given) => typeof given === 'string' && nameForm.test(given),
 );
 
-/** Returns the path of a name, relative to the server's URL. */
-export const pathOfName = (name: string): string => (name === '' ? '' : `/g/${name}`);
+/** Returns the path of a namespace, relative to the server's URL. */
+export const pathOfNamespace = (name: string): string => (name === '' ? '' : `/g/${name}`);
 
-/** Parses a path that is relative to the server's URL. Returns null if it belongs to no name. */
+/** Parses a path that is relative to the server's URL. Returns null if it belongs to no namespace. */
 export function routeOf(path: string): Route | null {
   const match = routeForm.exec(path);
   if (match === null) return null;
@@ -38,15 +38,15 @@ export function routeOf(path: string): Route | null {
  * Returns a name as a folder name that is distinct on case-insensitive file systems. A suffix marks the capitals,
  * one bit each. The prefix avoids the names that Windows reserves.
  */
-export function folderOfName(name: string): string {
+export function folderOfNamespace(name: string): string {
   const capitals = BigInt(`0b0${name.replaceAll(/./g, (letter) => (/[A-Z]/.test(letter) ? '1' : '0'))}`);
   return `g-${name.toLowerCase()}${capitals === 0n ? '' : `+${capitals.toString(16)}`}`;
 }
 
-/** The inverse of `folderOfName`. Returns null for any other folder. */
+/** The inverse of `folderOfNamespace`. Returns null for any other folder. */
 export function nameOfFolder(folder: string): string | null {
   const [, lower = '', bits = '0'] = /^g-([\w-]{1,128})(?:\+([\da-f]+))?$/.exec(folder) ?? [];
   const capitals = BigInt(`0x${bits}`).toString(2).padStart(lower.length, '0');
   const name = lower.replaceAll(/./g, (letter, i: number) => (capitals[i] === '1' ? letter.toUpperCase() : letter));
-  return name !== '' && folderOfName(name) === folder ? name : null;
+  return name !== '' && folderOfNamespace(name) === folder ? name : null;
 }

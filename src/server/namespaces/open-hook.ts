@@ -1,6 +1,7 @@
 /**
- * Runs the application's `onOpen` for one name, while the name is in use and has a group. A run that throws is repeated
- * with backoff. The store records the names that are in use, so that their work resumes after a restart.
+ * Runs the application's `onOpen` for one namespace, while the namespace is in use and has a group. A run that throws
+ * is repeated with backoff. The store records the namespaces that are in use, so that their work resumes after a
+ * restart.
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -41,7 +42,7 @@ export class OpenHook {
   #returnedAt: number | null = null;
   /** Whether the last run has thrown, and no later one has succeeded. */
   isFailing = false;
-  /** When the name last became active, on the monotonic clock. */
+  /** When the namespace last became active, on the monotonic clock. */
   activatedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(init: OpenHookInit) {
@@ -56,13 +57,13 @@ export class OpenHook {
     return this.#use === 'postponed';
   }
 
-  /** Ends the run until the name is activated again. The store's record and the problem in the log remain. */
+  /** Ends the run until the namespace is activated again. The store's record and the problem in the log remain. */
   postpone(): void {
     this.#use = 'postponed';
     this.reconcile();
   }
 
-  /** Records whether the name is in use, and starts or ends the run accordingly. */
+  /** Records whether the namespace is in use, and starts or ends the run accordingly. */
   setActive(isActive: boolean): void {
     const { clock, markActive, logProblem } = this.#init;
     if (this.#use === 'closed' || isActive === this.isActive) return;
@@ -75,7 +76,7 @@ export class OpenHook {
     this.reconcile();
   }
 
-  /** Starts or ends the run. Call it when the name may have gained or lost a group. */
+  /** Starts or ends the run. Call it when the namespace may have gained or lost a group. */
   reconcile(): void {
     if (this.isActive && this.#init.hasGroup()) {
       if (this.#state.kind === 'stopped') this.#start();
@@ -146,7 +147,7 @@ export class OpenHook {
     });
   }
 
-  /** Ends the run, and waits briefly until it has returned. A name that is in use stays recorded as such. */
+  /** Ends the run, and waits briefly until it has returned. A namespace that is in use stays recorded as such. */
   close(): Promise<void> {
     this.#use = 'closed';
     this.reconcile();

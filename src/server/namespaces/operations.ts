@@ -1,6 +1,6 @@
 /**
- * What an operator asks of a whole server: list, delete, recover and restore. Each operation finds its names in the
- * catalog or the backup folder, and calls their owners.
+ * What an operator asks of a whole server: list, delete, recover and restore. Each operation finds its namespaces in
+ * the catalog or the backup folder, and calls their owners.
  */
 import { dirname, resolve } from 'node:path';
 import { callOptions, invalid, text } from '../../arguments.ts';
@@ -14,14 +14,14 @@ import { backedUpServerKey } from '../hosting/catalog/server-keys.ts';
 import { messageOf, type ServerSettings } from '../hosting/catalog/server-settings.ts';
 import { backedUpNames, backupFolderOf, locateBackupFolder } from './backup-layout.ts';
 import type { DeleteResult } from './delete-call.ts';
-import { forEachName } from './for-each-namespace.ts';
-import type { CatalogEntry, NameStore } from './namespace-store.ts';
+import { forEachNamespace } from './for-each-namespace.ts';
+import type { CatalogEntry, NamespaceStore } from './namespace-store.ts';
 import { validateName } from './namespaces.ts';
 import type { OwnerCaller } from './owner-calls.ts';
 
 /** A group that a server hosts. Returned by `groups`. */
 export interface ServerGroupInfo {
-  /** The name that the group belongs to. */
+  /** The namespace that the group belongs to. */
   readonly name: string;
   readonly id: GroupId;
   /**
@@ -36,14 +36,14 @@ export interface ServerGroupInfo {
 /** Selects what `delete` deletes. */
 export interface DeleteOptions {
   readonly name: string;
-  /** One group of the name. By default all its groups are deleted. Required for the empty name. */
+  /** One group of the namespace. By default all its groups are deleted. Required for the empty namespace. */
   readonly id?: string;
 }
 
 /** Selects the group that `recover` recovers. */
 export interface ServerRecoverOptions {
   readonly id: string;
-  /** Needed only if several names have a group with this id. */
+  /** Needed only if several namespaces have a group with this id. */
   readonly name?: string;
 }
 
@@ -51,14 +51,17 @@ export interface ServerRecoverOptions {
 export interface RestoreOptions {
   /** A backup file, or a backup folder. */
   readonly path: string;
-  /** The name that gets the file, or the only name of the folder to restore. By default the backup determines it. */
+  /**
+   * The namespace that gets the file, or the only namespace of the folder to restore. By default the backup determines
+   * it.
+   */
   readonly name?: string;
 }
 
 export interface OperationsInit {
   readonly clock: Clock;
   readonly files: ServerFiles;
-  readonly store: Pick<NameStore, 'hasPermanentRoot' | 'listGroups'>;
+  readonly store: Pick<NamespaceStore, 'hasPermanentRoot' | 'listGroups'>;
   readonly owners: OwnerCaller;
   readonly settings: Omit<ServerSettings, 'logProblem'>;
 }
@@ -89,30 +92,35 @@ export class Operations {
     return groups.sort((one, other) => compare(one.name, other.name) || compare(one.id, other.id));
   }
 
-  /** Returns the name that has a group, or null. Any page can register a group that it knows under another name. */
+  /**
+   * Returns the namespace that has a group, or null. Any page can register a group that it knows under another
+   * namespace.
+   */
   async #nameOf(id: string): Promise<string | null> {
-    const names = (await this.groups()).filter((group) => group.id === id).map(({ name }) => name);
-    if (names.length <= 1) return names[0] ?? null;
-    throw invalid(`the names ${JSON.stringify(names)} all have a group ${id}: choose one with --name, or \`name\``);
+    const namespaces = (await this.groups()).filter((group) => group.id === id).map(({ name }) => name);
+    if (namespaces.length <= 1) return namespaces[0] ?? null;
+    throw invalid(
+      `the namespaces ${JSON.stringify(namespaces)} all have a group ${id}: choose one with --name, or \`name\``,
+    );
   }
 
-  /** Interprets the argument of `--delete`, which is a group id or a name. */
+  /** Interprets the argument of `--delete`, which is a group id or a namespace. */
   async resolveTarget(target: string): Promise<DeleteOptions> {
     const name = await this.#nameOf(target);
     const isName = target !== '' && (await this.groups()).some((group) => group.name === target);
     if (name !== null && isName && name !== target)
-      throw invalid(`${target} is both a name and a group id: pass a group id, and its name with --name`);
+      throw invalid(`${target} is both a namespace and a group id: pass a group id, and its namespace with --name`);
     if (name !== null) return { name, id: target };
     if (isName) return { name: target };
-    throw new RaftError('NO_SUCH_GROUP', `this server has no group or name "${target}": see --list`);
+    throw new RaftError('NO_SUCH_GROUP', `this server has no group or namespace "${target}": see --list`);
   }
 
   async delete(options: DeleteOptions): Promise<DeleteResult> {
     const { name, id } = validateDelete(options);
-    if (name === '' && id === undefined) throw invalid('id is required for the empty name, which all pages share');
+    if (name === '' && id === undefined) throw invalid('id is required for the empty namespace, which all pages share');
     const result = await this.#init.owners.call(name, 'delete', (id ?? null) as GroupId | null).finally(this.#changed);
     if (result.deleted.length > 0) return result;
-    throw new RaftError('NO_SUCH_GROUP', `the name "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
+    throw new RaftError('NO_SUCH_GROUP', `the namespace "${name}" has no group${id === undefined ? '' : ` ${id}`}`);
   }
 
   async recover(options: ServerRecoverOptions): Promise<string> {
@@ -131,7 +139,7 @@ export class Operations {
     return owners.call(name ?? (await this.#nameOfFile(path)), 'restore', path).finally(this.#changed);
   }
 
-  /** Finds the name of a backup file: from its folder, the catalog, the server's backups, or the address in it. */
+  /** Finds the namespace of a backup file: from its folder, the catalog, the server's backups, or the address in it. */
   async #nameOfFile(path: string): Promise<string> {
     const { files, settings } = this.#init;
     const { name } = locateBackupFolder(dirname(path));
@@ -149,21 +157,21 @@ export class Operations {
   async #restoreFolder(path: string, only: string | undefined): Promise<RestoreResult> {
     const { files, owners } = this.#init;
     const { root, name: own } = locateBackupFolder(path);
-    if (own !== '' && (only ?? own) !== own) throw invalid(`${path} holds the backups of the name "${own}"`);
+    if (own !== '' && (only ?? own) !== own) throw invalid(`${path} holds the backups of the namespace "${own}"`);
     const restore = (name: string): Promise<FolderOutcome> =>
       owners.call(name, 'restoreFolder', backupFolderOf(root, name));
     if (own !== '' || only !== undefined) return describeRestore([await restore(only ?? own)]);
-    const names = await backedUpNames(files, root);
+    const namespaces = await backedUpNames(files, root);
     const hasRoot =
       (await backedUpServerKey(files, root)) !== null || (await new BackupFolder(files, root).groups()).size > 0;
-    // The empty name goes first, because it rejects a folder that is empty or belongs to another server.
-    const outcomes = hasRoot || names.length === 0 ? [await restore('')] : [];
-    await forEachName(names, async (name) => {
+    // The empty namespace goes first, because it rejects a folder that is empty or belongs to another server.
+    const outcomes = hasRoot || namespaces.length === 0 ? [await restore('')] : [];
+    await forEachNamespace(namespaces, async (name) => {
       const { notes, counts } = await restore(name).catch((error: unknown) => ({
         notes: [messageOf(error)],
         counts: { restored: 0, present: 0, deleted: 0, failed: 1 },
       }));
-      outcomes.push({ notes: notes.map((note) => `name ${name}: ${note}`), counts });
+      outcomes.push({ notes: notes.map((note) => `namespace ${name}: ${note}`), counts });
     });
     return describeRestore(outcomes);
   }

@@ -1,6 +1,6 @@
 /**
- * Decides whether the work of `onOpen` needs its name to stay open: a run that has thrown, a feed that is behind, or a
- * consumer that is busy. If the store has an alarm, work that has stalled waits for it instead (Z6).
+ * Decides whether the work of `onOpen` needs its namespace to stay open: a run that has thrown, a feed that is behind,
+ * or a consumer that is busy. If the store has an alarm, work that has stalled waits for it instead (Z6).
  */
 import type { Clock } from '../../clock.ts';
 import type { Index } from '../../core/types.ts';
@@ -46,7 +46,7 @@ export class OutstandingWork {
     return this.#busy.size;
   }
 
-  /** Records that the application has processed a change. `feed` is unique within the name. */
+  /** Records that the application has processed a change. `feed` is unique within the namespace. */
   consumed(feed: string, index: Index): void {
     if (index <= (this.#consumed.get(feed) ?? 0)) return;
     this.#consumed.set(feed, index);
@@ -58,14 +58,14 @@ export class OutstandingWork {
     return this.#init.backlog.check().filter(({ isExternal }) => !isExternal);
   }
 
-  /** When the work last counted as a use of the name. Without an alarm, its calls count as visits instead. */
+  /** When the work last counted as a use of the namespace. Without an alarm, its calls count as visits instead. */
   get usedAt(): number {
     const { hook, alarm } = this.#init;
     if (hook === null || alarm === undefined) return Number.NEGATIVE_INFINITY;
     return hook.isFailing ? this.#progressAt : Math.max(this.#progressAt, hook.activatedAt);
   }
 
-  /** Only `running` work keeps the name open. */
+  /** Only `running` work keeps the namespace open. */
   state(): 'none' | 'running' | 'stalled' {
     const { clock, hook, alarm } = this.#init;
     if (hook === null) return 'none';

@@ -1,6 +1,6 @@
 /**
- * The calls that run at the owner of a name: for pages, for the application's backend and for operators. Arguments and
- * results are plain data, so that a process that does not own the name can forward a call.
+ * The calls that run at the owner of a namespace: for pages, for the application's backend and for operators. Arguments
+ * and results are plain data, so that a process that does not own the namespace can forward a call.
  */
 import { invalid } from '../../arguments.ts';
 import type { GroupId } from '../../ids.ts';
@@ -22,7 +22,7 @@ import {
 import { enableAccounts, join } from './join-call.ts';
 import { enableErasure, type ErasureProgress, type ErasureRequest, finishErasure } from './erase-call.ts';
 import { keep } from './keep-call.ts';
-import type { NamedServer } from './namespace-server.ts';
+import type { NamespaceServer } from './namespace-server.ts';
 import type { PageRequest, PageResponse } from './page-requests.ts';
 
 /** The argument and the result of each call. */
@@ -44,11 +44,11 @@ interface OwnerCalls {
   readonly awaitFeed: [FeedWait, unknown];
   readonly registerFeed: [FeedSelector, unknown];
   readonly removeFeed: [FeedSelector, boolean];
-  /** Looks up a group for a backend: the one with this id, or with null the name's only group. */
+  /** Looks up a group for a backend: the one with this id, or with null the namespace's only group. */
   readonly findGroup: [id: GroupId | null, GroupLookup];
   /** Looks up a group together with the content of its rolled-back store. */
   readonly readRolledBack: [GroupId, GroupLookup];
-  /** Stores a backend's new group, unless the name has a group or another host key. */
+  /** Stores a backend's new group, unless the namespace has a group or another host key. */
   readonly createGroup: [NewGroup, isCreated: boolean];
   /** Persists the keys of a backend's new invites. */
   readonly storeInviteKeys: [{ readonly group: GroupId; readonly keys: InviteKeys }, unknown];
@@ -61,9 +61,9 @@ interface OwnerCalls {
   readonly recover: [group: string, report: string];
   /** Restores a backup file. */
   readonly restore: [path: string, RestoreResult];
-  /** Restores the name's own backup folder. */
+  /** Restores the namespace's own backup folder. */
   readonly restoreFolder: [path: string, FolderOutcome];
-  /** Deletes a group, or all groups of the name. */
+  /** Deletes a group, or all groups of the namespace. */
   readonly delete: [group: GroupId | null, DeleteResult];
   /** Makes the backups that are due, and deletes the expired groups. */
   readonly maintain: [null, null];
@@ -73,13 +73,13 @@ export type CallKind = keyof OwnerCalls;
 export type CallArgument<Kind extends CallKind> = OwnerCalls[Kind][0];
 export type CallResult<Kind extends CallKind> = OwnerCalls[Kind][1];
 
-/** Sends calls to the owner of a name, wherever that is. */
+/** Sends calls to the owner of a namespace, wherever that is. */
 export interface OwnerCaller {
   call<Kind extends CallKind>(name: string, kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>>;
 }
 
 const handlers: {
-  readonly [Kind in CallKind]: (server: NamedServer, argument: CallArgument<Kind>) => Promise<CallResult<Kind>>;
+  readonly [Kind in CallKind]: (server: NamespaceServer, argument: CallArgument<Kind>) => Promise<CallResult<Kind>>;
 } = {
   keep: ({ core }, argument) => keep(core, argument),
   join: ({ core, name }, request) => join(core.deps, name, request),
@@ -112,17 +112,17 @@ const handlers: {
   maintain: ({ core }) => core.maintain().then(() => null),
 };
 
-/** The calls that run for many names in a row. They do not keep a name open after they have ended. */
+/** The calls that run for many namespaces in a row. They do not keep a namespace open after they have ended. */
 const bulkCalls: ReadonlySet<CallKind> = new Set(['maintain', 'restoreFolder', 'delete'] as const);
 
-/** Returns how a call uses its name. */
+/** Returns how a call uses its namespace. */
 export function useOptionsOf<Kind extends CallKind>(
   kind: Kind,
   argument: CallArgument<Kind>,
 ): { readonly isVisit: boolean; readonly restoreFrom?: string } {
   return {
     isVisit: !bulkCalls.has(kind),
-    // Access-controlled groups know the name by the host key in the folder that it is restored from.
+    // Access-controlled groups know the namespace by the host key in the folder that it is restored from.
     ...(kind === 'restoreFolder' && { restoreFrom: locateBackupFolder(argument as string).root }),
   };
 }
@@ -130,13 +130,13 @@ export function useOptionsOf<Kind extends CallKind>(
 export const isCallKind = (kind: string): boolean => Object.hasOwn(handlers, kind);
 
 export const runCall = <Kind extends CallKind>(
-  server: NamedServer,
+  server: NamespaceServer,
   kind: Kind,
   argument: CallArgument<Kind>,
 ): Promise<CallResult<Kind>> => handlers[kind](server, argument);
 
 interface FeedSelector {
-  /** Null for the name's only group; in a removal, for the only one that has such a feed. */
+  /** Null for the namespace's only group; in a removal, for the only one that has such a feed. */
   readonly group: GroupId | null;
   readonly feed: string;
 }
@@ -153,6 +153,6 @@ async function registerFeed({ deps: { index }, feeds }: ServerCore, { group, fee
 async function removeFeed({ deps, feeds }: ServerCore, { group, feed }: FeedSelector): Promise<boolean> {
   if (group !== null) return feeds.remove({ group, feed });
   const [first, second] = (await deps.index.all()).filter(([, entry]) => entry.feeds?.some(([name]) => name === feed));
-  if (second !== undefined) throw invalid(`several groups of this name have the feed ${feed}: pass \`id\``);
+  if (second !== undefined) throw invalid(`several groups of this namespace have the feed ${feed}: pass \`id\``);
   return first !== undefined && feeds.remove({ group: first[0], feed });
 }

@@ -1,4 +1,4 @@
-/** Decides who may use a name: by the request's origin, and by the application's `authorize` function. */
+/** Decides who may use a namespace: by the request's origin, and by the application's `authorize` function. */
 import { createHash, createHmac } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { type AllowedOrigins, originCheck } from '../../../signaling-server/origins.ts';
@@ -10,10 +10,10 @@ import { notNow } from './not-now.ts';
 type AuthorizeResult = Account | boolean | null | undefined | typeof notNow;
 
 /**
- * Decides whether a page may connect to a name. Return the user's account, or `true` to accept the page anonymously.
- * Return `notNow` if you cannot decide at the moment; taking longer than 8 s means the same.
- * The page is refused if this returns anything else, or throws an error. It runs for every connection
- * and request, before anything is loaded or stored.
+ * Decides whether a page may connect to a namespace. Return the user's account, or `true` to accept the page
+ * anonymously. Return `notNow` if you cannot decide at the moment; taking longer than 8 s means the same. The page is
+ * refused if this returns anything else, or throws an error. It runs for every connection and request, before anything
+ * is loaded or stored.
  * @param request the page's request, without its body. The page's token is in the `Authorization: Bearer` header. It
  *   has cookies only if the page's origin is the server's own, or is listed in `allowedOrigins`.
  * @param incoming the same request as Node received it, for session middleware

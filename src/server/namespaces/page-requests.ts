@@ -4,7 +4,7 @@ import type { Refusal } from '../../../signaling-server/admission.ts';
 import { notNow } from './not-now.ts';
 import type { AuthorizedPage, PageAccess } from './page-access.ts';
 
-/** An authorized request, as the owner of its name receives it. */
+/** An authorized request, as the owner of its namespace receives it. */
 export interface PageRequest {
   /** Released processes exchange the page under this name. */
   readonly visitor: AuthorizedPage;
@@ -21,7 +21,7 @@ export interface PageRequestInit {
   readonly access: PageAccess;
   readonly name: string;
   readonly incoming: IncomingMessage | undefined;
-  /** Passes the request to the owner of the name. */
+  /** Passes the request to the owner of the namespace. */
   readonly deliver: (request: PageRequest) => Promise<PageResponse>;
 }
 

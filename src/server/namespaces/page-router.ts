@@ -1,6 +1,6 @@
 /**
  * The entrance for pages in Node, at the edge and in the simulation. It authorizes each request and signaling
- * connection before the owner of the name is involved, and turns failures into refusals.
+ * connection before the owner of the namespace is involved, and turns failures into refusals.
  */
 import type { IncomingMessage } from 'node:http';
 import { originRefused, type Refusal, unauthorized } from '../../../signaling-server/admission.ts';
@@ -24,7 +24,7 @@ export interface PageRouterInit {
   readonly explain: (error: unknown) => string | null;
 }
 
-/** A page's request to connect to a name. */
+/** A page's request to connect to a namespace. */
 export interface PageHandshake {
   readonly name: string;
   readonly origin: string | undefined;
@@ -49,7 +49,7 @@ export class PageRouter {
     const { access, owners } = this.#init;
     const unavailable = (error: unknown): PageResponse => refusal(503, 'unavailable', this.report(name, error));
     const deliver = async (authorized: PageRequest): Promise<PageResponse> => {
-      // A page without an account opens an ordinary room, which needs no claim of the name yet.
+      // A page without an account opens an ordinary room, which needs no claim of the namespace yet.
       if (kind === 'join' && !authorized.visitor.account) return { status: 204 };
       return owners.call(name, kind, authorized).catch(unavailable);
     };
@@ -67,7 +67,7 @@ export class PageRouter {
 
   /**
    * Authorizes a signaling connection, and then opens it.
-   * @param open connects the page's socket to the owner of the name
+   * @param open connects the page's socket to the owner of the namespace
    */
   async connect<Value>(
     handshake: PageHandshake,
@@ -89,7 +89,7 @@ export class PageRouter {
   report(name: string, error: unknown): string {
     const explanation = this.#init.explain(error);
     if (explanation !== null) return explanation;
-    this.#init.warn('requests', `the name "${name}" failed a request: ${messageOf(error)}`);
+    this.#init.warn('requests', `the namespace "${name}" failed a request: ${messageOf(error)}`);
     return 'this server cannot open its data at the moment';
   }
 }

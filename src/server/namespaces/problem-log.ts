@@ -3,7 +3,7 @@ import type { ProblemLog } from '../hosting/catalog/server-settings.ts';
 
 /** A problem that needs an operator's attention, or the end of one. */
 export interface ServerLogEvent {
-  /** The name that the problem concerns. It is empty for the server as a whole, and for the empty name. */
+  /** The namespace that the problem concerns. It is empty for the server as a whole, and for the empty namespace. */
   readonly name: string;
   /** What the problem concerns, such as `data`, `backups` or `group ID`. */
   readonly subject: string;
@@ -29,4 +29,4 @@ export function problemLog(log: ServerLog, name: string): ProblemLog {
 
 /** Formats an event as a line of text. */
 export const describeEvent = ({ name, subject, problem }: ServerLogEvent): string =>
-  `${name === '' ? '' : `name ${name}: `}${subject}: ${problem ?? 'resolved'}`;
+  `${name === '' ? '' : `namespace ${name}: `}${subject}: ${problem ?? 'resolved'}`;

@@ -1,11 +1,13 @@
-/** The part of `POST /g/NAME/join` for a browser that has stored a group which the name does not have at present. */
+/**
+ * The part of `POST /g/NAME/join` for a browser that has stored a group which the namespace does not have at present.
+ */
 import type { OpenedJoinRequest } from '../../features/server-client/join-messages.ts';
 import { type Authorization, recoveryAccess } from '../hosting/recovery/recovery-access.ts';
 import type { ServerDeps } from '../hosting/groups/server-deps.ts';
 import { isUnusedSuccessor } from '../hosting/groups/unused-successor.ts';
 
 /**
- * Decides about a sign-in to a name whose group has expired (O2).
+ * Decides about a sign-in to a namespace whose group has expired (O2).
  * @returns `returning` if the page should open its own copy, and null if the sign-in continues as usual
  */
 export async function meetExpiredGroup(
@@ -35,7 +37,7 @@ export async function meetExpiredGroup(
   return null;
 }
 
-/** Returns whether the name has replaced the page's stored group, which nobody has deleted, and logs that. */
+/** Returns whether the namespace has replaced the page's stored group, which nobody has deleted, and logs that. */
 export function reportIfReplaced({ index, expired }: ServerDeps, { stored = null }: OpenedJoinRequest): boolean {
   if (stored === null || stored === index.backendGroup || index.tombstones.has(stored)) return false;
   expired.reportReplaced(stored);

@@ -1,4 +1,4 @@
-/** Connects the `logger` option of a server to its problems and to the groups of its names. */
+/** Connects the `logger` option of a server to its problems and to the groups of its namespaces. */
 import { writeEvent } from '../../host/log-events.ts';
 import type { LogFields, Logger } from '../../host/logger.ts';
 import type { ServerLog } from './problem-log.ts';
@@ -33,8 +33,10 @@ export function serverLogOf(
   };
 }
 
-/** Returns a logger that adds a name to each event. The field is not called `name`, which pino uses for the logger. */
-export function loggerOfName(logger: Logger, serverName: string): Logger {
+/**
+ * Returns a logger that adds a namespace to each event. The field is not called `name`, which pino uses for the logger.
+ */
+export function loggerOfNamespace(logger: Logger, serverName: string): Logger {
   const at = (level: keyof Logger) => (fields: LogFields, message: string) =>
     logger[level]({ ...fields, serverName }, message);
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };

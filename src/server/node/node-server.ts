@@ -30,9 +30,9 @@ import { processAddressOf } from './http/process-address.ts';
 import { SocketDrain } from './http/socket-drain.ts';
 import { targetOf, withHeaders } from './http/web-request.ts';
 import { strippedPrefixProblem } from '../namespaces/http-options.ts';
-import type { NameRegistry } from '../namespaces/namespace-registry.ts';
-import type { NameStore } from '../namespaces/namespace-store.ts';
-import { pathOfName, routeOf, validateName } from '../namespaces/namespaces.ts';
+import type { NamespaceRegistry } from '../namespaces/namespace-registry.ts';
+import type { NamespaceStore } from '../namespaces/namespace-store.ts';
+import { pathOfNamespace, routeOf, validateName } from '../namespaces/namespaces.ts';
 import { nodePlatform } from './node-platform.ts';
 import type {
   DeleteOptions,
@@ -50,7 +50,7 @@ import { type Authorize, PageAccess } from '../namespaces/page-access.ts';
 export interface NodeServerInit {
   readonly url: ServerUrl;
   /** Opens the store, after the other options have been checked. The store is closed with the server. */
-  readonly openStore: () => Promise<NameStore>;
+  readonly openStore: () => Promise<NamespaceStore>;
   readonly settings: Omit<ServerSettings, 'logProblem'>;
   readonly authorize: Authorize | undefined;
   readonly onOpen?: ServerOptions['onOpen'];
@@ -68,7 +68,7 @@ const validateHttp = validator('an HTTP server, such as the result of `app.liste
 });
 
 export class NodeServer implements FlotillaServer {
-  readonly names: NameRegistry;
+  readonly namespaces: NamespaceRegistry;
   readonly backend: Backend;
   readonly operations: Operations;
   /** Logs a warning for a minute, unless another about the same subject replaces it. */
@@ -93,8 +93,8 @@ export class NodeServer implements FlotillaServer {
     clock: Clock,
     warnings: ExpiringWarnings,
   ) {
-    const { names, sockets, peerServer, sweep, adapter: router } = assembly;
-    this.names = names;
+    const { namespaces, sockets, peerServer, sweep, adapter: router } = assembly;
+    this.namespaces = namespaces;
     this.backend = assembly.backend;
     this.operations = assembly.operations;
     this.warn = warnings.warn;
@@ -107,7 +107,7 @@ export class NodeServer implements FlotillaServer {
     this.onClose(clock.every(loadSampleMs, () => this.#logProblem('processor', load.sample(clock.now()))));
     this.onClose(() => warnings.close());
     const { forwarder, signaling } = router;
-    this.#monitored = { names, sweep, forwarder, load, signaling, isClosing: () => this.#closing !== null };
+    this.#monitored = { namespaces, sweep, forwarder, load, signaling, isClosing: () => this.#closing !== null };
   }
 
   /** @throws RaftError INVALID_ARGUMENT, and any error of opening the store */
@@ -154,7 +154,7 @@ export class NodeServer implements FlotillaServer {
   }
 
   address(name = ''): string {
-    return `${this.#url.href}${pathOfName(validateName(name, 'name'))}#${this.names.key.publicKey}`;
+    return `${this.#url.href}${pathOfNamespace(validateName(name, 'name'))}#${this.namespaces.key.publicKey}`;
   }
 
   changes<State, Command, Result>(
@@ -196,7 +196,7 @@ export class NodeServer implements FlotillaServer {
   async #handOver(): Promise<void> {
     const isReachable = [...this.#drains.values()].some(({ isOpen }) => isOpen);
     if (!isReachable && this.#closing === null) {
-      await this.names.handOver((name, group) => this.backend.isHeld(name, group));
+      await this.namespaces.handOver((name, group) => this.backend.isHeld(name, group));
     }
     // A shutdown needs the sockets for its own handover.
     await this.#closing;
@@ -209,7 +209,7 @@ export class NodeServer implements FlotillaServer {
 
   /** Takes the public URL and the address of this process from the first HTTP server, once that listens. */
   #follow(http: Server): void {
-    const { cluster } = this.names.store;
+    const { cluster } = this.namespaces.store;
     this.#url.follow(http);
     if (cluster === undefined || this.#published !== null) return;
     this.#published = http;
@@ -217,7 +217,7 @@ export class NodeServer implements FlotillaServer {
     const publish = (): void => {
       // The address stays the same while the server listens, even if the route to the database changes.
       address = http.listening ? (address ?? processAddressOf(http, this.#url.mountPath, cluster)) : null;
-      this.names.setAddress(address);
+      this.namespaces.setAddress(address);
       if (address !== null || !http.listening) return;
       this.warn('address', 'other processes cannot reach this one, which listens on a Unix socket: set `address`');
     };

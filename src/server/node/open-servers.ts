@@ -17,7 +17,7 @@ export function getServer(): FlotillaServer {
   if (arguments.length > 0) {
     throw new RaftError(
       'INVALID_ARGUMENT',
-      '`getServer` takes no argument: pass options to `createServer` or the plugin, and a name to `open`',
+      '`getServer` takes no argument: pass options to `createServer` or the plugin, and a namespace to `open`',
     );
   }
   const [server, another] = openServers();

@@ -1,7 +1,7 @@
 /**
- * The default store of a server: one LevelDB directory, owned by one process. The empty name uses the database itself,
- * in the format of the releases. Every other name has the keys that start with `names!NAME!`, so names share their
- * syncs and need no files of their own.
+ * The default store of a server: one LevelDB directory, owned by one process. The empty namespace uses the database
+ * itself, in the format of the releases. Every other namespace has the keys that start with `names!NAME!`, so
+ * namespaces share their syncs and need no files of their own.
  */
 import type { ServerKey } from '../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
@@ -12,21 +12,23 @@ import type { LevelOperation } from '../../storage/key-value/leveldb-connection.
 import { noteKey } from '../../storage/key-value/leveldb-records.ts';
 import { LevelSection } from './level-section.ts';
 import { wakeAtIn, wakeNote } from '../namespaces/due/wake-time.ts';
-import type { CatalogEntry, Claim, NameStore } from '../namespaces/namespace-store.ts';
+import type { CatalogEntry, Claim, NamespaceStore } from '../namespaces/namespace-store.ts';
 
 const prefixOf = (name: string): string => `names!${name}!`;
-/** The prefix of the notes `catalog NAME GROUP`, which copy the index entries of all names but the empty one. */
+/** The prefix of the notes `catalog NAME GROUP`, which copy the index entries of all namespaces but the empty one. */
 const catalogPrefix = 'catalog ';
 /** The prefix of the notes `active NAME`. See `Claim.markActive`. */
 const activePrefix = 'active ';
-/** The prefix of the notes `wake NAME`, which copy the wake times of all names but the empty one. */
+/** The prefix of the notes `wake NAME`, which copy the wake times of all namespaces but the empty one. */
 const wakePrefix = `${wakeNote} `;
 
-/** Returns the name that a key of the directory marks as active, or null. */
+/** Returns the namespace that a key of the directory marks as active, or null. */
 export const activeNameOf = (key: string): string | null =>
   key.startsWith(noteKey(activePrefix)) ? key.slice(noteKey(activePrefix).length) : null;
 
-/** Returns the name that a key of the directory belongs to, and the key within it. Null for the store's own notes. */
+/**
+ * Returns the namespace that a key of the directory belongs to, and the key within it. Null for the store's own notes.
+ */
 export function locateKey(key: string): { readonly name: string; readonly key: string } | null {
   if ([catalogPrefix, activePrefix, wakePrefix].some((own) => key.startsWith(noteKey(own)))) return null;
   const [prefix = '', name = ''] = /^names!([^!]+)!/.exec(key) ?? [];
@@ -35,7 +37,7 @@ export function locateKey(key: string): { readonly name: string; readonly key: s
 
 const ownerIn = (entry: Uint8Array): string | null => (JSON.parse(new TextDecoder().decode(entry)) as IndexEntry).owner;
 
-export class DirectoryStore implements NameStore {
+export class DirectoryStore implements NamespaceStore {
   readonly hasPermanentRoot = true;
   readonly #root: LevelDatabase;
   /** The number of groups in the catalog, by owner. */
@@ -63,7 +65,7 @@ export class DirectoryStore implements NameStore {
     return this.#root.syncs;
   }
 
-  /** The server of the empty name stores a new key, as the last step of initializing its database. */
+  /** The server of the empty namespace stores a new key, as the last step of initializing its database. */
   async serverKey(create: () => Promise<ServerKey>): Promise<ServerKey> {
     return (await storedServerKey(this.#root)) ?? create();
   }
@@ -75,7 +77,7 @@ export class DirectoryStore implements NameStore {
     if (name === '') return { database: this.#root, lost, markActive, release: () => Promise.resolve() };
     const open = (): LevelSection =>
       new LevelSection(this.#root.connection, prefixOf(name), (...batch) => this.#writeWithWakeTime(name, ...batch));
-    const database = await LevelDatabase.openWith(() => Promise.resolve(open()), `of the name ${name}`);
+    const database = await LevelDatabase.openWith(() => Promise.resolve(open()), `of the namespace ${name}`);
     const release = async (how: 'keep' | 'discard'): Promise<void> => {
       await database.close();
       if (how === 'keep') return;
@@ -90,7 +92,7 @@ export class DirectoryStore implements NameStore {
     return (await this.#root.notes(activePrefix)).map(([key]) => key.slice(activePrefix.length));
   }
 
-  /** Returns the names whose wake time is at most `until`, each with that time, the earliest first. */
+  /** Returns the namespaces whose wake time is at most `until`, each with that time, the earliest first. */
   async #wakeTimesUntil(until: number): Promise<readonly (readonly [string, number])[]> {
     const all = [...(await (this.#wakeTimes ??= this.#readWakeTimes()))];
     const ofRoot = await this.#root.note(wakeNote);
@@ -127,7 +129,7 @@ export class DirectoryStore implements NameStore {
     });
   }
 
-  /** Writes a name's batch, and in the same batch updates the catalog. */
+  /** Writes a namespace's batch, and in the same batch updates the catalog. */
   async #write(name: string, operations: readonly LevelOperation[], isSynced: boolean): Promise<void> {
     const { connection } = this.#root;
     const entryKey = prefixOf(name) + noteKey(entryPrefix);

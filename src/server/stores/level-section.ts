@@ -1,4 +1,4 @@
-/** A key-value store inside another one: the keys with a given prefix. `DirectoryStore` has one for each name. */
+/** A key-value store inside another one: the keys with a given prefix. `DirectoryStore` has one for each namespace. */
 import { RaftError } from '../../errors.ts';
 import type { LevelReader } from '../../storage/key-value/level.ts';
 import type { Level, LevelConnection, LevelRange, LevelOperation } from '../../storage/key-value/leveldb-connection.ts';

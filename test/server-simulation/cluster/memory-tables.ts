@@ -25,7 +25,7 @@ interface ProcessRow {
   readonly resumedAt: number;
 }
 
-interface NameRow {
+interface NamespaceRow {
   process: string | null;
   token: string | null;
   writes: number;
@@ -38,7 +38,7 @@ const entryKey = noteKey(entryPrefix);
 export class MemoryTables {
   readonly #now: () => number;
   readonly #processes = new Map<string, ProcessRow>();
-  readonly #names = new Map<string, NameRow>();
+  readonly #namespaces = new Map<string, NamespaceRow>();
   #idle: readonly IdleEntry[] = [];
   #key: ServerKey | null = null;
   /** When the database has last started. */
@@ -48,22 +48,22 @@ export class MemoryTables {
     this.#now = now;
   }
 
-  /** Dumps the names and their records. Returns the function that restores the dump. */
+  /** Dumps the namespaces and their records. Returns the function that restores the dump. */
   dump(): () => void {
-    const copyOf = (names: Iterable<[string, NameRow]>): [string, NameRow][] =>
-      [...names].map(([name, row]) => [name, { ...row, records: new Map(row.records) }]);
-    const dumped = copyOf(this.#names);
+    const copyOf = (namespaces: Iterable<[string, NamespaceRow]>): [string, NamespaceRow][] =>
+      [...namespaces].map(([name, row]) => [name, { ...row, records: new Map(row.records) }]);
+    const dumped = copyOf(this.#namespaces);
     const idle = this.#idle;
     return () => {
       this.#idle = idle;
-      this.#names.clear();
-      for (const [name, row] of copyOf(dumped)) this.#names.set(name, row);
+      this.#namespaces.clear();
+      for (const [name, row] of copyOf(dumped)) this.#namespaces.set(name, row);
     };
   }
 
-  /** The process that has last claimed a name, whether or not it is alive. */
+  /** The process that has last claimed a namespace, whether or not it is alive. */
   claimantOf(name: string): string | null {
-    return this.#names.get(name)?.process ?? null;
+    return this.#namespaces.get(name)?.process ?? null;
   }
 
   /** Returns the row of a process, unless it is in a gap. */
@@ -93,7 +93,7 @@ export class MemoryTables {
     for (const [id, row] of this.#processes) if (this.#silence(row, process) > 20 * leaseMs) this.#processes.delete(id);
     const claims = this.claimsOf(process);
     const writes = claims.reduce((sum, claim) => sum + claim.writes, 0);
-    return { alive: this.#alive(process), names: claims.length, writes };
+    return { alive: this.#alive(process), namespaces: claims.length, writes };
   }
 
   idleList(): readonly IdleEntry[] {
@@ -116,14 +116,14 @@ export class MemoryTables {
   claim({ name, token }: Fence, process: string, silentMs: number): Claimed | RemoteOwner | null {
     const caller = this.#current(process);
     if (caller === undefined) return null;
-    const row = this.#names.get(name) ?? { process, token, writes: 0, isActive: false, records: new Map() };
+    const row = this.#namespaces.get(name) ?? { process, token, writes: 0, isActive: false, records: new Map() };
     const owner = this.#processes.get(row.process ?? '');
     if (row.process !== null && row.process !== process && owner !== undefined) {
       const { address } = owner;
       const limitMs = address !== null && address === caller.address ? unreachableLeaseMs : silentMs;
       if (this.#silence(owner, process) < limitMs) return { process: row.process, address };
     }
-    this.#names.set(name, Object.assign(row, { process, token }));
+    this.#namespaces.set(name, Object.assign(row, { process, token }));
     return { writes: row.writes, isActive: row.isActive };
   }
 
@@ -133,12 +133,12 @@ export class MemoryTables {
   }
 
   claimsOf(process: string): readonly (Fence & { readonly writes: number })[] {
-    const rows = [...this.#names].filter(([, row]) => row.process === process);
+    const rows = [...this.#namespaces].filter(([, row]) => row.process === process);
     return rows.map(([name, { token, writes }]) => ({ name, token: token ?? '', writes }));
   }
 
   write({ name, token }: Fence, number: number, { operations, isActive }: FencedChange): boolean {
-    const row = this.#names.get(name);
+    const row = this.#namespaces.get(name);
     if (row?.token !== token || (row.writes !== number && row.writes !== number - 1)) return false;
     row.writes = number;
     row.isActive = isActive ?? row.isActive;
@@ -150,7 +150,7 @@ export class MemoryTables {
   }
 
   read(name: string, query: RecordQuery | null): FencedReading {
-    const row = this.#names.get(name);
+    const row = this.#namespaces.get(name);
     if (row === undefined) return { token: null, writes: -1, records: [] };
     const { select, maxValueBytes } = query ?? { select: { keys: [] }, maxValueBytes: 0 };
     const records = ('keys' in select ? select.keys : keysIn(row.records, select)).flatMap((key) => {
@@ -162,19 +162,19 @@ export class MemoryTables {
   }
 
   release({ name, token }: Fence, how: 'keep' | 'discard'): void {
-    const row = this.#names.get(name);
+    const row = this.#namespaces.get(name);
     if (row?.token !== token) return;
-    if (how === 'discard') this.#names.delete(name);
+    if (how === 'discard') this.#namespaces.delete(name);
     else row.process = row.token = null;
   }
 
   activeNames(caller: string): readonly string[] {
     const alive = new Set<string | null>(this.#alive(caller).map(({ process }) => process));
-    return [...this.#names].filter(([, row]) => row.isActive && !alive.has(row.process)).map(([name]) => name);
+    return [...this.#namespaces].filter(([, row]) => row.isActive && !alive.has(row.process)).map(([name]) => name);
   }
 
   #wakeTimes(): readonly { readonly name: string; readonly at: number }[] {
-    const times = [...this.#names].flatMap(([name, { records }]) => {
+    const times = [...this.#namespaces].flatMap(([name, { records }]) => {
       const note = records.get(noteKey(wakeNote));
       return note === undefined ? [] : { name, at: wakeAtIn(new TextDecoder().decode(note)) };
     });
@@ -191,7 +191,7 @@ export class MemoryTables {
   }
 
   listGroups(): readonly CatalogEntry[] {
-    return [...this.#names].flatMap(([name, { records }]) =>
+    return [...this.#namespaces].flatMap(([name, { records }]) =>
       [...records]
         .filter(([key]) => key.startsWith(entryKey))
         .map(([key, value]) => ({

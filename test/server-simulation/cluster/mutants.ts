@@ -23,7 +23,7 @@ export const clusterMutants: readonly ServerMutant[] = [
   },
   {
     name: 'lease-never-expires',
-    bug: 'no process claims the name of an owner that has failed',
+    bug: 'no process claims the namespace of an owner that has failed',
     breaks: ['liveness'],
     focus: 'failover',
     edits: [

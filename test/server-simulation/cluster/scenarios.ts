@@ -39,7 +39,7 @@ const loseDatabase: Scenario = async (stage, site) => {
   const [page] = stage.pagesOf(site);
   await waitFor(stage, 'the group is quiet', () => stage.isQuiet(site));
   const owner = server.ownerOf(serverName);
-  const named = owner?.run?.names?.find(serverName);
+  const named = owner?.run?.namespaces?.find(serverName);
   if (page === undefined || !owner || !named) throw new Error('the name has no page or no owner');
 
   server.trouble(60_000);

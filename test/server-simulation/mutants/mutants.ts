@@ -268,7 +268,7 @@ hosted.leadSoon();`,
   },
   {
     name: 'used-name-discarded',
-    bug: 'the release of an idle name deletes its database',
+    bug: 'the release of an idle namespace deletes its database',
     breaks: ['durability', 'liveness', 'one-name'],
     focus: 'idle names',
     edits: [
@@ -281,7 +281,7 @@ hosted.leadSoon();`,
   },
   {
     name: 'idle-names-not-swept',
-    bug: 'the groups of a name that nobody opens are neither backed up nor expired',
+    bug: 'the groups of a namespace that nobody opens are neither backed up nor expired',
     breaks: ['durability', 'liveness'],
     focus: 'idle names',
     edits: [

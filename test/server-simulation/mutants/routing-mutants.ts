@@ -11,7 +11,7 @@ export const routingMutants: readonly ServerMutant[] = [
   },
   {
     name: 'socket-routed-to-root',
-    bug: 'every page is connected to the empty name',
+    bug: 'every page is connected to the empty namespace',
     breaks: ['liveness'],
     focus: 'idle names',
     edits: [

@@ -1,4 +1,6 @@
-/** Scripted runs in which the work of `onOpen` stalls in a name with an alarm. They need a feed and hibernation. */
+/**
+ * Scripted runs in which the work of `onOpen` stalls in a namespace with an alarm. They need a feed and hibernation.
+ */
 import { RaftError } from '../../../src/errors.ts';
 import { type Scenario, waitFor } from './scenarios.ts';
 import type { OnOpen } from '../server-process.ts';
@@ -19,7 +21,7 @@ const stallWith =
     await waitFor(stage, 'the feed runs', () => table.cursor !== null);
 
     const alarm = new SimAlarm(plan.serverName);
-    const isClosed = (): boolean => server.serving?.names?.find(plan.serverName) === null;
+    const isClosed = (): boolean => server.serving?.namespaces?.find(plan.serverName) === null;
     const restart = async (): Promise<void> => {
       await waitFor(stage, 'the name closes', isClosed);
       await scheduler.sleep(1000);

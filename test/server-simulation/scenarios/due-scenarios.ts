@@ -1,4 +1,6 @@
-/** Scripted runs in which commands fall due in a name that nobody visits, while the server fails at random moments. */
+/**
+ * Scripted runs in which commands fall due in a namespace that nobody visits, while the server fails at random moments.
+ */
 import { signalingIn } from '../../../src/host/public-api.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { untilSilent } from '../cluster/scenarios.ts';
@@ -36,7 +38,7 @@ async function installTimer(stage: Stage): Promise<Timer> {
     due: ({ at }) => (at === null ? null : { at, command: null }),
   });
   for (const page of [...stage.pages]) stage.close(page, 'leaves');
-  // Resuming `onOpen` would open the name after a crash even without a wake time.
+  // Resuming `onOpen` would open the namespace after a crash even without a wake time.
   server.onOpen = undefined;
   server.machineOf = (asked) => (asked === name ? machine : null);
   const isEdge = plan.server.hibernateAfterMs !== undefined && plan.server.hibernatesInNode !== true;
@@ -44,7 +46,7 @@ async function installTimer(stage: Stage): Promise<Timer> {
   await restart(stage, 0);
   return {
     firedAt,
-    isClosed: () => server.machines.every(({ run }) => run?.isServing !== true || run.names?.find(name) === null),
+    isClosed: () => server.machines.every(({ run }) => run?.isServing !== true || run.namespaces?.find(name) === null),
     async setInPage(delayMs) {
       const tab = new Tab(await stage.newBrowser());
       const signaling = signalingIn({ server: server.addressOf(name) });
@@ -96,7 +98,7 @@ const fireThroughFaults: Scenario = async (stage) => {
     const { from, to } = await timer.set(delayMs);
     let latest = to + 1000;
     if (round > 0) {
-      // Right after the acknowledgement, while the name is closed, or while it is being woken.
+      // Right after the acknowledgement, while the namespace is closed, or while it is being woken.
       if (round > 1) await scheduler.sleep(dice.pick([delayMs / 2, Math.max(0, delayMs - dice.between(0, 3000))]));
       await fail(stage);
       latest = Math.max(latest, scheduler.now + recoveryMs);

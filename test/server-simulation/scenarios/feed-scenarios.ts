@@ -1,8 +1,10 @@
-/** Scripted runs in which a change feed is behind while nobody visits its name. They need a seed that has a feed. */
+/**
+ * Scripted runs in which a change feed is behind while nobody visits its namespace. They need a seed that has a feed.
+ */
 import { RaftError } from '../../../src/errors.ts';
 import { type Scenario, waitFor } from './scenarios.ts';
 
-/** After a restart, the query for the cursor takes longer than the name would stay open. */
+/** After a restart, the query for the cursor takes longer than the namespace would stay open. */
 const startSlowly: Scenario = async (stage, site) => {
   const { server, scheduler, plan } = stage;
   const { table } = site;
@@ -25,7 +27,7 @@ const startSlowly: Scenario = async (stage, site) => {
   const isReported = (): boolean => [...server.advice.values()].some((advice) => advice.includes('removeFeed'));
   await waitFor(stage, 'the log reports the feed', isReported);
   await waitFor(stage, 'the feed delivers the write', () => table.rows.includes(write.id));
-  await waitFor(stage, 'the name is idle', () => server.areNamesIdle && !isReported());
+  await waitFor(stage, 'the name is idle', () => server.areNamespacesIdle && !isReported());
 };
 
 /** By name. */

@@ -1,4 +1,4 @@
-/** Scripted runs in which a name hibernates in one of several processes, and a page writes through another. */
+/** Scripted runs in which a namespace hibernates in one of several processes, and a page writes through another. */
 import { RaftError } from '../../../src/errors.ts';
 import { idsIn } from '../application.ts';
 import { type Scenario, waitFor } from './scenarios.ts';

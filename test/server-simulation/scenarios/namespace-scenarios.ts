@@ -28,7 +28,7 @@ async function expire(stage: Stage, site: Site): Promise<void> {
   site.expire();
 }
 
-/** A request handler opens the name in order to render a page. Resolves with the id of the group. */
+/** A request handler opens the namespace in order to render a page. Resolves with the id of the group. */
 async function render({ server, report }: Stage, { plan }: Site): Promise<GroupId | Error | undefined> {
   const machine = machineOf(plan, { version: 1, fault: null }, report);
   return server.serving?.request(async (backend) => {
@@ -98,7 +98,7 @@ const loseDirectory: Scenario = async (stage) => {
 };
 
 /** By name. */
-export const nameScenarios: Readonly<Record<string, Scenario>> = {
+export const namespaceScenarios: Readonly<Record<string, Scenario>> = {
   "O2 a tab that wakes brings an expired group back as the backend's": returnAfterExpiry('asleep'),
   'O3 an unused successor gives way to the expired group': returnAfterExpiry('closed', createSuccessor),
   'O1 an expired group returns after its successor has expired and the disk was lost': returnAfterExpiry(

@@ -95,8 +95,8 @@ const changeNetwork =
   };
 
 /**
- * To a page, this is the same as a frozen server process whose names another process takes over. The larger commands
- * make the link expect an acknowledgement, as every few small ones do.
+ * To a page, this is the same as a frozen server process whose namespaces another process takes over. The larger
+ * commands make the link expect an acknowledgement, as every few small ones do.
  */
 const loseConnectionSilently: Scenario = async (stage) => {
   for (const tab of await gather(stage, 'a server')) {
@@ -171,7 +171,7 @@ const stopListening: Scenario = async (stage) => {
   const tab = await openTab(stage, 'a server', null);
   const leads = (): boolean => tab.group.status().member.role === 'leader';
   await scheduler.sleep(40_000);
-  await server.run?.request(async () => server.run?.names?.handOver());
+  await server.run?.request(async () => server.run?.namespaces?.handOver());
   await scheduler.sleep(2000);
   if (leads() === (plan.server.keepsVote ?? false))
     report.fail('liveness', 'the wrong member leads after the handover');

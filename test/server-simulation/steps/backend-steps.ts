@@ -1,15 +1,15 @@
-/** What happens to the names of a server, and to the application's backend. */
+/** What happens to the namespaces of a server, and to the application's backend. */
 import { readInBackend, writeInBackend } from '../backend-requests.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
 import { unload } from './server-steps.ts';
 import type { Step } from './step.ts';
 
-/** All tabs close, and the server gets the time to release every name but the empty one. */
-async function releaseNames(stage: Stage): Promise<boolean> {
+/** All tabs close, and the server gets the time to release every namespace but the empty one. */
+async function releaseNamespaces(stage: Stage): Promise<boolean> {
   const { server, scheduler, plan } = stage;
   await unload(stage);
-  await scheduler.until(() => server.serving?.names?.servers.length === 1, plan.server.closeAfterMs + 3000);
+  await scheduler.until(() => server.serving?.namespaces?.servers.length === 1, plan.server.closeAfterMs + 3000);
   return true;
 }
 
@@ -24,7 +24,7 @@ function request(handler: (stage: Stage, site: Site) => Promise<unknown>): Step[
 export const backendSteps: readonly Step[] = [
   { name: 'write in the backend', weight: 12, isInEveryRun: true, take: request(writeInBackend) },
   { name: 'read in the backend', weight: 5, isInEveryRun: true, take: request(readInBackend) },
-  { name: 'release the names', weight: 2, take: releaseNames },
+  { name: 'release the names', weight: 2, take: releaseNamespaces },
   {
     name: 'stall the table',
     weight: 2,

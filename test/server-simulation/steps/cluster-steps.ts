@@ -1,4 +1,4 @@
-/** What happens to the processes of a server that share a database. Most faults hit the owner of a name. */
+/** What happens to the processes of a server that share a database. Most faults hit the owner of a namespace. */
 import { readInBackend, writeInBackend } from '../backend-requests.ts';
 import type { ServerMachine } from '../cluster/balancer.ts';
 import type { SimDatabase } from '../cluster/database.ts';
@@ -74,7 +74,7 @@ function databaseFault(
   };
 }
 
-/** Another process takes a name and writes, while its owner cannot notice that and still has its pages. */
+/** Another process takes a namespace and writes, while its owner cannot notice that and still has its pages. */
 async function splitBrain(stage: Stage, site: Site): Promise<boolean> {
   const { server, scheduler, dice, report } = stage;
   const owner = server.ownerOf(site.plan.serverName);

@@ -14,13 +14,13 @@ const wakeWithinMs = 9000;
 
 const isHibernating = (page: Page): boolean => page.group?.status().server?.isHibernating === true;
 
-/** Waits for the name to hibernate. Resolves with the pages that it has told, or with none if it stays awake. */
+/** Waits for the namespace to hibernate. Resolves with the pages that it has told, or with none if it stays awake. */
 async function hibernate(
   { scheduler, server, plan }: Stage,
   pages: () => readonly Page[],
   site: Site,
 ): Promise<Page[]> {
-  const isClosed = (): boolean => server.serving?.names?.find(site.plan.serverName) === null;
+  const isClosed = (): boolean => server.serving?.namespaces?.find(site.plan.serverName) === null;
   const limitMs = 6000 + 2 * (plan.server.hibernateAfterMs ?? 0);
   const hasClosed = await scheduler.until(() => isClosed() && pages().some(isHibernating), limitMs);
   return hasClosed ? pages().filter(isHibernating) : [];

@@ -68,12 +68,12 @@ async function passDays(stage: Stage): Promise<boolean> {
   const { server, scheduler, report, dice, plan, sites } = stage;
   if (server.isBusy || server.healthySince > scheduler.now) return false;
   if (!(await unload(stage))) return true;
-  // A page may have woken its name just before it closed. The server dates that visit when it has handled it.
+  // A page may have woken its namespace just before it closed. The server dates that visit when it has handled it.
   await scheduler.sleep(1000);
   // A backlog or a timer loads its group again, and a jump would stretch that over days. Endless work is not excused.
   if (plan.hasBackend && plan.server.forgetAfterMs !== null) {
     if (plan.hasMachines === true) await scheduler.sleep(longestDelayMs);
-    await scheduler.until(() => server.areNamesIdle, plan.server.closeAfterMs + 60_000);
+    await scheduler.until(() => server.areNamespacesIdle, plan.server.closeAfterMs + 60_000);
   }
   if (server.groups.length > 0 && !(await unload(stage))) return true;
   const days = dice.pick([1, 3, 10, 45]);
@@ -91,7 +91,7 @@ async function passDays(stage: Stage): Promise<boolean> {
     site.expire();
   }
   const due = sites.filter(({ kept, rights }) => kept !== null && rights.areClocksTrusted).length;
-  const hosted = (await server.serving?.names?.countGroups()) ?? due;
+  const hosted = (await server.serving?.namespaces?.countGroups()) ?? due;
   if (hosted < due) report.fail('durability', `the server has ${hosted} groups, but ${due} have not expired`);
   for (const site of overdue) await expectExpiry(stage, site, days);
   return true;
@@ -103,7 +103,7 @@ function isOverdue({ server, plan }: Stage, { isIndependent, ledger, rights }: S
   return isPlain && plan.server.forgetAfterMs !== null && server.serving !== null;
 }
 
-/** A group expires although nobody opens its name, and although the backend reads its change feed. */
+/** A group expires although nobody opens its namespace, and although the backend reads its change feed. */
 async function expectExpiry({ server, scheduler, report, plan }: Stage, site: Site, days: number): Promise<void> {
   if (days * dayMs <= (plan.server.forgetAfterMs ?? Infinity)) return;
   await scheduler.sleep(3000);

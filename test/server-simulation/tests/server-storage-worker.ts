@@ -70,7 +70,7 @@ class Scripts {
 
   get #deps(): ServerDeps {
     const run = this.#server.database === null ? this.#server.run : this.#server.ownerOf(name)?.run;
-    return run?.names?.find(name)?.core.deps ?? assert.fail('the name is closed');
+    return run?.namespaces?.find(name)?.core.deps ?? assert.fail('the name is closed');
   }
 
   /** Opens the group as a Worker does: with a replica that ends with the request. */

@@ -10,7 +10,7 @@ import { expiryScenarios } from '../scenarios/expiry-scenarios.ts';
 import { feedScenarios } from '../scenarios/feed-scenarios.ts';
 import { hibernationScenarios } from '../scenarios/hibernation-scenarios.ts';
 import { linkScenarios } from '../scenarios/link-scenarios.ts';
-import { nameScenarios } from '../scenarios/namespace-scenarios.ts';
+import { namespaceScenarios } from '../scenarios/namespace-scenarios.ts';
 import { networkScenarios } from '../scenarios/network-scenarios.ts';
 import { outboxScenarios } from '../scenarios/outbox-scenarios.ts';
 import { overloadScenarios } from '../scenarios/overload-scenarios.ts';
@@ -42,7 +42,7 @@ test.each(Object.keys({ ...networkScenarios, ...accessScenarios }))('%s', slow, 
 );
 
 // These seeds have accounts: on a directory, on several processes, and with hibernation.
-test.each(Object.keys(nameScenarios))('%s', slow, (scenario) =>
+test.each(Object.keys(namespaceScenarios))('%s', slow, (scenario) =>
   expectNoViolation(scenario, [4_100_000_000, 4_200_000_004, 4_250_000_000]),
 );
 
@@ -84,7 +84,7 @@ test.each(Object.keys(upgradeScenarios))('%s', slow, (scenario) =>
 );
 
 test.each(Object.keys(alarmScenarios))(
-  'Z6 Z7 a name closes, and its alarm finishes the work, if %s',
+  'Z6 Z7 a namespace closes, and its alarm finishes the work, if %s',
   slow,
   (scenario) => expectNoViolation(scenario, [4_250_000_002]),
 );

@@ -18,8 +18,8 @@ const texts = ({ state }: Notes): string[] => state.map(({ text }) => text);
 async function backUp(flotilla: FlotillaServer): Promise<void> {
   const group = await flotilla.open(board);
   await group.propose('in the backup');
-  const names = flotilla instanceof NodeServer ? flotilla.names : expect.fail();
-  await names.find(board.name)?.core.deps.backups?.exportNow(group.id);
+  const namespaces = flotilla instanceof NodeServer ? flotilla.namespaces : expect.fail();
+  await namespaces.find(board.name)?.core.deps.backups?.exportNow(group.id);
 }
 
 async function restoreOnNewDisk(server: Mounted, path: string, options: ServerOptions = {}): Promise<Mounted> {
@@ -117,8 +117,9 @@ test('opens a rolled-back store with its snapshot and the entries after it', asy
   const page = await signIn(first, 'editor:ann');
   // The snapshot is read in several parts.
   for (const text of ['a', 'b', 'c']) await page.propose(text.padEnd(recordBytes / 2, '.'));
-  const names = first.flotilla instanceof NodeServer ? first.flotilla.names : expect.fail();
-  const { raft, snapshots } = names.find(board.name)?.core.deps.host.replicaOf(id)?.member.components ?? expect.fail();
+  const namespaces = first.flotilla instanceof NodeServer ? first.flotilla.namespaces : expect.fail();
+  const { raft, snapshots } =
+    namespaces.find(board.name)?.core.deps.host.replicaOf(id)?.member.components ?? expect.fail();
   await vi.waitFor(() => {
     snapshots.take();
     expect(raft.snapshot?.bytes).toBeGreaterThan(recordBytes);

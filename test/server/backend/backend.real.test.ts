@@ -14,8 +14,8 @@ import { guarded, guardedAt2, listAt } from './backend-machines.ts';
 import { createInPage, mount, type Mounted, polling } from '../mounted.ts';
 
 const board = { name: 'board', machine: list };
-const namesOf = ({ flotilla }: Mounted): NodeServer['names'] =>
-  flotilla instanceof NodeServer ? flotilla.names : expect.fail();
+const namesOf = ({ flotilla }: Mounted): NodeServer['namespaces'] =>
+  flotilla instanceof NodeServer ? flotilla.namespaces : expect.fail();
 
 test("only reads a page's group until an owner grants a role, and can still recover it", async () => {
   const { flotilla } = await mount();
@@ -47,7 +47,7 @@ test("does not become an owner by upgrading a page's group to access control", a
   expect(group.me?.role).toBe('server');
 });
 
-test("a room under a backend's name waits for an invite", async () => {
+test("a room under a backend's namespace waits for an invite", async () => {
   const { flotilla } = await mount();
   await flotilla.open(board);
   const waiting = vi.fn();
@@ -66,7 +66,7 @@ test("the server's log is compacted when only the backend writes", async () => {
   await vi.waitFor(async () => expect((await database?.committed(group.id))?.state.snapshot).toBeTruthy(), polling);
 });
 
-test('applies pending commands once when the name is closed and reopened, and stops when it is deleted', async () => {
+test('applies pending commands once when the namespace closes and reopens, and stops when it is deleted', async () => {
   const server = await mount();
   const group = await server.flotilla.open(board);
   await group.propose('a');
@@ -82,14 +82,14 @@ test('applies pending commands once when the name is closed and reopened, and st
   expect((await server.flotilla.open(board)).state).toEqual([]);
 });
 
-test('the groups of onOpen do not keep their name open, but other handles do', async () => {
+test('the groups of onOpen do not keep their namespace open, but other handles do', async () => {
   const stopped = vi.fn();
   const server: Mounted = await mount({
     closeAfterMs: 100,
     onOpen: async (name) => (await server.flotilla.open({ name, machine: list })).on('stopped', stopped),
   });
   const group = await server.flotilla.open(board);
-  // Three checks of whether the name is unused take longer than `closeAfterMs`.
+  // Three checks of whether the namespace is unused take longer than `closeAfterMs`.
   const checks = vi.spyOn(namesOf(server).find('board') ?? expect.fail(), 'tick');
   await vi.waitFor(() => expect(checks.mock.calls.length).toBeGreaterThan(2), polling);
   expect(stopped).not.toHaveBeenCalled();

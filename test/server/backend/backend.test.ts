@@ -82,7 +82,7 @@ test.each([list, guarded])(
   },
 );
 
-test('concurrent creators get one group, and the name refuses any other', async () => {
+test('concurrent creators get one group, and the namespace refuses any other', async () => {
   const { flotilla } = await mount({ maxGroups: 1 });
   const { backend } = flotilla instanceof NodeServer ? flotilla : expect.fail();
   const missing = expect(flotilla.open({ ...board, create: false })).rejects.toMatchObject({ code: 'NO_SUCH_GROUP' });
@@ -90,7 +90,9 @@ test('concurrent creators get one group, and the name refuses any other', async 
   await missing;
   expect(new Set(groups.map(({ id }) => id)).size).toBe(1);
   expect(new Set(groups.map(({ memberId }) => memberId)).size).toBe(3);
-  expect((await createInPage(flotilla.address('board'))).status().server?.problem).toMatch(/only group of this name/);
+  expect((await createInPage(flotilla.address('board'))).status().server?.problem).toMatch(
+    /only group of this namespace/,
+  );
   expect((await createInPage(flotilla.address('other'))).status().server?.problem).toBeNull();
 });
 
@@ -154,7 +156,7 @@ test('validates its options', async () => {
   await expect(flotilla.open({ ...board, signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
 });
 
-test('onOpen runs once a name has a group, is repeated after an error, and resumes after a restart', async () => {
+test('onOpen runs once a namespace has a group, is repeated after an error, and resumes after a restart', async () => {
   const seen: string[] = [];
   const signals: AbortSignal[] = [];
   const onOpen = async (name: string, signal: AbortSignal): Promise<void> => {

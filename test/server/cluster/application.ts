@@ -1,4 +1,4 @@
-/** The application of the cluster tests: it signs users in by token, and mirrors a name's commands into SQL. */
+/** The application of the cluster tests: it signs users in by token, and mirrors a namespace's commands into SQL. */
 import type pg from 'pg';
 import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
 import type { FlotillaServer } from '../../../src/server/index.ts';
@@ -12,7 +12,9 @@ export const counter: ReducerMachine<number, string, number> = defineMachine({
   apply: (state: number, _command: string) => ({ state: state + 1, result: state + 1 }),
 });
 
-/** Copies the feed of a name into a table. Each row follows from one cursor, so a previous owner adds none twice. */
+/**
+ * Copies the feed of a namespace into a table. Each row follows from one cursor, so a previous owner adds none twice.
+ */
 export async function mirror(flotilla: FlotillaServer, pool: pg.Pool, table: string): Promise<void> {
   const last = await pool.query<{ cursor: string }>(`SELECT cursor FROM ${table} ORDER BY result DESC LIMIT 1`);
   const after = last.rows[0]?.cursor ?? null;

@@ -1,4 +1,4 @@
-/** The owner of a name is a child process that is killed, terminated, frozen or cut off from PostgreSQL. */
+/** The owner of a namespace is a child process that is killed, terminated, frozen or cut off from PostgreSQL. */
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';

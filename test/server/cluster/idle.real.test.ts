@@ -12,7 +12,7 @@ const database = usePostgres();
 const patiently = { timeout: 40_000 };
 
 const isPaused = ({ flotilla }: Pick<LocalProcess, 'flotilla'>): boolean =>
-  flotilla instanceof NodeServer && flotilla.names.store.cluster?.isPaused === true;
+  flotilla instanceof NodeServer && flotilla.namespaces.store.cluster?.isPaused === true;
 
 describe.skipIf(!hasPostgres)('an idle server', () => {
   test('H10 sends nothing for probes and sweeps, and is woken by a process without an address', async () => {

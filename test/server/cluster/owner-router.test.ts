@@ -2,15 +2,15 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { OwnerRouter } from '../../../src/server/cluster/owner-router.ts';
 import type { FailedAttempt } from '../../../src/server/namespaces/attempt.ts';
-import { NameRegistry } from '../../../src/server/namespaces/namespace-registry.ts';
+import { NamespaceRegistry } from '../../../src/server/namespaces/namespace-registry.ts';
 import { diskFiles } from '../../../src/server/node/disk-files.ts';
 import { defaultSettings } from '../hosting/fixture.ts';
 import { SharedDatabase } from '../stores/leases/fixture.ts';
 
-const unused = (): never => expect.unreachable('another process owns the name');
+const unused = (): never => expect.unreachable('another process owns the namespace');
 const ignore = (): void => undefined;
 
-/** Starts a router beside another process, which owns the name. */
+/** Starts a router beside another process, which owns the namespace. */
 async function start() {
   const database = new SharedDatabase();
   const { clock } = database;
@@ -18,7 +18,7 @@ async function start() {
   const claim = await owner.own('board');
   owner.store.cluster.setAddress('http://127.0.0.1:1');
   const { store } = await database.start();
-  const names = await NameRegistry.open({
+  const namespaces = await NamespaceRegistry.open({
     store,
     clock,
     files: diskFiles,
@@ -26,8 +26,8 @@ async function start() {
     log: ignore,
     url: unused,
   });
-  onTestFinished(() => names.close());
-  const router = new OwnerRouter({ names, clock, transport: { post: unused }, warn: ignore });
+  onTestFinished(() => namespaces.close());
+  const router = new OwnerRouter({ namespaces, clock, transport: { post: unused }, warn: ignore });
   return { database, router, claim };
 }
 

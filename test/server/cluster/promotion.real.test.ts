@@ -1,4 +1,4 @@
-/** Two processes write to several names while PostgreSQL fails over to a real synchronous standby. */
+/** Two processes write to several namespaces while PostgreSQL fails over to a real synchronous standby. */
 import { createServer as createHttpServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
@@ -35,23 +35,25 @@ test.skipIf(!hasPostgres)('the promotion of a synchronous standby under load los
     return flotilla;
   };
   const servers = [await start(), await start()];
-  const names = ['a', 'b', 'c', 'd'].map((name) => ({ name, results: [] as number[] }));
+  const namespaces = ['a', 'b', 'c', 'd'].map((name) => ({ name, results: [] as number[] }));
   const stopped = new AbortController();
   const write = async (flotilla: FlotillaServer, name: string, results: number[]): Promise<void> => {
     await using group = await flotilla.open({ name, machine: counter, ...patiently });
     while (!stopped.signal.aborted) results.push(await group.propose('command', patiently));
   };
-  const writing = Promise.all(names.flatMap(({ name, results }) => servers.map((one) => write(one, name, results))));
+  const writing = Promise.all(
+    namespaces.flatMap(({ name, results }) => servers.map((one) => write(one, name, results))),
+  );
   const untilMore = async (): Promise<void> => {
-    const goals = names.map(({ results }) => ({ results, count: results.length + 10 }));
+    const goals = namespaces.map(({ results }) => ({ results, count: results.length + 10 }));
     await expect.poll(() => goals.every(({ results, count }) => results.length >= count)).toBe(true);
   };
   await untilMore();
 
-  // Replication stalls first, so the primary crashes with a commit of each name that the standby lacks.
+  // Replication stalls first, so the primary crashes with a commit of each namespace that the standby lacks.
   process.kill(sender, 'SIGSTOP');
   const waiting = () => primary.query(`SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'`);
-  await expect.poll(async () => (await waiting()).length).toBeGreaterThanOrEqual(names.length);
+  await expect.poll(async () => (await waiting()).length).toBeGreaterThanOrEqual(namespaces.length);
   process.kill(sender, 'SIGKILL');
   await expect.poll(() => primary.query('SELECT').catch(String)).toContain('ECONNREFUSED');
   relay.target = standby.port;
@@ -63,7 +65,7 @@ test.skipIf(!hasPostgres)('the promotion of a synchronous standby under load los
 
   // A new process has only what the promoted database has stored.
   const fresh = await start();
-  for (const { name, results } of names) {
+  for (const { name, results } of namespaces) {
     await using group = await fresh.open({ name, machine: counter, create: false, ...patiently });
     expect(results.sort((one, other) => one - other)).toEqual(upTo(group.state));
   }

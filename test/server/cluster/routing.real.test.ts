@@ -30,7 +30,7 @@ const ofCounter = { name, machine: counter };
 const internals = ({ flotilla }: Pick<LocalProcess, 'flotilla'>): NodeServer =>
   flotilla instanceof NodeServer ? flotilla : expect.unreachable();
 const owns = (process: Pick<LocalProcess, 'flotilla'>, which = name): boolean =>
-  internals(process).names.find(which) !== null;
+  internals(process).namespaces.find(which) !== null;
 
 /** Opens a WebSocket, and returns the type or error code of its first message, or the reason of a failed handshake. */
 function greeting({ at }: Reachable, path: string, headers: Record<string, string> = {}): Promise<string> {
@@ -100,7 +100,8 @@ describe.skipIf(!hasPostgres)('routing', () => {
     (await owner.flotilla.open(ofCounter)).close();
     await using group = await other.flotilla.open(ofCounter);
     await group.propose('forwarded');
-    const { privateKey } = (await internals(owner).names.find(name)?.core.deps.database.hostKey()) ?? expect.fail();
+    const { privateKey } =
+      (await internals(owner).namespaces.find(name)?.core.deps.database.hostKey()) ?? expect.fail();
     expect(Buffer.concat(wire.received).includes(Buffer.from(privateKey))).toBe(false);
 
     const requests = wire.sent
@@ -137,7 +138,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect(owns(other, board.name)).toBe(false);
   });
 
-  test.each(['', name])('pages of release 3c4d2b2 use the name "%s" through another process', async (which) => {
+  test.each(['', name])('pages of release 3c4d2b2 use the namespace "%s" through another process', async (which) => {
     const deployment = await Deployment.open(database());
     const owner = await deployment.start();
     const creator = await (await visitor()).create(notesBy(defineMachine), signalingOf(owner.flotilla.address(which)));
@@ -190,7 +191,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     const other = await deployment.start();
     wire.target = owner.port;
     (await owner.flotilla.open(ofCounter)).close();
-    const { index } = internals(owner).names.find(name)?.core.deps ?? expect.fail();
+    const { index } = internals(owner).namespaces.find(name)?.core.deps ?? expect.fail();
     const { onTopicReleased } = index;
     index.onTopicReleased = (topic) => {
       wire.setCut(true);
@@ -201,7 +202,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     await expect.poll(() => other.flotilla.groups()).toEqual([]);
   });
 
-  test('H7 a process without an HTTP server owns a name only while no other process can', async () => {
+  test('H7 a process without an HTTP server owns a namespace only while no other process can', async () => {
     const deployment = await Deployment.open(database());
     const worker = await deployment.worker();
     await using group = await worker.flotilla.open(ofCounter);
@@ -214,7 +215,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect([owns(worker), owns(worker, 'new'), owns(web, 'new')]).toEqual([false, false, true]);
   });
 
-  test('H7 a process whose HTTP server has stopped listening leaves its names to the others', async () => {
+  test('H7 a process whose HTTP server has stopped listening leaves its namespaces to the others', async () => {
     const deployment = await Deployment.open(database());
     const http = createHttpServer();
     const draining = await deployment.start({}, undefined, http);
@@ -227,12 +228,12 @@ describe.skipIf(!hasPostgres)('routing', () => {
     await expect.poll(() => database().query(published), { timeout: 30_000 }).toHaveLength(1);
   });
 
-  test('H7 closing the HTTP server ends own and forwarded sockets, and releases the names', async () => {
+  test('H7 closing the HTTP server ends own and forwarded sockets, and releases the namespaces', async () => {
     const deployment = await Deployment.open(database());
     const http = createHttpServer();
     const draining = await deployment.start({}, undefined, http);
     const other = await deployment.start();
-    await expect.poll(() => internals(draining).names.store.cluster?.peers()[0]?.address).toBeTruthy();
+    await expect.poll(() => internals(draining).namespaces.store.cluster?.peers()[0]?.address).toBeTruthy();
     const urls = [draining.at('/sync/g/a'), other.at('/sync/g/a'), other.at('/sync/g/b'), draining.at('/sync/g/b')];
     for (const url of urls) await once(new NodeSocket(url), 'message');
     await once(http.close(), 'close');
@@ -250,7 +251,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect(owns(owner)).toBe(true);
   });
 
-  test('H5 a replaced owner does not conclude from its memory that a name is empty, and changes no file', async () => {
+  test('H5 a replaced owner does not infer from memory that a namespace is empty, and changes no file', async () => {
     const deployment = await Deployment.open(database());
     const link = await Relay.open(database().port);
     const pool = poolFor(database().url().replace(`:${database().port}/`, `:${link.port}/`));
@@ -263,7 +264,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     const received = [] as string[];
     const isClosed = once(page, 'close');
     page.on('message', (data: Buffer) => received.push(data.toString()));
-    const { files } = internals(owner).names.find(name)?.core.deps ?? expect.fail();
+    const { files } = internals(owner).namespaces.find(name)?.core.deps ?? expect.fail();
     link.setCut(true);
     // The other process would confirm that the lease has expired (H11).
     wire.setCut(true);
@@ -281,7 +282,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     await expect(files.write(join(temporaryFolder(), 'backup'), [])).rejects.toMatchObject({ name: 'RaftError' });
   });
 
-  test('a wrong address is logged with its remedy, and costs the owner no name', async () => {
+  test('a wrong address is logged with its remedy, and costs the owner no namespace', async () => {
     const deployment = await Deployment.open(database());
     const other = await deployment.start();
     const owner = await deployment.start({}, other.at(''));

@@ -220,7 +220,7 @@ test('a page of release 3c4d2b2 creates a group, and shares it with a current pa
 /** The data directory of workerd after it has run the example of a commit, and what its clients have kept. */
 interface OldObjects {
   readonly files: Readonly<Record<string, Uint8Array>>;
-  /** The addresses of a name with a group, and of a name without one. */
+  /** The addresses of a namespace with a group, and of a namespace without one. */
   readonly board: string;
   readonly unused: string;
   readonly invite: string;

@@ -10,7 +10,7 @@ const machine = defineMachine({
 
 // oxlint-disable-next-line no-console -- the test reads the log
 const log = (line: string): void => console.log(line);
-/** The feed's cursor of each name. */
+/** The feed's cursor of each namespace. */
 const cursors = new Map<string, string>();
 
 const flotilla: EdgeServer<unknown> = edgeServer({

@@ -81,7 +81,7 @@ test('H16 the alarm backs off if the object crashes whenever it is woken', async
   expect(await pauses(6, crash)).toEqual([10, 10, 10, 10, 20, 40]);
 });
 
-test('H15 an alarm opens the name only once its wake time has come, and not while it is watched', async () => {
+test('H15 an alarm opens the namespace only once its wake time has come, and not while it is watched', async () => {
   const stored = new SimAlarm('board');
   let now = 0;
   const alarm = stored.newInstance({ wallTime: () => now, random: () => 0 });

@@ -3,7 +3,7 @@ import { defineMachine } from '../../../src/machine/reducer.ts';
 import { edgeServer, type EdgeServer } from '../../../src/server/edge/index.ts';
 
 const machine = defineMachine({ name: 'text', initial: '', apply: (_, state: string) => ({ state, result: null }) });
-// A hibernation during the pause between two compactions would postpone the verdict until the name wakes.
+// A hibernation during the pause between two compactions would postpone the verdict until the namespace wakes.
 const flotilla: EdgeServer<unknown> = edgeServer({ maxGroupBytes: 6e6, hibernateAfterMs: Infinity });
 
 export const GroupObject: EdgeServer<unknown>['GroupObject'] = flotilla.GroupObject;

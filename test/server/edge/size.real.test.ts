@@ -11,7 +11,7 @@ test('K14 compacts a group that only Workers write to', async () => {
   expect(workerd.log).not.toContain('stores up to');
 });
 
-test('K13 limits the groups of a name together', async () => {
+test('K13 limits the groups of a namespace together', async () => {
   const workerd = await Workerd.start({ entry });
   const address = await workerd.address('/g/board');
   for (const group of [await createHosted(address), await createHosted(address)]) {

@@ -1,6 +1,6 @@
 /**
- * A Worker with accounts, server rendering and a change feed. Names that start with `signed` have access control, and
- * `onOpen` copies the commands of those that start with `fed` to the object `Mirror`.
+ * A Worker with accounts, server rendering and a change feed. Namespaces that start with `signed` have access control,
+ * and `onOpen` copies the commands of those that start with `fed` to the object `Mirror`.
  */
 import { edgeServer, type EdgeServer, type LogFields, notNow } from '../../../src/server/edge/index.ts';
 import type { ObjectNamespace } from '../../../src/server/edge/workers-runtime.ts';

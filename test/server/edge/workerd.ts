@@ -111,7 +111,7 @@ export class Workerd {
     return `http://127.0.0.1:${this.port}${path}`;
   }
 
-  /** Returns the address for pages, given the path of a name. */
+  /** Returns the address for pages, given the path of a namespace. */
   async address(path: string): Promise<string> {
     return (await fetch(this.at(path))).text();
   }

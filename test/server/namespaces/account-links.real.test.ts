@@ -73,7 +73,7 @@ test('G2 a new link on an older connection does not undo a demotion', async () =
   (await signIn(server, 'ann')).close();
   await hasRole(page, 'reader');
   if (!(server.flotilla instanceof NodeServer)) throw new Error('not a server in Node');
-  await server.flotilla.names.find(board.name)?.core.deps.groups.whileUnloaded(page.id, () => Promise.resolve());
+  await server.flotilla.namespaces.find(board.name)?.core.deps.groups.whileUnloaded(page.id, () => Promise.resolve());
   await backend.propose('reloaded');
   await page.barrier();
   expect(page.me?.role).toBe('reader');

@@ -130,7 +130,7 @@ test('waits for an unreachable server, and does not create the group when the fi
   expect((await opening).me?.id).toBe('ann');
 });
 
-test('is an ordinary room without an account, in a name of pages, and if the route fails', async () => {
+test('is an ordinary room without an account, in a namespace of pages, and if the route fails', async () => {
   const server = await mount(withAccounts);
   const guest = await signIn(server, 'anonymous');
   await expect.poll(() => guest.status().server?.isHosted, polling).toBe(true);
@@ -149,7 +149,7 @@ test('P23 a restore of an older backup keeps removals and demotions', async () =
   const database = await newBrowser();
   (await signIn(server, 'editor:ann', { database })).close();
   if (!(flotilla instanceof NodeServer)) throw new Error('not a server in Node');
-  await flotilla.names.find('board')?.core.deps.backups?.exportNow(backend.id);
+  await flotilla.namespaces.find('board')?.core.deps.backups?.exportNow(backend.id);
   await backend.users.setRole('ann', 'reader');
   await backend.users.remove('eve');
   const folder = backupFolderOf(backup.directory, 'board');

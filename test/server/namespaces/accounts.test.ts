@@ -78,7 +78,7 @@ test('without `may`, a reader gets read-only access', async () => {
   await expect(reader.propose('b')).rejects.toMatchObject({ code: 'READ_ONLY' });
 });
 
-test('refuses a request that is signed for another name, and the registration of a reader', async () => {
+test('refuses a request that is signed for another namespace, and the registration of a reader', async () => {
   const server = await mount(withAccounts);
   await server.flotilla.open(board);
   const [, key = ''] = server.flotilla.address().split('#');

@@ -32,7 +32,7 @@ async function schedule(flotilla: FlotillaServer, delayMs: number): Promise<void
   await group.propose(delayMs);
 }
 
-test.for(['a directory', 'PostgreSQL'])('%s indexes the last wake time of each name', async (kind, { skip }) => {
+test.for(['a directory', 'PostgreSQL'])('%s indexes the last wake time of each namespace', async (kind, { skip }) => {
   if (kind === 'PostgreSQL' && !hasPostgres) skip();
   const store = await (kind === 'PostgreSQL'
     ? openStore(database().url(), newSchema())
@@ -54,7 +54,7 @@ test.for(['a directory', 'PostgreSQL'])('%s indexes the last wake time of each n
 });
 
 test.skipIf(!hasPostgres)(
-  'H5 a previous owner cannot change a wake time, and a live one wakes its own names',
+  'H5 a previous owner cannot change a wake time, and a live one wakes its own namespaces',
   async () => {
     const schema = newSchema();
     const store = await openStore(database().url(), schema);
@@ -80,7 +80,7 @@ test.skipIf(!hasPostgres)('H15 another process applies the command of an owner t
   await untilFired();
 });
 
-test('H15 a name that hibernates with a reader is woken', async () => {
+test('H15 a namespace that hibernates with a reader is woken', async () => {
   const server = await mount({ ...watched().options, hibernateAfterMs: 100 });
   const machine = timerMachine();
   const backend = await server.flotilla.open({ name, machine });

@@ -1,10 +1,12 @@
-/** Names in a directory: their separate stores, their release, and the limits and authorization that they share. */
+/**
+ * Namespaces in a directory: their separate stores, their release, and the limits and authorization that they share.
+ */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { signalingOf } from '../../../src/identity/invite.ts';
-import { folderOfName } from '../../../src/server/namespaces/namespaces.ts';
+import { folderOfNamespace } from '../../../src/server/namespaces/namespaces.ts';
 import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
 import { list } from '../../host/tabs.ts';
 import { visitor } from '../../cli/server-process.ts';
@@ -15,7 +17,7 @@ async function storedKeys(directory: string): Promise<readonly string[]> {
   return await database.connection.read((level) => level.keys().all());
 }
 
-test('each name keeps its own group across a release and a restart', async () => {
+test('each namespace keeps its own group across a release and a restart', async () => {
   const server = await mount({ closeAfterMs: 100, keepVote: true });
   const names = ['a', 'A', 'a-b'];
   const invites = await Promise.all(
@@ -33,14 +35,14 @@ test('each name keeps its own group across a release and a restart', async () =>
   expect(await Promise.all(states)).toEqual(names.map((name) => [name]));
 });
 
-test('maxGroups counts the groups of all names, and without authorize ignores tokens', async () => {
+test('maxGroups counts the groups of all namespaces, and without authorize ignores tokens', async () => {
   const { flotilla } = await mount({ maxGroups: 2 });
   const addresses = ['', 'a', 'b', 'c'].map((name) => flotilla.address(name).replace('#', `?access_token=t${name}#`));
   const groups = await Promise.all(addresses.map(createInPage));
   expect(groups.filter((group) => group.status().server?.isHosted)).toHaveLength(2);
 });
 
-test('authorize gets the name and the token, and a refused or empty name leaves nothing in the store', async () => {
+test('authorize gets the namespace and the token, and a refused or empty one leaves nothing in the store', async () => {
   const seen: unknown[] = [];
   const server = await mount({
     authorize(request, name) {
@@ -62,8 +64,8 @@ test('authorize gets the name and the token, and a refused or empty name leaves 
   expect((await storedKeys(server.directory)).filter((key) => key.startsWith('names!'))).toEqual([]);
 });
 
-test('names that differ in case have different backup folders on a case-insensitive file system', () => {
-  const folders = ['ab', 'Ab', 'aB', 'AB', 'A'.repeat(128)].map((name) => folderOfName(name).toLowerCase());
+test('namespaces that differ in case have different backup folders on a case-insensitive file system', () => {
+  const folders = ['ab', 'Ab', 'aB', 'AB', 'A'.repeat(128)].map((name) => folderOfNamespace(name).toLowerCase());
   expect(new Set(folders).size).toBe(5);
   expect(Math.max(...folders.map(({ length }) => length))).toBeLessThan(255);
 });

@@ -1,4 +1,4 @@
-/** An operator's work on a server with names: listing, deletion, backups, expiry, recovery and restore. */
+/** An operator's work on a server with namespaces: listing, deletion, backups, expiry, recovery and restore. */
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -89,7 +89,7 @@ test('the room of a deleted group gets a new group, even while a page has the ol
   );
 }, 60_000);
 
-test('an idle name gets its backup after a restart, then expires; an empty one gets no folder', async () => {
+test('an idle namespace gets its backup after a restart, then expires; an empty one gets no folder', async () => {
   const directory = temporaryFolder();
   let server = await mount(quick);
   await createAndLeave(server, 'Board');
@@ -105,7 +105,7 @@ test('an idle name gets its backup after a restart, then expires; an empty one g
   await expect.poll(() => server.flotilla.groups(), polling).toEqual([]);
 }, 60_000);
 
-test('a name that is released before its backup is due gets it without a visitor', async () => {
+test('a namespace that is released before its backup is due gets it without a visitor', async () => {
   const directory = temporaryFolder();
   const server = await mount({ ...quick, backup: { directory, everyMs: 4000 } });
   const group = await createInPage(server.flotilla.address('a'));
@@ -116,7 +116,7 @@ test('a name that is released before its backup is due gets it without a visitor
   await expect.poll(newest, polling).toContain('after the first backup');
 }, 60_000);
 
-test('an empty store awaits the restore of all names, which works running and offline', async () => {
+test('an empty store awaits the restore of all namespaces, which works running and offline', async () => {
   const directory = temporaryFolder();
   let server = await mount(quick);
   const names = ['', 'A', 'b'];
@@ -151,7 +151,7 @@ test('--list and --delete reach a mounted server, and work after it has stopped'
     output: expect.stringMatching(pattern) as string,
   });
   expect(await run('--delete', one.id)).toEqual(printing('was deleted'));
-  expect(await run('--delete', '')).toEqual(printing('no group or name', 2));
+  expect(await run('--delete', '')).toEqual(printing('no group or namespace', 2));
   await server.flotilla.close();
   expect(await run('--list')).toEqual(printing(new RegExp(`^NAME +GROUP.*\\nother +${other.id} .*\\n$`)));
   expect(await run('--delete', 'other')).toEqual(printing('was deleted'));

@@ -1,4 +1,4 @@
-/** A backend's name across expiry, deletion and restore, also with the stores and pages of a release. */
+/** A backend's namespace across expiry, deletion and restore, also with the stores and pages of a release. */
 import { copyFileSync, cpSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { join } from 'node:path';
@@ -75,7 +75,7 @@ test('O3 a successor keeps removals and roles, and a browser with the expired gr
   await hasRole(await signIn(server, 'editor:eve'), 'editor');
 }, 60_000);
 
-test('O1 deleting an expired name keeps its group from returning, and the name with the backend', async () => {
+test('O1 deleting an expired namespace keeps its group from returning, and leaves it with the backend', async () => {
   let server = await mount(withAccounts);
   const { id } = await server.flotilla.open(board);
   const database = await newBrowser();
@@ -88,7 +88,7 @@ test('O1 deleting an expired name keeps its group from returning, and the name w
   expect([ann.id, ann.status().conflicts]).toEqual([next.id, []]);
 }, 60_000);
 
-test('O1 a deletion returns the empty name to pages', async () => {
+test('O1 a deletion returns the empty namespace to pages', async () => {
   const { flotilla } = await mount();
   const { id } = await flotilla.open({ name: '', machine: list });
   await flotilla.delete({ name: '', id });
@@ -127,23 +127,23 @@ test.skipIf(!hasPostgres)(
   90_000,
 );
 
-test("O4 undoing a deletion needs a free name, and a backend's name takes no foreign file", async () => {
+test("O4 undoing a deletion needs a free namespace, and a backend's namespace takes no foreign file", async () => {
   const server = await mount(withBackups());
   const { flotilla } = server;
   const first = await flotilla.open(board);
   await first.propose('old');
   const path = await deleteBoard(flotilla);
   const second = await flotilla.open(board);
-  await expect(flotilla.restore({ path })).rejects.toThrow(`group ${second.id} has taken the name`);
+  await expect(flotilla.restore({ path })).rejects.toThrow(`group ${second.id} has taken the namespace`);
   await hasGroups(flotilla, [second.id]);
   await deleteBoard(flotilla);
 
   const page = await createInPage(flotilla.address('pages'));
-  await expect(flotilla.restore({ path, name: 'pages' })).rejects.toThrow(`group ${page.id} has taken the name`);
+  await expect(flotilla.restore({ path, name: 'pages' })).rejects.toThrow(`group ${page.id} has taken the namespace`);
   const foreign = /--restore (\S+)/.exec((await flotilla.delete({ name: 'pages' })).report)?.[1] ?? '';
   await expect(flotilla.restore({ path: foreign, name: board.name })).rejects.toThrow('belongs to the backend');
 
-  // Without a manifest, only the name's record shows whose the file is.
+  // Without a manifest, only the namespace's record shows whose the file is.
   const moved = join(temporaryFolder(), 'board.flotilla');
   copyFileSync(path, moved);
   const next = await server.restart(withAccounts);
@@ -152,12 +152,12 @@ test("O4 undoing a deletion needs a free name, and a backend's name takes no for
   await expectClosedToPages(next);
 }, 60_000);
 
-test("O4 undoing the deletion of a page's group returns the name that `open` has taken", async () => {
+test("O4 undoing the deletion of a page's group returns the namespace that `open` has taken", async () => {
   const { flotilla } = await mount(withBackups());
   const page = await createInPage(flotilla.address(board.name));
   const path = await deleteBoard(flotilla);
   await flotilla.open(board);
-  await expect(flotilla.restore({ path })).rejects.toThrow('has taken the name');
+  await expect(flotilla.restore({ path })).rejects.toThrow('has taken the namespace');
   await deleteBoard(flotilla);
   await flotilla.restore({ path });
   await hasGroups(flotilla, [page.id]);
@@ -181,7 +181,7 @@ test('O1 reports the two groups that a released server has left, and serves the 
   expect(await readiness()).not.toContain('surplus-group');
 }, 60_000);
 
-test('O1 finds the owner of a name that has expired on a released server', async () => {
+test('O1 finds the owner of a namespace that has expired on a released server', async () => {
   const directory = temporaryFolder();
   await withReleased(directory, withAccounts, async (flotilla) =>
     // oxlint-disable-next-line typescript/no-deprecated -- the group may be of an earlier release
@@ -217,7 +217,7 @@ test("O1 reclaims a backend's group that a released server has given to pages, b
   expect(await (await server.flotilla.open(board)).propose('new')).toBe(2);
 }, 60_000);
 
-test('O3 a name that was lost without a backup is not taken by a page, which gets a conflict', async () => {
+test('O3 a namespace that was lost without a backup is not taken by a page, which gets a conflict', async () => {
   const empty = temporaryFolder();
   const initial = await mount(withAccounts);
   await initial.flotilla.close();

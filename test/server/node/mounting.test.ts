@@ -63,7 +63,7 @@ test("the application's WebSockets keep working, and its listeners do not see Fl
   expect(await (await createInPage(flotilla.address())).propose('one')).toBe(1);
 });
 
-test('the address has the public URL, the name and one key for all names', async () => {
+test('the address has the public URL, the namespace and one key for all namespaces', async () => {
   const flotilla = await create({ url: 'https://example.org/sync/' });
   const [url, key] = flotilla.address().split('#');
   expect(url).toBe('wss://example.org/sync');

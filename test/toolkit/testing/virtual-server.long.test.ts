@@ -93,7 +93,7 @@ test('an offline member reloads, and sends its outbox when it returns, also unde
 
 test('a command wakes a hibernating name', async () => {
   const group = await openCluster({ machine: notes, members: 2, server: { hibernateAfterMs: 1000 } });
-  await group.until('the name hibernates', ({ server }) => server?.isHibernating === true);
+  await group.until('the namespace hibernates', ({ server }) => server?.isHibernating === true);
   expect(await members(group)[0].propose('wake')).toBe(1);
 });
 

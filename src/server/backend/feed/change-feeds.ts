@@ -1,4 +1,6 @@
-/** Implements `changes` and `removeFeed` of a server: connects each consumer to the owner of its name, and ends it. */
+/**
+ * Implements `changes` and `removeFeed` of a server: connects each consumer to the owner of its namespace, and ends it.
+ */
 import { invalid } from '../../../arguments.ts';
 import { type Clock, pause } from '../../../clock.ts';
 import type { Index } from '../../../core/types.ts';
@@ -8,8 +10,8 @@ import type { AnyMachine } from '../../../host/feature.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { Backend, OpenScope } from '../backend.ts';
 import { OwnerUnavailable } from '../../namespaces/attempt.ts';
-import type { NameRegistry } from '../../namespaces/namespace-registry.ts';
-import type { NamedServer } from '../../namespaces/namespace-server.ts';
+import type { NamespaceRegistry } from '../../namespaces/namespace-registry.ts';
+import type { NamespaceServer } from '../../namespaces/namespace-server.ts';
 import { type CallArgument, type CallKind, type CallResult, runCall } from '../../namespaces/owner-calls.ts';
 import { FeedConsumer, type FeedSource } from './feed-consumer.ts';
 import {
@@ -21,12 +23,12 @@ import {
 } from './feed-options.ts';
 
 export interface ChangeFeedsInit {
-  readonly names: Pick<NameRegistry, 'call' | 'find'>;
+  readonly namespaces: Pick<NamespaceRegistry, 'call' | 'find'>;
   readonly clock: Clock;
   readonly backend: Pick<Backend, 'scope' | 'findOrCreate'>;
 }
 
-/** The delay before a call is repeated because its name was being released, or has no owner at the moment. */
+/** The delay before a call is repeated because its namespace was being released, or has no owner at the moment. */
 const retryMs = 100;
 
 export class ChangeFeeds {
@@ -94,7 +96,7 @@ export class ChangeFeeds {
   /** Registers a feed whose run of `onOpen` has ended before its first read, so that `onOpen` runs again. */
   async #registerLate({ name, id, feed }: FeedOptions): Promise<void> {
     try {
-      await this.#init.names.call(name, 'registerFeed', { group: id ?? null, feed });
+      await this.#init.namespaces.call(name, 'registerFeed', { group: id ?? null, feed });
     } catch {
       // The run may have ended because the server is closing. The next run registers the feed.
     }
@@ -110,14 +112,14 @@ export class ChangeFeeds {
     const call = { name, id, machine: machine as unknown as AnyMachine, create: mayCreate };
     const { record } = await this.#init.backend.findOrCreate(call, signal);
     if (record.machine === machine.name) return record.group;
-    const message = `the group of the name "${name}" has the machine ${record.machine}, not ${machine.name}`;
+    const message = `the group of the namespace "${name}" has the machine ${record.machine}, not ${machine.name}`;
     throw new RaftError('WRONG_MACHINE', message);
   }
 
   /** See `FlotillaServer.removeFeed`. */
   async remove(given: FeedOptions): Promise<boolean> {
     const { name, id = null, feed } = validateFeedOptions(given);
-    return this.#init.names.call(name, 'removeFeed', { group: id, feed });
+    return this.#init.namespaces.call(name, 'removeFeed', { group: id, feed });
   }
 
   /** Ends all iterations. */
@@ -128,15 +130,16 @@ export class ChangeFeeds {
 }
 
 /**
- * Sends the calls of one consumer. A passive consumer, which the name's own `onOpen` has started, keeps the name open
- * only until it has finished its backlog. The calls of any other consumer count as a use of the name.
+ * Sends the calls of one consumer. A passive consumer, which the namespace's own `onOpen` has started, keeps the
+ * namespace open only until it has finished its backlog. The calls of any other consumer count as a use of the
+ * namespace.
  */
 class OwnerSource implements FeedSource {
   readonly #init: ChangeFeedsInit;
   readonly #name: string;
   readonly isPassive: boolean;
   readonly #ended: AbortSignal;
-  #hold: { readonly server: NamedServer; readonly release: () => void } | null = null;
+  #hold: { readonly server: NamespaceServer; readonly release: () => void } | null = null;
 
   constructor(init: ChangeFeedsInit, name: string, isPassive: boolean, ended: AbortSignal) {
     this.#init = init;
@@ -147,11 +150,11 @@ class OwnerSource implements FeedSource {
   }
 
   async call<Kind extends CallKind>(kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>> {
-    const { names, clock } = this.#init;
+    const { namespaces, clock } = this.#init;
     for (;;) {
       this.check();
-      const local = this.isPassive ? names.find(this.#name) : null;
-      const result = local === null ? names.call(this.#name, kind, argument) : runCall(local, kind, argument);
+      const local = this.isPassive ? namespaces.find(this.#name) : null;
+      const result = local === null ? namespaces.call(this.#name, kind, argument) : runCall(local, kind, argument);
       try {
         return await unlessAborted(this.#ended, result);
       } catch (error) {
@@ -163,7 +166,7 @@ class OwnerSource implements FeedSource {
   }
 
   setBusy(isBusy: boolean): void {
-    const server = isBusy && this.isPassive && !this.#ended.aborted ? this.#init.names.find(this.#name) : null;
+    const server = isBusy && this.isPassive && !this.#ended.aborted ? this.#init.namespaces.find(this.#name) : null;
     if (server === (this.#hold?.server ?? null)) return;
     this.#hold?.release();
     this.#hold = server && { server, release: server.holdForFeed() };

@@ -21,9 +21,9 @@ import type { FeedChange, ChangesOptions, CursorStep, Resync } from './feed-opti
 type FeedCall = 'readFeed' | 'readFeedSnapshot' | 'awaitFeed';
 type Response<Kind> = Extract<FeedResponse, { readonly kind: Kind }>;
 
-/** A consumer's connection to the owner of its name. */
+/** A consumer's connection to the owner of its namespace. */
 export interface FeedSource {
-  /** Whether the name's own `onOpen` has started the consumer. */
+  /** Whether the namespace's own `onOpen` has started the consumer. */
   readonly isPassive: boolean;
   call<Kind extends FeedCall>(kind: Kind, argument: CallArgument<Kind>): Promise<CallResult<Kind>>;
   /** Reports whether the consumer has work to do, or only waits for new commands. */

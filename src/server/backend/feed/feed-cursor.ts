@@ -22,7 +22,7 @@ export function decodeCursor(group: GroupId, cursor: string | null, mayBeReplace
   const [, own, recovery = '', index, term, checksum] = cursorForm.exec(cursor) ?? [];
   if (own !== group) {
     if (mayBeReplaced) return foreign;
-    const remedy = 'store one cursor for each group, or pass `resyncIfReplaced` if the name was created again';
+    const remedy = 'store one cursor for each group, or pass `resyncIfReplaced` if the namespace was created again';
     throw invalid(`after is a cursor of group ${own}, but this feed reads group ${group}: ${remedy}`);
   }
   return { recovery, index: Number(index), term: Number(term), checksum: Number(checksum) };

@@ -38,9 +38,9 @@ export interface Resync<State> extends CursorStep {
 
 /** Identifies a change feed. */
 export interface FeedOptions {
-  /** The name that has the group. */
+  /** The namespace that has the group. */
   readonly name: string;
-  /** The group's id, if the name has several groups. */
+  /** The group's id, if the namespace has several groups. */
   readonly id?: GroupId;
   /** The feed's name: up to 64 letters, digits, `-` and `_`. Each consumer of a group needs its own. */
   readonly feed: string;
@@ -51,13 +51,13 @@ export interface ChangesOptions<State, Command, Result> extends FeedOptions {
   readonly machine: MachineDefinition<State, Command, Result>;
   /** The last cursor that the application has stored; null to start with the group's first command. */
   readonly after: string | null;
-  /** Whether to create the group if the name has none and `after` is null. Default: true, except in `onOpen`. */
+  /** Whether to create the group if the namespace has none and `after` is null. Default: true, except in `onOpen`. */
   readonly create?: boolean;
   /** Replaces the application's data with the group's state. Without it, the feed throws COMPACTED or RECOVERED. */
   readonly resync?: (resync: Resync<State>) => unknown;
   /**
-   * Whether a cursor of another group, as after the name was deleted and created again, calls `resync` with the reason
-   * RECOVERED instead of throwing INVALID_ARGUMENT. Default: false.
+   * Whether a cursor of another group, as after the namespace was deleted and created again, calls `resync` with the
+   * reason RECOVERED instead of throwing INVALID_ARGUMENT. Default: false.
    */
   readonly resyncIfReplaced?: boolean;
   /** Aborts the iteration, which then throws ABORTED. */

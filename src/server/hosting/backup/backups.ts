@@ -37,7 +37,7 @@ export interface BackupsInit {
   /** How many stores of each group are retained. */
   readonly kept: number;
   readonly logProblem: ProblemLog;
-  /** Whether the folder and its key files are only created for the first group. Any page can open a name. */
+  /** Whether the folder and its key files are only created for the first group. Any page can open a namespace. */
   readonly isLazy?: boolean;
 }
 

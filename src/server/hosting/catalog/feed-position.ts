@@ -37,7 +37,7 @@ export interface FeedProgress {
   readonly cursor: FeedPosition;
   /** The last entry before the next applied command. The log up to here may be compacted while `cursor` stays valid. */
   readonly through: FeedPosition;
-  /** Set if the consumer runs outside the name's `onOpen`, so that running `onOpen` does not advance the feed. */
+  /** Set if the consumer runs outside the namespace's `onOpen`, so that running `onOpen` does not advance the feed. */
   readonly isExternal?: true;
 }
 

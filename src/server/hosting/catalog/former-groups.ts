@@ -1,6 +1,6 @@
 /**
- * The groups of a backend that have expired or were deleted. This record keeps their name with the backend (O1), and
- * holds nothing about users. `GroupIndex` owns it.
+ * The groups of a backend that have expired or were deleted. This record keeps their namespace with the backend (O1),
+ * and holds nothing about users. `GroupIndex` owns it.
  */
 import type { GroupId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
@@ -10,7 +10,7 @@ const prefix = 'deleted-owned ';
 interface FormerRecord {
   /** The group's own topic, which proves its secret. Null if a server before 0.4 has not recorded it. */
   readonly topic: string | null;
-  /** The position among the name's former groups, which does not depend on a clock. */
+  /** The position among the namespace's former groups, which does not depend on a clock. */
   readonly order: number;
 }
 
@@ -52,7 +52,7 @@ export class FormerGroups {
     this.#records.set(group, record);
   }
 
-  /** Leaves the name to pages. */
+  /** Leaves the namespace to pages. */
   async clear(): Promise<void> {
     if (this.size === 0) return;
     await this.#database.writeNotes(this.all.map(({ id }) => [prefix + id, null]));

@@ -159,7 +159,9 @@ export class GroupIndex {
     return this.#counts.get(owner) ?? 0;
   }
 
-  /** Whether the name belongs to a backend, even if its group is gone. Pages then cannot add a group to it (O1). */
+  /**
+   * Whether the namespace belongs to a backend, even if its group is gone. Pages then cannot add a group to it (O1).
+   */
   get isBackendName(): boolean {
     return this.hasBackendGroup || this.former.size > 0;
   }
@@ -173,17 +175,17 @@ export class GroupIndex {
     return [...this.#backendGroups].sort();
   }
 
-  /** The group that the backend and its accounts get for this name. */
+  /** The group that the backend and its accounts get for this namespace. */
   get backendGroup(): GroupId | null {
     return this.backendGroups[0] ?? null;
   }
 
-  /** Whether a backend may add its group: it has none, and the name does not belong to pages. */
+  /** Whether a backend may add its group: it has none, and the namespace does not belong to pages. */
   get isFreeForBackend(): boolean {
     return !this.hasBackendGroup && (this.size === 0 || this.isBackendName);
   }
 
-  /** The number of groups in a backend's name that are reachable only by id. */
+  /** The number of groups in a backend's namespace that are reachable only by id. */
   get surplusCount(): number {
     return this.isBackendName ? this.size - Number(this.hasBackendGroup) : 0;
   }

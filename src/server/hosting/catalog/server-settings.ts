@@ -16,7 +16,7 @@ export interface BackupSettings {
 export type SuggestCommand = (operation: 'recover' | 'restore', argument: string, name: string) => string;
 
 export interface ServerSettings {
-  /** The name that this server is for. Default: the empty name. */
+  /** The namespace that this server is for. Default: the empty namespace. */
   readonly name?: string;
   /** Replaces the commands that the log suggests, if `flotilla serve --data` cannot reach this server. */
   readonly suggest?: SuggestCommand;
@@ -26,7 +26,9 @@ export interface ServerSettings {
   readonly maxGroups: number;
   /** The maximum size of one group's log and snapshots, after compaction. */
   readonly maxGroupBytes: number;
-  /** Whether that limit applies to all groups of the name together. The store must then report their total size. */
+  /**
+   * Whether that limit applies to all groups of the namespace together. The store must then report their total size.
+   */
   readonly sharesSizeLimit?: boolean;
   /** The size of the log entries by which a change feed may lag. See `feedLimitOf` for the default. */
   readonly maxFeedBytes?: number | undefined;
@@ -37,7 +39,7 @@ export interface ServerSettings {
   readonly timing?: TimingOptions | undefined;
   /** How long a group stays loaded without clients. */
   readonly closeAfterMs: number;
-  /** How long a name with connected pages is idle before it hibernates in Node. Default: `Infinity`. */
+  /** How long a namespace with connected pages is idle before it hibernates in Node. Default: `Infinity`. */
   readonly hibernateAfterMs?: number | undefined;
   /** How long an unvisited group is retained; null to retain all groups. */
   readonly forgetAfterMs: number | null;

@@ -1,6 +1,6 @@
 /**
- * Lets the pages that reach a process connect a few at a time, name by name (H12). After a failover they all arrive at
- * once. If they shared the CPU, every handshake would exceed its timeout and start again.
+ * Lets the pages that reach a process connect a few at a time, namespace by namespace (H12). After a failover they all
+ * arrive at once. If they shared the CPU, every handshake would exceed its timeout and start again.
  */
 import type { Refusal } from '../../../../signaling-server/admission.ts';
 import { retryAfter } from '../../../../signaling-server/protocol.ts';
@@ -16,7 +16,7 @@ interface Turn {
   readonly idleMs: number;
 }
 
-/** The waiting pages of one name. They start together, because their group may need the vote of any of them. */
+/** The waiting pages of one namespace. They start together, because their group may need the vote of any of them. */
 interface Batch {
   readonly name: object;
   readonly arrivedAt: number;
@@ -42,7 +42,7 @@ export class ArrivalQueue {
   readonly #turns = new Map<Arrival, Turn>();
   /** Oldest first. */
   readonly #batches = new Set<Batch>();
-  /** The batches that have not started. Only these grow, so that a popular name cannot starve the others. */
+  /** The batches that have not started. Only these grow, so that a popular namespace cannot starve the others. */
   readonly #unstarted = new Map<object, Batch>();
   /**
    * When a queue forms, the process itself takes a turn to accept the rest of the burst, and no page starts. Node
@@ -77,7 +77,7 @@ export class ArrivalQueue {
 
   /**
    * Calls `start` when it is a page's turn, which may be at once.
-   * @param name identifies the page's name
+   * @param name identifies the page's namespace
    * @returns the function to call when the page has connected or left
    */
   enter(name: object, start: () => void): () => void {

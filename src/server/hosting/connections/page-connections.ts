@@ -1,6 +1,7 @@
 /**
- * The signaling connections of a name's pages, each with the result of `authorize`. Ends a connection when that result
- * expires or the backend asks for it, so that the page is authorized again (G4). `AccountLinks` binds links to them.
+ * The signaling connections of a namespace's pages, each with the result of `authorize`. Ends a connection when that
+ * result expires or the backend asks for it, so that the page is authorized again (G4). `AccountLinks` binds links to
+ * them.
  */
 import { type PeerName, reauthorization } from '../../../../signaling-server/protocol.ts';
 import type { ClientConnection, Topics } from '../../../../signaling-server/topics.ts';
@@ -16,7 +17,7 @@ export interface AuthorizedAccount {
   readonly authorizedUntil?: number | undefined;
 }
 
-/** The result of `authorize` for one connection. It is plain data, which is forwarded to the owner of the name. */
+/** The result of `authorize` for one connection. It is plain data, which is forwarded to the owner of the namespace. */
 export interface PageAuthorization {
   /** Null for an anonymous page. */
   readonly account: AuthorizedAccount | null;
@@ -41,7 +42,7 @@ const joinMs = 10_000;
 export class PageConnection {
   /** Undefined if a process of an earlier release has authorized the page, which does not forward the result. */
   readonly authorization: PageAuthorization | undefined;
-  /** Counts the connections of the name in the order of their arrival. */
+  /** Counts the connections of the namespace in the order of their arrival. */
   readonly number: number;
   /** Called once, when the connection ends. */
   readonly closeListeners: Set<() => void> = new Set();

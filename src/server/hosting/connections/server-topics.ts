@@ -58,7 +58,7 @@ const deleted = (topic: string): ProtocolError =>
 const inviteRequired = (topic: string): ProtocolError =>
   new ProtocolError(
     'invite-required',
-    "the application's backend has created this name's group: join by invite",
+    "the application's backend has created this namespace's group: join by invite",
     topic,
   );
 

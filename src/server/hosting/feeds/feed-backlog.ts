@@ -1,6 +1,6 @@
 /**
- * Tracks which change feeds of a name have commands left to read, by comparing their progress with the log.
- * `NamedServer` runs `onOpen` for them, and reports those that lag.
+ * Tracks which change feeds of a namespace have commands left to read, by comparing their progress with the log.
+ * `NamespaceServer` runs `onOpen` for them, and reports those that lag.
  */
 import type { Index } from '../../../core/types.ts';
 import type { GroupId } from '../../../ids.ts';

@@ -1,6 +1,6 @@
 /**
  * Serves the committed log to the consumers of change feeds (`server/backend/feed/`). Each request carries the
- * consumer's whole progress, so any request can be repeated, also at the next owner of the name.
+ * consumer's whole progress, so any request can be repeated, also at the next owner of the namespace.
  */
 import type { Entry, Snapshot } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';

@@ -1,5 +1,5 @@
 /**
- * A backend's name after its group has expired. A browser can bring that group back (O2), and `open` can create a
+ * A backend's namespace after its group has expired. A browser can bring that group back (O2), and `open` can create a
  * successor (O3). Registration, sign-in and `open` decide between the two here.
  */
 import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
@@ -11,7 +11,7 @@ import { deleteUnusedSuccessor, type DeletionDeps } from './group-deletion.ts';
 /** How long a connecting page gets to register its group. It first waits up to 10 s for the server's member. */
 const registrationMs = 20_000;
 
-export class ExpiredName {
+export class ExpiredNamespace {
   readonly #deps: DeletionDeps;
   /** Until when a writer that has the expired group is expected to register it. */
   #expectedUntil = Number.NEGATIVE_INFINITY;
@@ -50,7 +50,9 @@ export class ExpiredName {
     return group !== null && (now < this.#expectedUntil || connections.areDelayed);
   }
 
-  /** Frees the name for a writer that has `group`. Returns false if the name has another group that is in use. */
+  /**
+   * Frees the namespace for a writer that has `group`. Returns false if the namespace has another group that is in use.
+   */
   async prepareReturn(): Promise<boolean> {
     const deps = this.#deps;
     const { index, clock } = deps;
@@ -66,15 +68,16 @@ export class ExpiredName {
   }
 
   /**
-   * Logs that a browser has a group which this name has lost. A page can claim any id, so only a known one is logged.
+   * Logs that a browser has a group which this namespace has lost. A page can claim any id, so only a known one is
+   * logged.
    */
   reportReplaced(group: GroupId): void {
     const { index, settings } = this.#deps;
     const remedy =
       'To continue with that copy, delete the later group by its id, and open the earlier one in that browser';
     const advice = index.former.has(group)
-      ? `a browser has the expired group ${group}, but the name has restarted empty. ${remedy}`
-      : 'a browser has an earlier group of this name, of which this server has no record. Export it in that browser';
+      ? `a browser has the expired group ${group}, but the namespace has restarted empty. ${remedy}`
+      : 'a browser has an earlier group of this namespace, of which this server has no record. Export it in that browser';
     settings.logProblem('replaced group', advice);
   }
 }

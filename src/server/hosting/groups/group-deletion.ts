@@ -33,7 +33,7 @@ export async function deleteGroup(deps: DeletionDeps, group: GroupId): Promise<s
     await retainRights(deps, group).catch(report('Its permissions could not be read'));
     if (entry.owner === backendOwner) await index.former.add(group, entry.topics[0] ?? null);
     await index.tombstones.add(group, entry.topics);
-    // All pages share the empty name, so a deletion returns it to them.
+    // All pages share the empty namespace, so a deletion returns it to them.
     if (entry.owner === backendOwner && (settings.name ?? '') === '') await index.former.clear();
     await backups?.saveTombstones().catch(report('The backup folder does not record the deletion yet'));
     await erase(deps, group);
@@ -78,7 +78,7 @@ export async function finishDeletions(deps: DeletionDeps): Promise<void> {
 export async function deleteExpiredGroup(deps: DeletionDeps, group: GroupId): Promise<void> {
   const { index } = deps;
   if (group === index.backendGroup) {
-    // Another group of the backend would silently take the name, so that one expires first.
+    // Another group of the backend would silently take the namespace, so that one expires first.
     if (index.backendGroups.length > 1 || (await eraseIfUnused(deps, group))) return;
     await index.former.add(group, (await index.entry(group))?.topics[0] ?? null);
   }

@@ -145,7 +145,7 @@ export class GroupUpkeep {
     size.review(isShared ? await this.#usageBeside(group.id) : noUsage);
   }
 
-  /** Measures the other groups of the name. Only those that are loaded can be compacted. */
+  /** Measures the other groups of the namespace. Only those that are loaded can be compacted. */
   async #usageBeside(group: GroupId): Promise<Usage> {
     let stored = await this.#context.deps.database.size(group);
     let reclaimable = 0;

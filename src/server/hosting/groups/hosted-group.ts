@@ -24,7 +24,7 @@ export type ProblemCause =
   | 'group-failed'
   /** The browser that registered the group has not supplied its log up to a configuration. */
   | 'no-data'
-  /** The group is in a backend's name, which leads to another group. */
+  /** The group is in a backend's namespace, which leads to another group. */
   | 'surplus-group'
   | 'too-large';
 

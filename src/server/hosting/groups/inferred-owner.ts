@@ -1,6 +1,7 @@
 /**
- * Rebuilds the record of a backend's name (O1) where it is missing: after a lost disk, and in the store of a released
- * server. The evidence is a backup's manifest, or a table of accounts whose backend has this name's host key.
+ * Rebuilds the record of a backend's namespace (O1) where it is missing: after a lost disk, and in the store of a
+ * released server. The evidence is a backup's manifest, or a table of accounts whose backend has this namespace's host
+ * key.
  */
 import { noInviteKey } from '../../../features/access-control/keys/invite-key.ts';
 import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
@@ -29,7 +30,7 @@ export function tableOwnedBy(host: HostId, checkpoint: RightsCheckpoint | null):
 
 async function adopt(index: GroupIndex, name: string, traces: readonly Trace[]): Promise<void> {
   const isDeleted = ({ group }: Trace): boolean => index.tombstones.has(group);
-  // Pages may have taken a name after a deletion: always the empty one, and any other from a server before 0.4.
+  // Pages may have taken a namespace after a deletion: always the empty one, and any other from a server before 0.4.
   const hasPageGroups = index.size > 0 || traces.some((trace) => !trace.isOfBackend && !isDeleted(trace));
   const isLeftToPages = !index.hasBackendGroup && hasPageGroups;
   for (const trace of traces.toSorted((one, other) => one.usedAt - other.usedAt)) {
@@ -57,7 +58,7 @@ export async function adoptManifests(
   await adopt(index, name, traces);
 }
 
-/** Finds the backend's groups in the database of a name that has no record of them. Skips what it cannot read. */
+/** Finds the backend's groups in the database of a namespace that has no record of them. Skips what it cannot read. */
 export async function inferOwner(
   database: LevelDatabase,
   index: GroupIndex,

@@ -27,12 +27,12 @@ const otherSecret: KeepRefusal = {
   code: 'invalid',
   message: 'this server already hosts this group id with a different secret',
 };
-const replaced: KeepRefusal = { code: 'one-group', message: 'it has expired, and a new group has taken its name' };
+const replaced: KeepRefusal = { code: 'one-group', message: 'it has expired, and a new group has taken its namespace' };
 const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
-const oneGroup = "the application's backend has created the only group of this name: join it with an invite";
+const oneGroup = "the application's backend has created the only group of this namespace: join it with an invite";
 const rolledBack = 'its copy was cloned or rolled back, and its operator has to recover the group';
 
 export class GroupRegistration {
@@ -104,7 +104,7 @@ export class GroupRegistration {
       return replaced;
     }
     const retry = { code: 'recovering', message: lost } as const;
-    // The successor's `onOpen` ends with this request, because the name has no group then.
+    // The successor's `onOpen` ends with this request, because the namespace has no group then.
     if (hadSuccessor) return retry;
     const isAllowed = (): boolean => isLatest() && !index.hasBackendGroup;
     if (!(await index.addIf(isAllowed, { group, access }, { owner: backendOwner, usedAt: null }))) return retry;

@@ -300,14 +300,15 @@ async function hasCompleteCopy({ database, index }: ServerDeps, id: GroupId): Pr
 }
 
 /**
- * Adds an imported group to the index, unless a backend's group would then share its name with another (O4).
+ * Adds an imported group to the index, unless a backend's group would then share its namespace with another (O4).
  * @throws RaftError INVALID_ARGUMENT
  */
-async function addToName(index: GroupIndex, secrets: TopicSecrets, change: EntryChange): Promise<void> {
+async function addToNamespace(index: GroupIndex, secrets: TopicSecrets, change: EntryChange): Promise<void> {
   const { group } = secrets;
   const { former, tombstones } = index;
   const isOfBackend = change.owner === backendOwner;
-  // An `open` may have taken the name after this group of pages was gone. Deleting the backend's groups undoes that.
+  // An `open` may have taken the namespace after this group of pages was gone. Deleting the backend's groups undoes
+  // that.
   const returnsToPages =
     !isOfBackend &&
     former.size > 0 &&
@@ -319,8 +320,8 @@ async function addToName(index: GroupIndex, secrets: TopicSecrets, change: Entry
   throw new RaftError(
     'INVALID_ARGUMENT',
     other === undefined
-      ? `this name belongs to the backend, which has not created the group ${group}: restore it under another name`
-      : `group ${other} has taken the name, and cannot share it with the group ${group}: delete it first`,
+      ? `this namespace belongs to the backend, which has not created the group ${group}: restore it into another namespace`
+      : `group ${other} has taken the namespace, and cannot share it with the group ${group}: delete it first`,
   );
 }
 
@@ -359,7 +360,7 @@ async function importGroup(
   const owner = isOfBackend ? backendOwner : recorded;
   // If the process is killed during the import, the group is reported as waiting for it, unless an earlier one stands.
   const reservation = { owner, restore: entry?.restore === 'imported' ? 'imported' : 'awaited' } as const;
-  if (entry === null) await addToName(index, { group, access, rooms }, reservation);
+  if (entry === null) await addToNamespace(index, { group, access, rooms }, reservation);
   await index.retainCheckpoint(group, known);
   if (entry !== null) await index.add({ group, access, rooms }, reservation);
   await restoreFeeds(index, group, manifest);

@@ -17,7 +17,7 @@ export type DueReading =
       readonly isCurrent: () => boolean;
     };
 
-/** How long a replica keeps its name open without making progress. */
+/** How long a replica keeps its namespace open without making progress. */
 const stallMs = 15_000;
 /** Half of the longest pause that a server adds to the time of a page's group (C6). */
 const recordEveryMs = 12 * 3_600_000;

@@ -1,6 +1,6 @@
 /**
- * Applies the scheduled commands of an open name, and stores when the name must be opened again (H15, H16). The
- * server's member has no machine, so a backend's replica runs beside it while the name is in use.
+ * Applies the scheduled commands of an open namespace, and stores when the namespace must be opened again (H15, H16).
+ * The server's member has no machine, so a backend's replica runs beside it while the namespace is in use.
  */
 import { RaftError } from '../../../errors.ts';
 import type { AnyGroup, AnyMachine } from '../../../host/feature.ts';
@@ -14,7 +14,7 @@ import { latestWakeAt, type WakeRecord, type WakeTime } from './wake-time.ts';
 export interface DueMachines {
   /** See `ServerOptions.machines`. */
   readonly machineOf: (name: string) => AnyMachine | null | undefined;
-  /** Opens the name's group until `signal` is aborted, without keeping the name in use. */
+  /** Opens the namespace's group until `signal` is aborted, without keeping the namespace in use. */
   open(name: string, machine: AnyMachine, signal: AbortSignal): Promise<AnyGroup>;
 }
 
@@ -37,9 +37,9 @@ type WatchState =
   | { readonly kind: 'unloading'; readonly at: number | null; readonly isCurrent: () => boolean }
   | { readonly kind: 'closed' };
 
-/** A name is opened this long before its command is due. */
+/** A namespace is opened this long before its command is due. */
 const leadMs = 3000;
-/** A name stays open for a command that is due within this time. */
+/** A namespace stays open for a command that is due within this time. */
 const imminentMs = 2 * leadMs;
 const firstRetryMs = 1000;
 const longestRetryMs = 3_600_000;
@@ -67,7 +67,7 @@ export class DueWatch {
     return this.#state.kind === 'opening' ? this.#state.done : Promise.resolve();
   }
 
-  /** Whether the name must stay open, because a command is due soon or its time is not known yet. */
+  /** Whether the namespace must stay open, because a command is due soon or its time is not known yet. */
   get isBusy(): boolean {
     const state = this.#state;
     if (state.kind !== 'watching') return state.kind === 'waiting' || state.kind === 'opening';
@@ -103,7 +103,7 @@ export class DueWatch {
     const machine = machines.machineOf(name);
     if (machine?.hasDue !== undefined) return machine;
     // A process with older code must not cancel the deadline.
-    if (this.#time !== null) throw new Error('`machines` returns no machine with `due` for this name');
+    if (this.#time !== null) throw new Error('`machines` returns no machine with `due` for this namespace');
     return null;
   }
 
@@ -162,7 +162,7 @@ export class DueWatch {
     if (reading.kind === 'settled') this.#store({ at: 'unknown' });
   }
 
-  /** Closes the replica, which would keep the group loaded. Call it when the name is unused and not `isBusy`. */
+  /** Closes the replica, which would keep the group loaded. Call it when the namespace is unused and not `isBusy`. */
   rest(): void {
     if (this.#state.kind !== 'watching') return;
     const { clock, groups } = this.#init.deps;
@@ -211,7 +211,7 @@ export class DueWatch {
   }
 
   /**
-   * Closes the replica at once, and stores the wake time if it is known. Otherwise the name is woken at once.
+   * Closes the replica at once, and stores the wake time if it is known. Otherwise the namespace is woken at once.
    * @param unloaded resolves when the server's member has stopped
    */
   async close(unloaded: Promise<unknown>): Promise<void> {

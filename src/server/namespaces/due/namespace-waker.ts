@@ -1,16 +1,16 @@
-/** Opens the names whose wake time has come. At the edge, each object's alarm does that instead. */
+/** Opens the namespaces whose wake time has come. At the edge, each object's alarm does that instead. */
 import type { Clock } from '../../../clock.ts';
 import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import { isOutage } from '../attempt.ts';
-import { forEachName } from '../for-each-namespace.ts';
-import type { NameRegistry } from '../namespace-registry.ts';
+import { forEachNamespace } from '../for-each-namespace.ts';
+import type { NamespaceRegistry } from '../namespace-registry.ts';
 import type { WorkSource } from '../namespace-store.ts';
-import type { NamedServer } from '../namespace-server.ts';
+import type { NamespaceServer } from '../namespace-server.ts';
 import type { ServerLog } from '../problem-log.ts';
 
-export interface NameWakerInit {
+export interface NamespaceWakerInit {
   readonly clock: Clock;
-  readonly names: NameRegistry;
+  readonly namespaces: NamespaceRegistry;
   readonly log: ServerLog;
 }
 
@@ -18,31 +18,31 @@ export interface NameWakerInit {
 const tickMs = 1000;
 /** A suspended database gets this long to resume. */
 const resumeMs = 15_000;
-/** How long a group that opens slowly delays the next name. */
+/** How long a group that opens slowly delays the next namespace. */
 const turnMs = 1000;
 const retryMs = 10_000;
 
-export class NameWaker implements WorkSource {
-  readonly #init: NameWakerInit;
+export class NamespaceWaker implements WorkSource {
+  readonly #init: NamespaceWakerInit;
   readonly #stopTimer: () => void;
-  /** When each name that has failed to open is tried again. */
+  /** When each namespace that has failed to open is tried again. */
   readonly #retryAt = new Map<string, number>();
   /** When a pause of the heartbeat must end, in Unix milliseconds. */
   #resumeAt = Infinity;
   #isRunning = false;
   #isStopped = false;
 
-  constructor(init: NameWakerInit) {
+  constructor(init: NamespaceWakerInit) {
     this.#init = init;
     this.#stopTimer = init.clock.every(tickMs, () => this.#tick());
     init.clock.later(() => this.#tick());
   }
 
   async hasWork(): Promise<boolean> {
-    const { clock, names } = this.#init;
+    const { clock, namespaces } = this.#init;
     // No other process could report a new wake time to this one.
-    if (!names.hasAddress) return true;
-    this.#resumeAt = ((await names.store.nextWakeAt()) ?? Infinity) - resumeMs;
+    if (!namespaces.hasAddress) return true;
+    this.#resumeAt = ((await namespaces.store.nextWakeAt()) ?? Infinity) - resumeMs;
     return this.#resumeAt <= clock.wallTime();
   }
 
@@ -56,31 +56,31 @@ export class NameWaker implements WorkSource {
   }
 
   async #wakeDue(): Promise<void> {
-    const { clock, names } = this.#init;
-    const { cluster } = names.store;
+    const { clock, namespaces } = this.#init;
+    const { cluster } = namespaces.store;
     if (cluster?.isPaused === true) {
       if (clock.wallTime() < this.#resumeAt) return;
       await cluster.wake();
     }
-    if (names.delegates.length > 0) return;
+    if (namespaces.delegates.length > 0) return;
     for (const [name, at] of this.#retryAt) if (at <= clock.now()) this.#retryAt.delete(name);
-    await forEachName(await names.store.namesToWake(clock.wallTime()), (name) => this.#wake(name));
+    await forEachNamespace(await namespaces.store.namesToWake(clock.wallTime()), (name) => this.#wake(name));
   }
 
   async #wake(name: string): Promise<void> {
-    const { clock, names, log } = this.#init;
-    // An open name watches its own time.
-    if (names.find(name) !== null || this.#retryAt.has(name)) return;
+    const { clock, namespaces, log } = this.#init;
+    // An open namespace watches its own time.
+    if (namespaces.find(name) !== null || this.#retryAt.has(name)) return;
     try {
-      await names.use(name, (server) => this.#start(server), { isVisit: false });
+      await namespaces.use(name, (server) => this.#start(server), { isVisit: false });
     } catch (error) {
-      if (this.#isStopped || (names.store.cluster !== undefined && isOutage(error))) return;
+      if (this.#isStopped || (namespaces.store.cluster !== undefined && isOutage(error))) return;
       this.#retryAt.set(name, clock.now() + retryMs);
       log({ name, subject: 'due', problem: `scheduled commands wait: ${messageOf(error)}` });
     }
   }
 
-  #start({ due }: NamedServer): Promise<void> {
+  #start({ due }: NamespaceServer): Promise<void> {
     due?.tick();
     return new Promise((resolve) => {
       const stopTimer = this.#init.clock.after(turnMs, resolve);

@@ -1,8 +1,8 @@
-/** The stored time at which a closed name must be opened for a scheduled command. */
+/** The stored time at which a closed namespace must be opened for a scheduled command. */
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 
 export interface WakeTime {
-  /** In Unix milliseconds. `unknown` while commands can commit: after a crash, the name is then opened at once. */
+  /** In Unix milliseconds. `unknown` while commands can commit: after a crash, the namespace is then opened at once. */
   readonly at: number | 'unknown';
   /** Since when the attempts have failed, in Unix milliseconds. */
   readonly stalledAt?: number | undefined;
@@ -10,11 +10,11 @@ export interface WakeTime {
 
 export interface WakeRecord {
   read(): Promise<WakeTime | null>;
-  /** The record is durable before any later write to the name's database. */
+  /** The record is durable before any later write to the namespace's database. */
   write(time: WakeTime | null): Promise<void>;
 }
 
-/** The stores index this note of each name. */
+/** The stores index this note of each namespace. */
 export const wakeNote = 'wake';
 /** The year 2096, because a Durable Object refuses distant alarms. A later command is examined again then. */
 export const latestWakeAt = 4e12;

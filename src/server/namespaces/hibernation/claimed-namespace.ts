@@ -1,21 +1,22 @@
 /**
- * What a process retains of a name while it hibernates: the claim, and the connections of the pages. At the edge, the
- * runtime retains both. Suspended pages exist only under a claim, or they would miss the commits of another owner (Z8).
+ * What a process retains of a namespace while it hibernates: the claim, and the connections of the pages. At the edge,
+ * the runtime retains both. Suspended pages exist only under a claim, or they would miss the commits of another owner
+ * (Z8).
  */
 import type { ConnectionExtension, SuspendableConnection } from '../../../../signaling-server/topics.ts';
 import type { Clock } from '../../../clock.ts';
 import type { PageAuthorization } from '../../hosting/connections/page-connections.ts';
 import type { Claim } from '../namespace-store.ts';
-import type { NamedServer } from '../namespace-server.ts';
+import type { NamespaceServer } from '../namespace-server.ts';
 import type { SocketHold } from '../socket-hold.ts';
 import { Hibernation, type PageSockets } from './hibernation.ts';
 
-export interface ClaimedNameInit {
+export interface ClaimedNamespaceInit {
   readonly clock: Clock;
-  /** The `NameRegistry`. */
-  readonly names: {
+  /** The `NamespaceRegistry`. */
+  readonly namespaces: {
     use(name: string, action: () => void): Promise<void>;
-    hibernate(server: NamedServer): void;
+    hibernate(server: NamespaceServer): void;
   };
   readonly name: string;
   readonly claim: Claim;
@@ -34,10 +35,10 @@ interface Page extends AcceptedPage {
   readonly connection: SuspendableConnection;
 }
 
-export class ClaimedName implements PageSockets<Page> {
+export class ClaimedNamespace implements PageSockets<Page> {
   /** Resolves when the claim has been released, or that has failed. Null while the claim is held. */
   releasing: Promise<void> | null = null;
-  readonly #init: ClaimedNameInit;
+  readonly #init: ClaimedNamespaceInit;
   readonly #hibernation: Hibernation<Page>;
   readonly #connected = new Set<Page>();
   readonly #suspended = new Set<Page>();
@@ -45,15 +46,15 @@ export class ClaimedName implements PageSockets<Page> {
   #borrower: AbortController | null = null;
   #isAbandoned = false;
 
-  constructor(init: ClaimedNameInit) {
-    const { clock, afterMs, names, claim } = init;
+  constructor(init: ClaimedNamespaceInit) {
+    const { clock, afterMs, namespaces, claim } = init;
     this.#init = init;
     this.#hibernation = new Hibernation<Page>({
       clock,
       afterMs,
       sockets: this,
       open: () => this.#open(),
-      close: (server) => names.hibernate(server),
+      close: (server) => namespaces.hibernate(server),
     });
     claim.lost.addEventListener('abort', () => {
       this.abandon();
@@ -65,7 +66,9 @@ export class ClaimedName implements PageSockets<Page> {
     return this.#suspended.size > 0;
   }
 
-  /** Returns the claim for one `NamedServer`. It has its own signal, whose listeners are collected with the server. */
+  /**
+   * Returns the claim for one `NamespaceServer`. It has its own signal, whose listeners are collected with the server.
+   */
   lend(): Claim {
     const { claim } = this.#init;
     this.#borrower = new AbortController();
@@ -90,15 +93,15 @@ export class ClaimedName implements PageSockets<Page> {
   }
 
   #open(): Promise<void> {
-    const { names, name } = this.#init;
-    return names.use(name, () => undefined);
+    const { namespaces, name } = this.#init;
+    return namespaces.use(name, () => undefined);
   }
 
-  opened(server: NamedServer): void {
+  opened(server: NamespaceServer): void {
     this.#hibernation.opened(server);
   }
 
-  /** Disconnects the suspended pages, and keeps the name from hibernating again. */
+  /** Disconnects the suspended pages, and keeps the namespace from hibernating again. */
   abandon(): void {
     this.#isAbandoned = true;
     for (const page of this.suspended()) this.refuse(page);
@@ -116,7 +119,7 @@ export class ClaimedName implements PageSockets<Page> {
   #remove(page: Page): void {
     this.#endHold(page);
     if (!this.#suspended.delete(page) || this.isHibernating) return;
-    // Z9: opening the name records that its groups were in use until now. It is then released as after any visit.
+    // Z9: opening the namespace records that its groups were in use until now. It is then released as after any visit.
     this.#open().catch(() => this.#releaseInBackground());
   }
 
@@ -125,7 +128,7 @@ export class ClaimedName implements PageSockets<Page> {
     this.#connected.delete(page);
   }
 
-  /** Returns no page after `abandon`. Their holds then count as other uses, which keep the name awake. */
+  /** Returns no page after `abandon`. Their holds then count as other uses, which keep the namespace awake. */
   connected(): readonly Page[] {
     return this.#isAbandoned ? [] : [...this.#connected];
   }
@@ -148,7 +151,7 @@ export class ClaimedName implements PageSockets<Page> {
     page.connection.suspend();
   }
 
-  resume(page: Page, server: NamedServer): void {
+  resume(page: Page, server: NamespaceServer): void {
     this.#suspended.delete(page);
     this.#connected.add(page);
     page.hold.take(server);
@@ -158,7 +161,7 @@ export class ClaimedName implements PageSockets<Page> {
 
   refuse(page: Page): void {
     this.#suspended.delete(page);
-    page.connection.end('draining', 'this process cannot open the name again');
+    page.connection.end('draining', 'this process cannot open the namespace again');
     this.#releaseInBackground();
   }
 }

@@ -1,39 +1,39 @@
 /**
- * Hibernation in a process that holds the sockets of its pages itself, as Node does. `NameRegistry` gets its claims
- * from here, because a claim outlives the server of a hibernating name (Z8).
+ * Hibernation in a process that holds the sockets of its pages itself, as Node does. `NamespaceRegistry` gets its
+ * claims from here, because a claim outlives the server of a hibernating namespace (Z8).
  */
 import type { Topics } from '../../../../signaling-server/topics.ts';
 import type { ServerSettings } from '../../hosting/catalog/server-settings.ts';
-import type { Claim, ClaimOptions, NameStore, RemoteOwner } from '../namespace-store.ts';
-import type { NamedServer } from '../namespace-server.ts';
-import { type AcceptedPage, ClaimedName, type ClaimedNameInit } from './claimed-namespace.ts';
+import type { Claim, ClaimOptions, NamespaceStore, RemoteOwner } from '../namespace-store.ts';
+import type { NamespaceServer } from '../namespace-server.ts';
+import { type AcceptedPage, ClaimedNamespace, type ClaimedNamespaceInit } from './claimed-namespace.ts';
 
-interface HibernatingNamesInit extends Pick<ClaimedNameInit, 'clock' | 'names'> {
-  readonly store: NameStore;
+interface HibernatingNamespacesInit extends Pick<ClaimedNamespaceInit, 'clock' | 'namespaces'> {
+  readonly store: NamespaceStore;
   readonly settings: Pick<ServerSettings, 'hibernateAfterMs' | 'backups'>;
 }
 
 /** Longer than the interval of `GroupUpkeep`, which passes the last change of permissions to the backups. */
 const minWithBackupsMs = 1500;
 
-export class HibernatingNames {
-  readonly #init: HibernatingNamesInit;
+export class HibernatingNamespaces {
+  readonly #init: HibernatingNamespacesInit;
   readonly #afterMs: number;
-  readonly #claimed = new Map<string, ClaimedName>();
+  readonly #claimed = new Map<string, ClaimedNamespace>();
 
-  private constructor(init: HibernatingNamesInit, afterMs: number) {
+  private constructor(init: HibernatingNamespacesInit, afterMs: number) {
     this.#init = init;
     this.#afterMs = afterMs;
   }
 
   /** Returns null unless the settings enable hibernation. */
-  static create(init: HibernatingNamesInit): HibernatingNames | null {
+  static create(init: HibernatingNamespacesInit): HibernatingNamespaces | null {
     const { hibernateAfterMs = Infinity, backups } = init.settings;
     if (hibernateAfterMs === Infinity) return null;
-    return new HibernatingNames(init, Math.max(hibernateAfterMs, backups === null ? 0 : minWithBackupsMs));
+    return new HibernatingNamespaces(init, Math.max(hibernateAfterMs, backups === null ? 0 : minWithBackupsMs));
   }
 
-  /** The number of names that hibernate. */
+  /** The number of namespaces that hibernate. */
   get size(): number {
     return [...this.#claimed.keys()].filter((name) => this.has(name)).length;
   }
@@ -42,32 +42,32 @@ export class HibernatingNames {
     return this.#claimed.get(name)?.isHibernating === true;
   }
 
-  /** Like `NameStore.claim`, but reuses the claim of a hibernating name. */
+  /** Like `NamespaceStore.claim`, but reuses the claim of a hibernating namespace. */
   async claim(name: string, options: ClaimOptions): Promise<Claim | RemoteOwner> {
-    const { clock, names, store } = this.#init;
+    const { clock, namespaces, store } = this.#init;
     const known = this.#claimed.get(name);
     if (known?.releasing === null) return known.lend();
     await known?.releasing;
     const claim = await store.claim(name, options);
     if ('process' in claim) return claim;
     const released = (): void => void this.#claimed.delete(name);
-    const claimed = new ClaimedName({ clock, names, name, claim, released, afterMs: this.#afterMs });
+    const claimed = new ClaimedNamespace({ clock, namespaces, name, claim, released, afterMs: this.#afterMs });
     this.#claimed.set(name, claimed);
     return claimed.lend();
   }
 
   /** See `Hibernation.opened`. */
-  opened(server: NamedServer): void {
+  opened(server: NamespaceServer): void {
     this.#claimed.get(server.name)?.opened(server);
   }
 
-  /** Returns a registry like `topics`, whose connection stays open while the name hibernates. */
-  adopt(server: NamedServer, topics: Topics, page: AcceptedPage): Topics {
+  /** Returns a registry like `topics`, whose connection stays open while the namespace hibernates. */
+  adopt(server: NamespaceServer, topics: Topics, page: AcceptedPage): Topics {
     const claimed = this.#claimed.get(server.name);
     return claimed === undefined ? topics : { ...topics, extend: (connection) => claimed.add(connection, page) };
   }
 
-  /** Disconnects the pages of the hibernating names, and releases those names. The open ones stay awake. */
+  /** Disconnects the pages of the hibernating namespaces, and releases those namespaces. The open ones stay awake. */
   abandon(): void {
     for (const claimed of this.#claimed.values()) claimed.abandon();
   }

@@ -1,18 +1,18 @@
 /**
- * The server's side of hibernation for one name (rules Z1 to Z5): closes the name while its pages stay connected, and
- * connects them again when it is opened. While the name is closed, it needs only a mark on each socket, so a new
- * instance can continue after the runtime has evicted this one.
+ * The server's side of hibernation for one namespace (rules Z1 to Z5): closes the namespace while its pages stay
+ * connected, and connects them again when it is opened. While the namespace is closed, it needs only a mark on each
+ * socket, so a new instance can continue after the runtime has evicted this one.
  */
 import { validator, type Validator } from '../../../arguments.ts';
 import type { Clock } from '../../../clock.ts';
 import { fromPage, fromServer } from '../../../features/server-client/hibernation-messages.ts';
 import type { RecentDisconnects } from '../../hosting/connections/page-connections.ts';
-import type { NamedServer } from '../namespace-server.ts';
+import type { NamespaceServer } from '../namespace-server.ts';
 import { IdleWatch } from './idle-watch.ts';
 
-/** The signaling sockets of a name's pages, in a runtime that can keep them open without running any code. */
+/** The signaling sockets of a namespace's pages, in a runtime that can keep them open without running any code. */
 export interface PageSockets<Socket> {
-  /** Returns the sockets that have a signaling connection. Each has one hold on the name. */
+  /** Returns the sockets that have a signaling connection. Each has one hold on the namespace. */
   connected(): readonly Socket[];
   /** Returns the open sockets that `suspend` has marked, in this instance or an earlier one. */
   suspended(): readonly Socket[];
@@ -21,20 +21,20 @@ export interface PageSockets<Socket> {
   /** Marks a socket, and ends its signaling connection without sending anything more or closing the socket. */
   suspend(socket: Socket): void;
   /** Removes the mark, and starts a new signaling connection, which sends `welcome`. */
-  resume(socket: Socket, server: NamedServer): void;
-  /** Closes a suspended socket, because the name cannot be opened. */
+  resume(socket: Socket, server: NamespaceServer): void;
+  /** Closes a suspended socket, because the namespace cannot be opened. */
   refuse(socket: Socket): void;
 }
 
 export interface HibernationInit<Socket> {
   readonly clock: Clock;
-  /** How long the name must be quiet. `Infinity` disables hibernation. */
+  /** How long the namespace must be quiet. `Infinity` disables hibernation. */
   readonly afterMs: number;
   readonly sockets: PageSockets<Socket>;
-  /** Opens the name of a suspended socket. Whoever opens it must call `Hibernation.opened`. */
+  /** Opens the namespace of a suspended socket. Whoever opens it must call `Hibernation.opened`. */
   readonly open: (socket: Socket) => Promise<unknown>;
-  /** Calls `NameRegistry.hibernate`. */
-  readonly close: (server: NamedServer) => void;
+  /** Calls `NamespaceRegistry.hibernate`. */
+  readonly close: (server: NamespaceServer) => void;
 }
 
 /** Validates the option `hibernateAfterMs`. */
@@ -53,11 +53,14 @@ export class Hibernation<Socket> {
     this.#init = init;
   }
 
-  /** Connects the suspended pages again, and starts to watch the name. Call it whenever the name has been opened. */
-  opened(server: NamedServer): void {
+  /**
+   * Connects the suspended pages again, and starts to watch the namespace. Call it whenever the namespace has been
+   * opened.
+   */
+  opened(server: NamespaceServer): void {
     const { clock, afterMs, sockets } = this.#init;
     server.core.deps.connections.shareDisconnects(this.#disconnects);
-    // Z5: every page must rejoin, whatever has opened the name, or it would miss the next commit.
+    // Z5: every page must rejoin, whatever has opened the namespace, or it would miss the next commit.
     for (const socket of sockets.suspended()) sockets.resume(socket, server);
     if (afterMs === Number.POSITIVE_INFINITY) return;
     const watch = new IdleWatch<Socket>({
@@ -75,7 +78,7 @@ export class Hibernation<Socket> {
     });
   }
 
-  #hibernate(server: NamedServer): void {
+  #hibernate(server: NamespaceServer): void {
     const { sockets, close } = this.#init;
     for (const socket of sockets.connected()) {
       sockets.send(socket, fromServer.hibernating);

@@ -1,12 +1,14 @@
-/** Watches an open name, and reports when it has been quiet for a while and all its pages have consented (Z1, Z2). */
+/**
+ * Watches an open namespace, and reports when it has been quiet for a while and all its pages have consented (Z1, Z2).
+ */
 import type { Clock } from '../../../clock.ts';
-import type { NamedServer } from '../namespace-server.ts';
+import type { NamespaceServer } from '../namespace-server.ts';
 import { isComparingStates, settledState } from './settled-groups.ts';
 
 export interface IdleWatchInit<Socket> {
   readonly clock: Clock;
-  readonly server: NamedServer;
-  /** How long the name must be quiet. */
+  readonly server: NamespaceServer;
+  /** How long the namespace must be quiet. */
   readonly afterMs: number;
   /** Returns the signaling sockets of the pages. Each has one hold on `server`. */
   readonly pages: () => readonly Socket[];
@@ -29,7 +31,7 @@ export class IdleWatch<Socket> {
   /** The last poll: the pages that were asked, and those of them that have not consented. */
   #poll: { readonly asked: ReadonlySet<Socket>; readonly awaited: Set<Socket> } | null = null;
   #polledAt: number;
-  /** Whether pages that withheld their consent have been asked again since the name became quiet. */
+  /** Whether pages that withheld their consent have been asked again since the namespace became quiet. */
   #hasRepeated = false;
 
   constructor(init: IdleWatchInit<Socket>) {
@@ -72,7 +74,7 @@ export class IdleWatch<Socket> {
     for (const page of pages) this.#init.ask(page);
   }
 
-  /** Records a page's consent. The name is idle when all pages have consented in one poll. */
+  /** Records a page's consent. The namespace is idle when all pages have consented in one poll. */
   consented(page: Socket): void {
     const poll = this.#poll;
     if (poll?.awaited.delete(page) !== true || poll.awaited.size > 0) return;

@@ -1,4 +1,4 @@
-/** Decides whether the groups of a name can be closed without a handover, and without leaving work undone (Z2). */
+/** Decides whether the groups of a namespace can be closed without a handover, and without leaving work undone (Z2). */
 import { isOnlyVoter } from '../../../core/configuration.ts';
 import { isPair } from '../../../core/two-voters.ts';
 import type { GroupReplica } from '../../../host/group-replica.ts';

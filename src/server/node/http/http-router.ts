@@ -11,7 +11,7 @@ import type { Target } from '../../cluster/peer-client.ts';
 import type { SignalingRequest } from '../../cluster/peer-messages.ts';
 import type { PageAuthorization } from '../../hosting/connections/page-connections.ts';
 import type { Attempt } from '../../namespaces/attempt.ts';
-import type { NamedServer } from '../../namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../../namespaces/namespace-server.ts';
 import type { RequestRoute, Route } from '../../namespaces/namespaces.ts';
 import { SocketHold } from '../../namespaces/socket-hold.ts';
 import { LinkSockets } from './link-sockets.ts';
@@ -90,23 +90,28 @@ export class HttpRouter implements SocketAdapter {
   }
 
   /** Accepts the WebSocket of a link whose ticket `server` has issued. */
-  acceptLink(server: NamedServer, ticket: string, incoming: IncomingMessage, head: Buffer): void {
+  acceptLink(server: NamespaceServer, ticket: string, incoming: IncomingMessage, head: Buffer): void {
     this.#hold(server, incoming.socket);
     this.#links.upgrade(incoming, head, (webSocket) => server.core.acceptor.accept(ticket, webSocket));
   }
 
   /** Accepts a signaling connection that another process has authorized. */
-  acceptForwarded(server: NamedServer, page: SignalingRequest, incoming: IncomingMessage, head: Buffer): Promise<void> {
+  acceptForwarded(
+    server: NamespaceServer,
+    page: SignalingRequest,
+    incoming: IncomingMessage,
+    head: Buffer,
+  ): Promise<void> {
     if (incoming.socket.destroyed) return Promise.resolve();
     this.#forwardedFor.set(incoming, page.address);
     const topics = this.#acceptPage(server, incoming.socket, page.authorization);
     return this.#upgradeSignaling(incoming, head, () => Promise.resolve(topics));
   }
 
-  #acceptPage(server: NamedServer, socket: Duplex, authorization: PageAuthorization | undefined): Topics {
+  #acceptPage(server: NamespaceServer, socket: Duplex, authorization: PageAuthorization | undefined): Topics {
     const hold = this.#hold(server, socket);
     const topics = server.core.deps.connections.topicsFor(authorization);
-    return this.#init.names.hibernating?.adopt(server, topics, { authorization, hold }) ?? topics;
+    return this.#init.namespaces.hibernating?.adopt(server, topics, { authorization, hold }) ?? topics;
   }
 
   #upgradeSignaling(incoming: IncomingMessage, head: Buffer, chooseTopics: ChooseTopics): Promise<void> {
@@ -136,8 +141,8 @@ export class HttpRouter implements SocketAdapter {
     return this.forwarder.backend(target, pair);
   }
 
-  /** Keeps a name open while a socket is, and destroys the socket if the name closes. */
-  #hold(server: NamedServer, socket: Duplex): SocketHold {
+  /** Keeps a namespace open while a socket is, and destroys the socket if the namespace closes. */
+  #hold(server: NamespaceServer, socket: Duplex): SocketHold {
     const hold = new SocketHold(() => socket.destroy());
     if (socket.destroyed) return hold;
     hold.take(server);

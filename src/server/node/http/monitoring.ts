@@ -4,14 +4,14 @@ import type { SignalingEndpoint } from '../../../../signaling-server/endpoint.ts
 import { unlessAborted } from '../../../group/calls.ts';
 import { prometheusContentType } from '../../../node/prometheus.ts';
 import { type Readiness, type ReadinessCause, readinessOrder } from '../../hosting/server-core.ts';
-import type { NameRegistry } from '../../namespaces/namespace-registry.ts';
-import type { NameSweep } from '../../namespaces/namespace-sweep.ts';
+import type { NamespaceRegistry } from '../../namespaces/namespace-registry.ts';
+import type { NamespaceSweep } from '../../namespaces/namespace-sweep.ts';
 import type { ProcessorLoad } from '../processor-load.ts';
 import type { SocketForwarder } from './socket-forwarder.ts';
 
 export interface Monitored {
-  readonly names: NameRegistry;
-  readonly sweep: NameSweep;
+  readonly namespaces: NamespaceRegistry;
+  readonly sweep: NamespaceSweep;
   readonly signaling: SignalingEndpoint;
   readonly forwarder: SocketForwarder;
   readonly load: ProcessorLoad;
@@ -22,19 +22,19 @@ export interface Monitored {
 const storeMs = 900;
 
 /** Resolves to null if a shared store fails or is slow, so that monitoring works during an outage. */
-async function fromStore<Value>({ store }: NameRegistry, read: () => Promise<Value>): Promise<Value | null> {
+async function fromStore<Value>({ store }: NamespaceRegistry, read: () => Promise<Value>): Promise<Value | null> {
   if (store.cluster === undefined) return read();
   return store.cluster.problem === null ? unlessAborted(AbortSignal.timeout(storeMs), read()).catch(() => null) : null;
 }
 
-/** Combines the readiness of the open names, and of those that await a restore. The most serious status wins. */
-async function readinessOf({ names, sweep }: Monitored): Promise<Readiness> {
-  const stored = await fromStore(names, async () => ({
+/** Combines the readiness of the open namespaces, and of those that await a restore. The most serious status wins. */
+async function readinessOf({ namespaces, sweep }: Monitored): Promise<Readiness> {
+  const stored = await fromStore(namespaces, async () => ({
     awaited: await sweep.awaited(),
-    groups: await names.countGroups(),
+    groups: await namespaces.countGroups(),
   }));
-  const awaited = [...(stored?.awaited ?? [])].filter(([name]) => names.find(name) === null);
-  const all = names.servers.map((server) => server.readiness());
+  const awaited = [...(stored?.awaited ?? [])].filter(([name]) => namespaces.find(name) === null);
+  const all = namespaces.servers.map((server) => server.readiness());
   for (const [, count] of awaited) {
     const problems = { 'needs-restore': count };
     all.push({ status: 'needs-restore', groups: count, open: 0, withoutMajority: 0, problems });
@@ -55,24 +55,28 @@ async function readinessOf({ names, sweep }: Monitored): Promise<Readiness> {
   };
 }
 
-/** Renders the public `/metrics` page. It contains no names or group ids, because any client can read it. */
+/** Renders the public `/metrics` page. It contains no namespaces or group ids, because any client can read it. */
 async function renderMetrics(server: Monitored): Promise<string> {
-  const { names, signaling, forwarder, load } = server;
+  const { namespaces, signaling, forwarder, load } = server;
   const { groups, open, withoutMajority, problems } = await readinessOf(server);
-  const topics = names.servers.reduce((sum, { core }) => sum + core.topics.size, 0);
+  const topics = namespaces.servers.reduce((sum, { core }) => sum + core.topics.size, 0);
   const typeOf = (name: string): string => (name.endsWith('_total') ? 'counter' : 'gauge');
   const metrics: readonly (readonly [string, string, number])[] = [
     ['server_groups', 'Groups that this server hosts', groups],
     ['server_open_groups', 'Groups that are loaded because a client is connected, or was recently', open],
     ['server_stuck_groups', 'Loaded groups that have no quorum', withoutMajority],
     ['server_lagging_feeds', 'Change feeds that lag or fail', problems?.['feed-behind'] ?? 0],
-    ['server_failing_names', 'Names whose onOpen throws', problems?.['on-open-failed'] ?? 0],
-    ['server_open_names', 'Names that this process owns and has loaded', names.servers.length],
-    ['server_hibernating_names', 'Names that are unloaded while their pages are idle', names.hibernating?.size ?? 0],
+    ['server_failing_names', 'Namespaces whose onOpen throws', problems?.['on-open-failed'] ?? 0],
+    ['server_open_names', 'Namespaces that this process owns and has loaded', namespaces.servers.length],
+    [
+      'server_hibernating_names',
+      'Namespaces that are unloaded while their pages are idle',
+      namespaces.hibernating?.size ?? 0,
+    ],
     ['server_forwarded_connections', 'Connections that are forwarded to another process', forwarder.connections],
     ['server_memory_bytes', 'Memory of the process', process.memoryUsage.rss()],
     ['server_busy_ratio', 'Share of the last second in which the process was busy; from 0 to 1', load.share],
-    ['server_synced_writes_total', 'Writes that were synced to the disk', names.store.syncs],
+    ['server_synced_writes_total', 'Writes that were synced to the disk', namespaces.store.syncs],
     ['signaling_connections', 'Connections that are open', signaling.connections],
     ['signaling_topics', 'Topics with a peer', topics],
     ['signaling_buffered_bytes', 'Bytes that clients have not read yet', signaling.bufferedBytes],
@@ -85,9 +89,9 @@ async function renderMetrics(server: Monitored): Promise<string> {
     .join('');
 }
 
-function healthOf({ names, isClosing }: Monitored): 'ok' | 'draining' | 'not-storing' {
+function healthOf({ namespaces, isClosing }: Monitored): 'ok' | 'draining' | 'not-storing' {
   if (isClosing()) return 'draining';
-  return (names.store.cluster?.problem ?? null) === null ? 'ok' : 'not-storing';
+  return (namespaces.store.cluster?.problem ?? null) === null ? 'ok' : 'not-storing';
 }
 
 function sendStatus(response: ServerResponse, body: { readonly status: string }): void {

@@ -7,7 +7,7 @@ import { acceptBackend } from '../../backend/local-socket.ts';
 import type { RequestHead } from '../../cluster/peer-messages.ts';
 import type { PeerServer } from '../../cluster/peer-server.ts';
 import type { PeerRefusal, SocketRouter } from '../../cluster/socket-router.ts';
-import type { NamedServer } from '../../namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../../namespaces/namespace-server.ts';
 import type { HttpRouter } from './http-router.ts';
 import { keepAliveMs, peerHeader } from './peer-transport.ts';
 import { refuseUpgrade } from './web-request.ts';
@@ -62,7 +62,7 @@ export class PeerRoutes {
     if (refusal !== null) refuseUpgrade(socket, statuses[refusal]);
   }
 
-  #acceptBackend(server: NamedServer, incoming: IncomingMessage, first: Buffer): void {
+  #acceptBackend(server: NamespaceServer, incoming: IncomingMessage, first: Buffer): void {
     this.#backends.handleUpgrade(incoming, incoming.socket, first, (webSocket) => {
       // `ws` closes the connection itself after an error.
       webSocket.on('error', () => undefined);

@@ -1,4 +1,4 @@
-/** Forwards the WebSockets of pages and of the backend to the process that owns their name. */
+/** Forwards the WebSockets of pages and of the backend to the process that owns their namespace. */
 import type { IncomingMessage } from 'node:http';
 import type { SocketPair } from '../../backend/local-socket.ts';
 import type { Attempt } from '../../namespaces/attempt.ts';

@@ -1,7 +1,7 @@
 /**
- * The records of one claimed name, as the `Level` under its `LevelDatabase`. Safety comes from this fence alone: every
- * write and every read of the database verifies the claim's token and the name's write count. Leases only determine
- * when another process may claim.
+ * The records of one claimed namespace, as the `Level` under its `LevelDatabase`. Safety comes from this fence alone:
+ * every write and every read of the database verifies the claim's token and the namespace's write count. Leases only
+ * determine when another process may claim.
  */
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
@@ -26,9 +26,9 @@ export interface FenceListener {
 }
 
 const lossMessages: Readonly<Record<Loss['kind'], string>> = {
-  taken: 'another process has taken over this name',
+  taken: 'another process has taken over this namespace',
   'cut-off': 'this process has lost its connection to the database',
-  closed: 'this process has given up its names',
+  closed: 'this process has given up its namespaces',
   'rolled-back': 'the database has lost writes that it had acknowledged',
   failed: 'the database has refused a write',
 };
@@ -77,12 +77,12 @@ export class FencedLevel implements Level {
     return this.#lost.signal;
   }
 
-  /** The name's write count, as far as the database has acknowledged it. */
+  /** The namespace's write count, as far as the database has acknowledged it. */
   get writes(): number {
     return this.#writes;
   }
 
-  /** Whether the name has had a group. Otherwise a later owner may discard it, which resets its write count. */
+  /** Whether the namespace has had a group. Otherwise a later owner may discard it, which resets its write count. */
   get hasHadGroups(): boolean {
     return this.#hasHadGroups;
   }

@@ -8,7 +8,7 @@ import type { CatalogEntry, RemoteOwner } from '../../namespaces/namespace-store
 
 /** The interval between two heartbeats of a process. */
 export const beatMs = 500;
-/** The names of a process may be claimed after it has been silent for this long. */
+/** The namespaces of a process may be claimed after it has been silent for this long. */
 export const leaseMs = 3000;
 /** The same, if its port refuses connections or another process has its address. */
 export const unreachableLeaseMs = 1000;
@@ -32,8 +32,8 @@ export interface Fence {
 export interface Beat {
   /** The processes whose lease has not expired. */
   readonly alive: readonly RemoteOwner[];
-  /** The number of names that the database attributes to this process, and the sum of their write counts. */
-  readonly names: number;
+  /** The number of namespaces that the database attributes to this process, and the sum of their write counts. */
+  readonly namespaces: number;
   readonly writes: number;
 }
 
@@ -68,10 +68,10 @@ export interface FoundRecord {
   readonly value: Uint8Array | null;
 }
 
-/** A name's fence and records, as they were on the primary at one moment. */
+/** A namespace's fence and records, as they were on the primary at one moment. */
 export interface FencedReading {
   readonly token: string | null;
-  /** -1 if the name does not exist. */
+  /** -1 if the namespace does not exist. */
   readonly writes: number;
   readonly records: readonly FoundRecord[];
 }
@@ -87,18 +87,18 @@ export interface FencedTables {
   serverKey(first: ServerKey | null): Promise<ServerKey | null>;
   /** Renews the lease of a process, and removes the processes that have long been silent. */
   beat(process: string, address: string | null): Promise<Beat>;
-  /** Ends the lease of a process, which frees all its names. */
+  /** Ends the lease of a process, which frees all its namespaces. */
   leave(process: string): Promise<void>;
   idleList(): Promise<readonly IdleEntry[]>;
   addIdle(entry: IdleEntry): Promise<void>;
   removeIdle(ids: readonly string[]): Promise<void>;
   /**
-   * Replaces the token of a name, which is created if necessary. Returns the owner instead if that is another process,
-   * and has been silent for less than `silentMs`.
+   * Replaces the token of a namespace, which is created if necessary. Returns the owner instead if that is another
+   * process, and has been silent for less than `silentMs`.
    * @throws Unanswered also while the caller is in a gap
    */
   claim(fence: Fence, process: string, silentMs: number): Promise<Claimed | RemoteOwner>;
-  /** Returns the owner of a name, if it is another process whose lease has not expired. */
+  /** Returns the owner of a namespace, if it is another process whose lease has not expired. */
   ownerOf(name: string, process: string): Promise<RemoteOwner | null>;
   claimsOf(process: string): Promise<readonly (Fence & { readonly writes: number })[]>;
   /**
@@ -108,9 +108,9 @@ export interface FencedTables {
   write(fence: Fence, number: number, change: FencedChange): Promise<boolean>;
   /** @param query null to read only the fence */
   read(name: string, query: RecordQuery | null): Promise<FencedReading>;
-  /** Frees a name, or with `discard` deletes it, if the token matches. */
+  /** Frees a namespace, or with `discard` deletes it, if the token matches. */
   release(fence: Fence, how: 'keep' | 'discard'): Promise<void>;
-  /** Lists the active names that are free, or whose owner's lease has expired. */
+  /** Lists the active namespaces that are free, or whose owner's lease has expired. */
   activeNames(process: string): Promise<readonly string[]>;
   /** See `WakeIndex`. */
   namesToWake(until: number, process: string): Promise<readonly string[]>;

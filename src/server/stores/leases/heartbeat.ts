@@ -157,7 +157,7 @@ export class LeaseHeartbeat {
     if (this.#problem !== null || this.#stopTimer === null) return;
     this.#problem = problem;
     const cause = this.#failure === null ? '' : `: ${this.#failure}`;
-    this.#init.logProblem('database', `${problem}, so this process has given up its names${cause}`);
+    this.#init.logProblem('database', `${problem}, so this process has given up its namespaces${cause}`);
     this.#listener.onCutOff(problem);
   }
 

@@ -1,6 +1,7 @@
 /**
- * The `NameStore` of processes that share a database. A process owns a name until it releases it or its lease expires.
- * The clock, the tokens and the database are injected, so the same code runs on PostgreSQL and in a simulation.
+ * The `NamespaceStore` of processes that share a database. A process owns a namespace until it releases it or its lease
+ * expires. The clock, the tokens and the database are injected, so the same code runs on PostgreSQL and in a
+ * simulation.
  */
 import type { Clock } from '../../../clock.ts';
 import { RaftError } from '../../../errors.ts';
@@ -14,7 +15,7 @@ import type {
   Cluster,
   ClusterMember,
   LeasePeers,
-  NameStore,
+  NamespaceStore,
   RemoteOwner,
 } from '../../namespaces/namespace-store.ts';
 import { problemLog, type ServerLog } from '../../namespaces/problem-log.ts';
@@ -35,12 +36,12 @@ export interface LeasedStoreInit {
   readonly log: ServerLog;
 }
 
-/** How long `close` waits for the database. Otherwise the names become free when the lease expires. */
+/** How long `close` waits for the database. Otherwise the namespaces become free when the lease expires. */
 const leaveMs = 1000;
 /** How long `open` retries the first heartbeat, whose own time limit is short. */
 const firstBeatMs = 5000;
 
-export class LeasedStore implements NameStore {
+export class LeasedStore implements NamespaceStore {
   readonly hasPermanentRoot = false;
   readonly cluster: Cluster;
   syncs = 0;
@@ -52,7 +53,9 @@ export class LeasedStore implements NameStore {
   readonly #held = new Set<FencedLevel>();
   /** The tokens of the claims that are being made or released. */
   readonly #unsettled = new Set<string>();
-  /** The write counts of the names that were lost in a cut-off, after which the database may have been restored. */
+  /**
+   * The write counts of the namespaces that were lost in a cut-off, after which the database may have been restored.
+   */
   readonly #lastCounts = new Map<string, number>();
   readonly #listeners = new Set<() => void>();
   /** Both are null before `Cluster.join`. */
@@ -207,7 +210,10 @@ export class LeasedStore implements NameStore {
   async #open(level: FencedLevel): Promise<Claim> {
     try {
       await level.load();
-      const database = await LevelDatabase.openWith(() => Promise.resolve(level), `of the name "${level.fence.name}"`);
+      const database = await LevelDatabase.openWith(
+        () => Promise.resolve(level),
+        `of the namespace "${level.fence.name}"`,
+      );
       return {
         database,
         lost: level.lost,
@@ -220,7 +226,7 @@ export class LeasedStore implements NameStore {
     }
   }
 
-  /** Makes one attempt. If that fails, or if the claim is lost, `#audit` frees the name. */
+  /** Makes one attempt. If that fails, or if the claim is lost, `#audit` frees the namespace. */
   async #release(level: FencedLevel, how: 'keep' | 'discard'): Promise<void> {
     if (!this.#held.delete(level)) return;
     const { fence } = level;
@@ -241,7 +247,7 @@ export class LeasedStore implements NameStore {
     problemLog(this.#init.log, name)(
       'data',
       `the database has lost ${expected - Math.max(found, 0)} writes that it had acknowledged, probably by a restore ` +
-        'or the promotion of an asynchronous standby. The name was closed. Recover each of its groups from a page ' +
+        'or the promotion of an asynchronous standby. The namespace was closed. Recover each of its groups from a page ' +
         'that has the latest state',
     );
   }
@@ -256,12 +262,12 @@ export class LeasedStore implements NameStore {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** Compares each heartbeat with the claims, so that a name without reads or writes also notices its loss. */
+  /** Compares each heartbeat with the claims, so that a namespace without reads or writes also notices its loss. */
   #beforeBeat(): (beat: Beat) => void {
-    const names = this.#held.size;
+    const namespaces = this.#held.size;
     const writes = [...this.#held].reduce((sum, level) => sum + level.writes, 0);
     return (beat) => {
-      if ((beat.names !== names || beat.writes < writes) && !this.#isAuditing) {
+      if ((beat.namespaces !== namespaces || beat.writes < writes) && !this.#isAuditing) {
         this.#isAuditing = true;
         // The next heartbeat repeats an audit that has failed.
         void this.#audit()
@@ -271,7 +277,7 @@ export class LeasedStore implements NameStore {
     };
   }
 
-  /** Checks the claims that the database does not confirm, and frees the names that this process does not hold. */
+  /** Checks the claims that the database does not confirm, and frees the namespaces that this process does not hold. */
   async #audit(): Promise<void> {
     const { tables } = this.#init;
     const expected = [...this.#held].map((level) => [level, level.writes] as const);
@@ -308,7 +314,7 @@ export class LeasedStore implements NameStore {
     return this.#ask(() => this.#init.tables.countGroups(owner));
   }
 
-  /** Gives up all names at once. */
+  /** Gives up all namespaces at once. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }

@@ -1,6 +1,6 @@
 /**
- * A copy of a name's keys and small values, which `FencedLevel` reads instead of the database. It cannot become stale
- * while the claim lasts, because the owner is the only writer.
+ * A copy of a namespace's keys and small values, which `FencedLevel` reads instead of the database. It cannot become
+ * stale while the claim lasts, because the owner is the only writer.
  */
 import type { LevelRange, LevelOperation } from '../../../storage/key-value/leveldb-connection.ts';
 import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
@@ -45,7 +45,7 @@ export class RecordCache {
     return new RecordCache(0, []);
   }
 
-  /** Fills a cache, with one query unless the name is large. */
+  /** Fills a cache, with one query unless the namespace is large. */
   static async load(read: (query: RecordQuery) => Promise<readonly FoundRecord[]>): Promise<RecordCache> {
     for (const [i, select] of scopes.entries()) {
       const records = await read({ select, maxValueBytes });

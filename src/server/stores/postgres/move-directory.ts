@@ -30,7 +30,7 @@ const pageSize = 256;
 /** How long the deletion of an incomplete copy may take. */
 const deletionMs = 3_600_000;
 
-/** A digest of a name's records, in key order. */
+/** A digest of a namespace's records, in key order. */
 class Digest {
   readonly #hash = createHash('sha256');
 
@@ -43,7 +43,7 @@ class Digest {
   }
 }
 
-interface CopiedName {
+interface CopiedNamespace {
   readonly digest: Digest;
   writes: number;
 }
@@ -53,7 +53,7 @@ class DirectoryMove {
   readonly #tables: PostgresTables;
   readonly #prefix: string;
   readonly #move: Move;
-  readonly #names = new Map<string, CopiedName>();
+  readonly #namespaces = new Map<string, CopiedNamespace>();
 
   constructor(level: Level, tables: PostgresTables, schema: string, move: Move) {
     this.#level = level;
@@ -91,8 +91,8 @@ class DirectoryMove {
   async #write(name: string, operations: readonly LevelOperation[], isActive?: true): Promise<void> {
     const f = this.#prefix;
     const token = this.#move.id;
-    const copied = this.#names.get(name) ?? { digest: new Digest(), writes: 0 };
-    this.#names.set(name, copied);
+    const copied = this.#namespaces.get(name) ?? { digest: new Digest(), writes: 0 };
+    this.#namespaces.set(name, copied);
     if (copied.writes === 0) {
       const text = `INSERT INTO ${f}names (name, token) SELECT $1, move FROM ${f}server WHERE move = $2 FOR SHARE`;
       await this.#tables.sql.query(text, [name, token]);
@@ -106,7 +106,7 @@ class DirectoryMove {
     return new RaftError('STORAGE_IN_USE', `another move to ${this.#move.destination} has replaced this one`);
   }
 
-  /** Copies all records, and returns the number of names. */
+  /** Copies all records, and returns the number of namespaces. */
   async copy(): Promise<number> {
     const active: string[] = [];
     for (let gte: string | null = ''; gte !== null;) {
@@ -126,13 +126,13 @@ class DirectoryMove {
       await Promise.all([...byName].map(([name, operations]) => this.#write(name, operations)));
       gte = page.length < pageSize ? null : `${page.at(-1)?.[0]}\x01`;
     }
-    for (const name of active) if (this.#names.has(name)) await this.#write(name, [], true);
-    return this.#names.size;
+    for (const name of active) if (this.#namespaces.has(name)) await this.#write(name, [], true);
+    return this.#namespaces.size;
   }
 
-  /** Reads every name back, and compares it with what was read from the directory. */
+  /** Reads every namespace back, and compares it with what was read from the directory. */
   async verify(): Promise<void> {
-    for (const [name, copied] of this.#names) {
+    for (const [name, copied] of this.#namespaces) {
       const digest = new Digest();
       for (let gte: string | null = ''; gte !== null;) {
         const select = { gte, lt: afterAllKeys, limit: pageSize };
@@ -142,7 +142,10 @@ class DirectoryMove {
         gte = records.length < pageSize ? null : `${records.at(-1)?.key}\x01`;
       }
       if (digest.finish() === copied.digest.finish()) continue;
-      throw new RaftError('STORAGE_CORRUPT', `the copy of the name "${name}" differs, so the directory was not moved`);
+      throw new RaftError(
+        'STORAGE_CORRUPT',
+        `the copy of the namespace "${name}" differs, so the directory was not moved`,
+      );
     }
   }
 
@@ -186,9 +189,9 @@ export async function moveDirectory(directory: string, option: PostgresOption, i
     let report = `${directory} has already been moved to ${destination}`;
     if (earlier === null) {
       await move.begin(JSON.parse(new TextDecoder().decode(key)) as ServerKey);
-      const names = await move.copy();
+      const namespaces = await move.copy();
       await move.verify();
-      report = `moved ${await tables.countGroups()} groups of ${names} names to ${destination}, and verified the copy`;
+      report = `moved ${await tables.countGroups()} groups of ${namespaces} namespaces to ${destination}, and verified the copy`;
       await inLevelDb(`marking ${directory} as moved`, () => level.put(formatKey, encodeMove(record), { sync: true }));
     }
     if (!(await move.finish())) {

@@ -18,7 +18,7 @@ export interface PostgresOptions {
   readonly schema?: string | undefined;
 }
 
-/** Stores all names in PostgreSQL, which any number of processes share. Returned by `postgres`. */
+/** Stores all namespaces in PostgreSQL, which any number of processes share. Returned by `postgres`. */
 export interface PostgresOption {
   readonly pool: PostgresPool;
   readonly address: string | null;

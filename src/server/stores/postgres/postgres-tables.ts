@@ -51,7 +51,7 @@ function recordIn([key, bytes, value]: Row): FoundRecord {
   };
 }
 
-/** Returns the arguments of `flotilla_read` after the name. */
+/** Returns the arguments of `flotilla_read` after the namespace. */
 function readArguments(query: RecordQuery | null): unknown[] {
   if (query === null) return [null, null, null, false, null, null];
   const { select } = query;
@@ -155,7 +155,7 @@ export class PostgresTables implements FencedTables {
     }
     this.beatenAt = this.#clock.now();
     const alive = JSON.parse(row[0] ?? '[]') as RemoteOwner[];
-    return { alive, names: Number(row[1]), writes: Number(row[2]) };
+    return { alive, namespaces: Number(row[1]), writes: Number(row[2]) };
   }
 
   async idleList(): Promise<readonly IdleEntry[]> {
@@ -208,7 +208,7 @@ export class PostgresTables implements FencedTables {
     return rows.map(([name, token, writes]) => ({ name: name ?? '', token: token ?? '', writes: Number(writes) }));
   }
 
-  /** Whether an operation stores a name's copy of the server key. The database makes that copy itself. */
+  /** Whether an operation stores a namespace's copy of the server key. The database makes that copy itself. */
   #copiesKey(operation: LevelOperation): boolean {
     if (operation.type !== 'put' || operation.key !== serverKeyRecord) return false;
     return new TextDecoder().decode(operation.value) === this.storedKey;

@@ -1,6 +1,6 @@
 /**
  * The index of wake times in PostgreSQL. It consists of the records of an invalid name, so that it needs no migration.
- * Each key is a name's note, a colon and the name, so the primary key sorts them by time.
+ * Each key is a namespace's note, a colon and the name, so the primary key sorts them by time.
  */
 import { noteKey } from '../../../storage/key-value/leveldb-records.ts';
 import { wakeNote } from '../../namespaces/due/wake-time.ts';
@@ -8,7 +8,7 @@ import { wakeNote } from '../../namespaces/due/wake-time.ts';
 export const wakeKey: string = noteKey(wakeNote);
 const indexName = `'!wake'`;
 
-/** Returns the key that the index should have for a name, as the statement's snapshot sees its note. */
+/** Returns the key that the index should have for a namespace, as the statement's snapshot sees its note. */
 const indexKeyOf = (f: string, name: string): string =>
   `(SELECT convert_from(value, 'UTF8') || ':' || name FROM ${f}records WHERE name = ${name} AND key = '${wakeKey}')`;
 
@@ -25,9 +25,9 @@ export const indexedWrite = (f: string, write: string): string => `
   )
   SELECT is_written::text FROM result`;
 
-/** The name of the entry `w`. */
+/** The namespace of the entry `w`. */
 export const nameOfEntry = `split_part(w.key, ':', 2)`;
 
-/** Selects the entries `w`. It skips those of the names that a released process has discarded. */
+/** Selects the entries `w`. It skips those of the namespaces that a released process has discarded. */
 export const fromWakeIndex = (f: string): string =>
   `FROM ${f}records w WHERE w.name = ${indexName} AND w.key = ${indexKeyOf(f, nameOfEntry)}`;

@@ -9,8 +9,8 @@ import { visitor } from '../../../cli/server-process.ts';
 import { count, counter, name, openPage, type Page, Table, upTo, writeLarge } from './feed-fixture.ts';
 import { mount, type Mounted, polling } from '../../mounted.ts';
 
-const namesOf = ({ flotilla }: Mounted): NodeServer['names'] =>
-  flotilla instanceof NodeServer ? flotilla.names : expect.unreachable();
+const namesOf = ({ flotilla }: Mounted): NodeServer['namespaces'] =>
+  flotilla instanceof NodeServer ? flotilla.namespaces : expect.unreachable();
 const memberOf = (server: Mounted, group: GroupId) =>
   namesOf(server).find(name)?.core.deps.host.replicaOf(group)?.member;
 const snapshotOf = (server: Mounted, { id }: Page): number =>
@@ -176,7 +176,7 @@ test('halts at an upgrade that its machine lacks, and continues there with the n
   expect(table.results).toEqual([1, 2]);
 });
 
-test('finishes its backlog in onOpen after a restart without a visitor, and then lets the name close', async () => {
+test('finishes its backlog in onOpen after a restart without a visitor, then lets the namespace close', async () => {
   const table = new Table();
   const gate = new AbortController();
   const opened = new Promise((resolve) => gate.signal.addEventListener('abort', resolve));

@@ -1,4 +1,4 @@
-/** A feed of `onOpen` catches up although nobody visits its name. */
+/** A feed of `onOpen` catches up although nobody visits its namespace. */
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import type { ServerOptions } from '../../../../src/server/index.ts';
@@ -29,8 +29,8 @@ async function write({ flotilla }: Mounted): Promise<void> {
   group.close();
 }
 
-const namesOf = ({ flotilla }: Mounted): NodeServer['names'] =>
-  flotilla instanceof NodeServer ? flotilla.names : expect.unreachable();
+const namesOf = ({ flotilla }: Mounted): NodeServer['namespaces'] =>
+  flotilla instanceof NodeServer ? flotilla.namespaces : expect.unreachable();
 const untilIdle = (server: Mounted) => expect.poll(() => namesOf(server).find(name) === null, polling).toBe(true);
 
 test('H8 runs onOpen again for a feed that first starts after its signal', async () => {
@@ -44,21 +44,24 @@ test('H8 runs onOpen again for a feed that first starts after its signal', async
   await untilIdle(server);
 });
 
-test.each([true, false])('H8 resyncs after the rollback of an idle name (by a server with onOpen: %s)', async (has) => {
-  const { server, table, restart } = await start();
-  await write(server);
-  const path = await namesOf(server).use(name, ({ core }) =>
-    core.deps.backups?.exportNow(core.groups[0]?.id ?? expect.unreachable()),
-  );
-  await write(server);
-  await table.until(2);
-  await untilIdle(server);
-  const restoring = await restart(has);
-  await restoring.flotilla.restore({ path: path ?? '' });
-  const last = has ? restoring : await restart(true);
-  await table.until(1);
-  await untilIdle(last);
-});
+test.each([true, false])(
+  'H8 resyncs after the rollback of an idle namespace (by a server with onOpen: %s)',
+  async (has) => {
+    const { server, table, restart } = await start();
+    await write(server);
+    const path = await namesOf(server).use(name, ({ core }) =>
+      core.deps.backups?.exportNow(core.groups[0]?.id ?? expect.unreachable()),
+    );
+    await write(server);
+    await table.until(2);
+    await untilIdle(server);
+    const restoring = await restart(has);
+    await restoring.flotilla.restore({ path: path ?? '' });
+    const last = has ? restoring : await restart(true);
+    await table.until(1);
+    await untilIdle(last);
+  },
+);
 
 test('H8 delivers what a server without onOpen has committed, and reports the feed while it fails', async () => {
   const { server, table, hook, restart } = await start();
@@ -77,7 +80,7 @@ test('H8 delivers what a server without onOpen has committed, and reports the fe
   await expect.poll(readiness, polling).toMatchObject({ status: 'ok' });
 });
 
-test('lets a name close while a feed outside onOpen is behind', async () => {
+test('lets a namespace close while a feed outside onOpen is behind', async () => {
   const { server } = await start();
   await write(server);
   await new Table().consume(server, 1, { feed: 'nightly' });
@@ -86,7 +89,7 @@ test('lets a name close while a feed outside onOpen is behind', async () => {
   expect(server.log).toEqual([]);
 });
 
-test('resyncs in a name that was created again only with resyncIfReplaced', async () => {
+test('resyncs in a namespace that was created again only with resyncIfReplaced', async () => {
   const { server, table } = await start();
   await write(server);
   await write(server);

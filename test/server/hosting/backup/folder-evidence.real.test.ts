@@ -33,8 +33,8 @@ async function newStore(kind: string): Promise<{ store: Store; copy: () => Promi
 }
 
 function withBackups({ flotilla }: Mounted, use: (backups: Backups) => Promise<unknown>): Promise<unknown> {
-  const names = flotilla instanceof NodeServer ? flotilla.names : expect.fail();
-  return names.use(board.name, ({ core }) => use(core.deps.backups ?? expect.fail()));
+  const namespaces = flotilla instanceof NodeServer ? flotilla.namespaces : expect.fail();
+  return namespaces.use(board.name, ({ core }) => use(core.deps.backups ?? expect.fail()));
 }
 
 test.for(['a directory', 'PostgreSQL'])(

@@ -18,7 +18,7 @@ test.each([
   const folder = new BackupFolder(diskFiles, backupFolderOf(directory, board.name));
   await expect.poll(async () => (await folder.manifest(group.id))?.stores, polling).toHaveLength(1);
   if (!(flotilla instanceof NodeServer)) throw new Error('not a server in Node');
-  const { database } = flotilla.names.find(board.name)?.core.deps ?? expect.fail();
+  const { database } = flotilla.namespaces.find(board.name)?.core.deps ?? expect.fail();
   const read = database.group.bind(database);
   let hasFaulted = false;
   vi.spyOn(database, 'group').mockImplementation((id) => {

@@ -1,4 +1,4 @@
-/** The queue of a process, with the connections of its names. */
+/** The queue of a process, with the connections of its namespaces. */
 import { expect, test } from 'vitest';
 import { LocalTopics } from '../../../../signaling-server/topics.ts';
 import { ArrivalQueue, maxTurns, maxWaiting } from '../../../../src/server/hosting/connections/arrival-queue.ts';
@@ -23,7 +23,7 @@ function crowded(load: 'saturated' | 'idle' = 'saturated') {
   return { clock, events, addCrowd, connect, board: newName(), chat: newName(), endTurn: () => turns.pop()?.() };
 }
 
-test('H12 the pages of a name start together, and later ones do not overtake another name', () => {
+test('H12 the pages of a namespace start together, and later ones do not overtake another namespace', () => {
   const { clock, events, connect, board, chat, endTurn } = crowded();
   connect(board, 'board 1');
   connect(chat, 'chat');
@@ -92,7 +92,7 @@ test('H13 a full queue refuses a page with the longest wait as its time to retry
   expect(board.areDelayed).toBe(false);
 });
 
-test('H14 the pages of a name count as delayed until they have had time to join', () => {
+test('H14 the pages of a namespace count as delayed until they have had time to join', () => {
   const { clock, events, connect, board, chat } = crowded();
   connect(board, 'late');
   expect(board.areDelayed).toBe(true);

@@ -13,7 +13,7 @@ test('H9 a further load waits until one of 16 has ended, even by an error', asyn
   expect(started).toHaveLength(17);
 });
 
-test('H9 all names of a process share the limit on loads', async () => {
+test('H9 all namespaces of a process share the limit on loads', async () => {
   const run = vi.spyOn(LoadLimit.prototype, 'run');
   onTestFinished(() => run.mockRestore());
   const { flotilla } = await mount();

@@ -167,8 +167,8 @@ async function withEarlyBackup(prepare: (group: Notes) => Promise<unknown> = () 
   const first = await mount({ ...withAccounts, backup });
   const group = await first.flotilla.open(board);
   await prepare(group);
-  const names = first.flotilla instanceof NodeServer ? first.flotilla.names : expect.fail();
-  await names.find(board.name)?.core.deps.backups?.exportNow(group.id);
+  const namespaces = first.flotilla instanceof NodeServer ? first.flotilla.namespaces : expect.fail();
+  await namespaces.find(board.name)?.core.deps.backups?.exportNow(group.id);
   await first.flotilla.close();
   const path = temporaryFolder();
   copyBackups(backup.directory, path);

@@ -13,8 +13,8 @@ const dueAt = 60_000;
 const wakeAt = 57_000;
 const hourMs = 3_600_000;
 
-/** An open name whose command is due at `dueAt`. All of its clocks show `now`. */
-class OpenName {
+/** An open namespace whose command is due at `dueAt`. All of its clocks show `now`. */
+class OpenNamespace {
   now = 0;
   stored: WakeTime | null;
   problem: string | null = null;
@@ -44,7 +44,7 @@ class OpenName {
       control: { replica: () => this },
       time: () => this.now,
       status: () => ({ cause: null }),
-      on: (_event: string, listener: OpenName['stopReplica']) => (this.stopReplica = listener),
+      on: (_event: string, listener: OpenNamespace['stopReplica']) => (this.stopReplica = listener),
     } as unknown as AnyGroup),
   );
   readonly watch: DueWatch;
@@ -90,7 +90,7 @@ test.each([
   [null, null],
 ])('H16 the wake time for %s is stored only when the group is unloaded or closed', async (at, stored) => {
   for (const end of ['unload', 'close']) {
-    const name = await new OpenName().start();
+    const name = await new OpenNamespace().start();
     name.due.at = at;
     name.watch.rest();
     await name.tickAt(1000);
@@ -101,8 +101,8 @@ test.each([
   }
 });
 
-test.each([dueAt, null])('H16 a commit while the name closes wakes it at once, instead of for %s', async (at) => {
-  const name = await new OpenName().start();
+test.each([dueAt, null])('H16 a commit while the namespace closes wakes it at once, instead of for %s', async (at) => {
+  const name = await new OpenNamespace().start();
   name.due.at = at;
   name.watch.rest();
   await name.watch.close(nextTurn().then(() => name.raft.lastIndex++));
@@ -110,7 +110,7 @@ test.each([dueAt, null])('H16 a commit while the name closes wakes it at once, i
 });
 
 test('H16 a commit while the group unloads opens the replica again', async () => {
-  const name = await new OpenName().start();
+  const name = await new OpenNamespace().start();
   name.watch.rest();
   name.raft.lastIndex++;
   await name.unload();
@@ -118,8 +118,8 @@ test('H16 a commit while the group unloads opens the replica again', async () =>
   expect(name.open).toHaveBeenCalledTimes(2);
 });
 
-test('H16 a name that closes while its replica opens is woken at once, and opens no other', async () => {
-  const name = new OpenName();
+test('H16 a namespace that closes while its replica opens is woken at once, and opens no other', async () => {
+  const name = new OpenNamespace();
   name.watch.watch();
   expect(name.watch.isBusy).toBe(true);
   await name.watch.close(nextTurn());
@@ -129,7 +129,7 @@ test('H16 a name that closes while its replica opens is woken at once, and opens
 });
 
 test('H16 a failed write of the wake time is repeated', async () => {
-  const name = new OpenName();
+  const name = new OpenNamespace();
   name.write.mockRejectedValueOnce(new Error('the disk is full'));
   await name.start();
   await name.tickAt(1000);
@@ -140,14 +140,14 @@ test('H16 a failed write of the wake time is repeated', async () => {
   expect(name.stored).toEqual({ at: wakeAt });
 });
 
-test('H16 a name whose previous owner has crashed is woken at once', async () => {
-  const name = new OpenName({ at: 'unknown' });
+test('H16 a namespace whose previous owner has crashed is woken at once', async () => {
+  const name = new OpenNamespace({ at: 'unknown' });
   await name.tickAt(0);
   expect(name.woken).toHaveBeenCalledOnce();
 });
 
-test.each([true, false])('H15 an open name is woken at its time (unloaded: %s)', async (isUnloaded) => {
-  const name = await new OpenName().start();
+test.each([true, false])('H15 an open namespace is woken at its time (unloaded: %s)', async (isUnloaded) => {
+  const name = await new OpenNamespace().start();
   name.watch.rest();
   if (isUnloaded) await name.unload();
   await name.tickAt(wakeAt - 1);
@@ -156,8 +156,8 @@ test.each([true, false])('H15 an open name is woken at its time (unloaded: %s)',
   expect(name.woken).toHaveBeenCalledOnce();
 });
 
-test('H15 a name stays open while its replica catches up, and for an imminent command', async () => {
-  const name = await new OpenName().start();
+test('H15 a namespace stays open while its replica catches up, and for an imminent command', async () => {
+  const name = await new OpenNamespace().start();
   name.raft.lastIndex++;
   name.watch.rest();
   expect(name.watch.isBusy).toBe(true);
@@ -170,7 +170,7 @@ test('H15 a name stays open while its replica catches up, and for an imminent co
 });
 
 test('H15 a replica that applies no due command for 15 s is reported, and tried again later', async () => {
-  const name = await new OpenName().start();
+  const name = await new OpenNamespace().start();
   await name.tickAt(dueAt);
   name.applier.lastDueCommand++;
   await name.tickAt(dueAt + 15_000);
@@ -182,7 +182,7 @@ test('H15 a replica that applies no due command for 15 s is reported, and tried 
 });
 
 test('H15 a halted replica does not store the time of its outdated state', async () => {
-  const name = await new OpenName().start();
+  const name = await new OpenNamespace().start();
   name.applier.refusal = new Error('deploy version 2');
   await name.unload();
   expect(name.problem).toContain('deploy version 2');
@@ -190,7 +190,7 @@ test('H15 a halted replica does not store the time of its outdated state', async
 });
 
 test('H15 a process without the machine keeps the wake time, and backs off until it has one', async () => {
-  const name = new OpenName({ at: 0 });
+  const name = new OpenNamespace({ at: 0 });
   name.machine = null;
   const times: unknown[] = [];
   for (const now of [0, 4000, 5 * hourMs]) {
@@ -206,8 +206,8 @@ test('H15 a process without the machine keeps the wake time, and backs off until
   expect([name.stored, name.problem]).toEqual([{ at: 'unknown' }, null]);
 });
 
-test('H15 a name gets a replica only when it has a machine with `due` and a loaded group', async () => {
-  const name = new OpenName();
+test('H15 a namespace gets a replica only when it has a machine with `due` and a loaded group', async () => {
+  const name = new OpenNamespace();
   name.machine = null;
   await name.start();
   name.machine = machine;
@@ -222,14 +222,14 @@ test.each([
   [{ size: 1, isBackendName: false }, 1],
   [{ size: 2, isBackendName: false }, 0],
   [{ size: 1, isBackendName: true }, 0],
-])("H15 a page's group in a name with %j gets %i replicas", async (index, count) => {
-  const name = new OpenName();
+])("H15 a page's group in a namespace with %j gets %i replicas", async (index, count) => {
+  const name = new OpenNamespace();
   Object.assign(name.index, index, { hasBackendGroup: false });
   expect((await name.start()).open).toHaveBeenCalledTimes(count);
 });
 
 test.each([true, false])("H15 only a page's group records its time every 12 hours (backend: %s)", async (isBackend) => {
-  const name = new OpenName();
+  const name = new OpenNamespace();
   Object.assign(name.index, { hasBackendGroup: isBackend, isBackendName: isBackend });
   name.due.at = 100 * hourMs;
   await name.start();
@@ -240,7 +240,7 @@ test.each([true, false])("H15 only a page's group records its time every 12 hour
 });
 
 test('H15 a replica that a recovery has stopped is replaced once the group is unlocked', async () => {
-  const name = await new OpenName().start();
+  const name = await new OpenNamespace().start();
   name.groups.isAnyLocked = true;
   name.stopReplica(new RaftError('RECOVERED', 'recovered'));
   name.stopReplica(new RaftError('CLOSED', 'closed'));
@@ -254,7 +254,7 @@ test('H15 a replica that a recovery has stopped is replaced once the group is un
 });
 
 test('H15 a wake time does not recover a restored group that nobody uses', async () => {
-  const name = new OpenName({ at: 0 });
+  const name = new OpenNamespace({ at: 0 });
   name.entry.restore = 'imported';
   expect((await name.start()).open).not.toHaveBeenCalled();
   expect(name.problem).toContain('awaits a visitor');

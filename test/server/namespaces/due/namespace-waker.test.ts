@@ -1,8 +1,8 @@
-/** When `NameWaker` opens a name that its store lists as due. */
+/** When `NamespaceWaker` opens a namespace that its store lists as due. */
 import { expect, test, vi } from 'vitest';
 import { RaftError } from '../../../../src/errors.ts';
-import { NameWaker } from '../../../../src/server/namespaces/due/namespace-waker.ts';
-import type { NameRegistry } from '../../../../src/server/namespaces/namespace-registry.ts';
+import { NamespaceWaker } from '../../../../src/server/namespaces/due/namespace-waker.ts';
+import type { NamespaceRegistry } from '../../../../src/server/namespaces/namespace-registry.ts';
 import { nextTurn } from '../../../../toolkit/testing/virtual/cryptography.ts';
 import { VirtualClock } from '../../../../toolkit/world/virtual-clock.ts';
 
@@ -10,16 +10,16 @@ function start(cluster?: { readonly isPaused: boolean; readonly wake?: () => voi
   const clock = new VirtualClock();
   const wakeAt = clock.wallTime() + 20_000;
   const store = { cluster, namesToWake: () => Promise.resolve(['timer']), nextWakeAt: () => Promise.resolve(wakeAt) };
-  const names = { store, hasAddress: true, delegates: [], find: () => null, use: vi.fn(() => Promise.resolve()) };
+  const namespaces = { store, hasAddress: true, delegates: [], find: () => null, use: vi.fn(() => Promise.resolve()) };
   const log = vi.fn();
-  const waker = new NameWaker({ clock, names: names as unknown as NameRegistry, log });
+  const waker = new NamespaceWaker({ clock, namespaces: namespaces as unknown as NamespaceRegistry, log });
   const pass = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
       clock.pass(1000);
       await nextTurn();
     }
   };
-  return { names, log, waker, pass };
+  return { namespaces, log, waker, pass };
 }
 
 test.each([
@@ -27,31 +27,31 @@ test.each([
   ['STORAGE_CORRUPT', { isPaused: false }, 2, 2],
   ['STORAGE_FAILED', { isPaused: false }, 12, 0],
 ] as const)(
-  'H15 after %s with the cluster %j, a name is tried %i times in 12 s',
+  'H15 after %s with the cluster %j, a namespace is tried %i times in 12 s',
   async (code, cluster, tries, lines) => {
-    const { names, log, pass } = start(cluster);
-    names.use.mockRejectedValue(new RaftError(code, 'failed'));
+    const { namespaces, log, pass } = start(cluster);
+    namespaces.use.mockRejectedValue(new RaftError(code, 'failed'));
     await pass(12);
-    expect(names.use).toHaveBeenCalledTimes(tries);
+    expect(namespaces.use).toHaveBeenCalledTimes(tries);
     expect(log).toHaveBeenCalledTimes(lines);
   },
 );
 
 test.each([
   ['it is open', { find: () => ({}) }],
-  ['this process delegates its names', { delegates: ['other'] }],
-])('H15 a name is not woken if %s', async (_, change) => {
-  const { names, pass } = start();
-  Object.assign(names, change);
+  ['this process delegates its namespaces', { delegates: ['other'] }],
+])('H15 a namespace is not woken if %s', async (_, change) => {
+  const { namespaces, pass } = start();
+  Object.assign(namespaces, change);
   await pass(2);
-  expect(names.use).not.toHaveBeenCalled();
+  expect(namespaces.use).not.toHaveBeenCalled();
 });
 
-test('H15 a stopped waker opens no name', async () => {
-  const { names, waker, pass } = start();
+test('H15 a stopped waker opens no namespace', async () => {
+  const { namespaces, waker, pass } = start();
   waker.stop();
   await pass(2);
-  expect(names.use).not.toHaveBeenCalled();
+  expect(namespaces.use).not.toHaveBeenCalled();
 });
 
 test('H15 a paused heartbeat resumes 15 s before the next wake time', async () => {
@@ -66,7 +66,7 @@ test('H15 a paused heartbeat resumes 15 s before the next wake time', async () =
 });
 
 test('H15 a process that no other can reach never pauses', async () => {
-  const { names, waker } = start();
-  names.hasAddress = false;
+  const { namespaces, waker } = start();
+  namespaces.hasAddress = false;
   expect(await waker.hasWork()).toBe(true);
 });

@@ -28,30 +28,33 @@ const hibernates = (page: { status(): GroupStatus }): Promise<void> =>
 const namesIn = async (flotilla: FlotillaServer): Promise<string[]> =>
   (await flotilla.groups()).map(({ name }) => name);
 
-test.each(['board', ''])('Z5 the name "%s" hibernates, and a command wakes it on the same sockets', async (name) => {
-  const authorize = vi.fn((_: Request) => true);
-  const server = await mount({ ...soon, authorize });
-  const ann = await createInPage(server.flotilla.address(name));
-  const ben = await (await visitor()).join(list, decodeInvite(ann.invite));
-  await ben.barrier();
-  const metrics = ['server_hibernating_names', 'server_open_groups', 'server_groups', 'signaling_connections'];
-  for (const page of [ann, ben]) {
-    await expect.poll(() => Promise.all(metrics.map((each) => metric(server, each))), polling).toEqual([1, 0, 1, 2]);
-    await hibernates(page);
-    await page.propose('woken');
-  }
-  await expect.poll(() => ann.state, polling).toEqual(['woken', 'woken']);
-  expect(authorize.mock.calls.filter(([{ method }]) => method === 'GET')).toHaveLength(2);
-  expect(server.log).toEqual([]);
-});
+test.each(['board', ''])(
+  'Z5 the namespace "%s" hibernates, and a command wakes it on the same sockets',
+  async (name) => {
+    const authorize = vi.fn((_: Request) => true);
+    const server = await mount({ ...soon, authorize });
+    const ann = await createInPage(server.flotilla.address(name));
+    const ben = await (await visitor()).join(list, decodeInvite(ann.invite));
+    await ben.barrier();
+    const metrics = ['server_hibernating_names', 'server_open_groups', 'server_groups', 'signaling_connections'];
+    for (const page of [ann, ben]) {
+      await expect.poll(() => Promise.all(metrics.map((each) => metric(server, each))), polling).toEqual([1, 0, 1, 2]);
+      await hibernates(page);
+      await page.propose('woken');
+    }
+    await expect.poll(() => ann.state, polling).toEqual(['woken', 'woken']);
+    expect(authorize.mock.calls.filter(([{ method }]) => method === 'GET')).toHaveLength(2);
+    expect(server.log).toEqual([]);
+  },
+);
 
-test('the socket of a page does not keep a hibernating name in memory', async () => {
+test('the socket of a page does not keep a hibernating namespace in memory', async () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const { flotilla } = await mount({ hibernateAfterMs: 1000 });
   const page = await createInPage(flotilla.address('board'));
-  const { names } = flotilla instanceof NodeServer ? flotilla : expect.unreachable();
-  const groups = new WeakRef(names.find('board')?.core.deps.groups ?? expect.unreachable());
+  const { namespaces } = flotilla instanceof NodeServer ? flotilla : expect.unreachable();
+  const groups = new WeakRef(namespaces.find('board')?.core.deps.groups ?? expect.unreachable());
   await hibernates(page);
   const isRetained = (): boolean => {
     collect();
@@ -119,19 +122,19 @@ test('G4 `disconnect` reaches an `authorize` that outlasts `closeAfterMs`, altho
       return { user: 'ann', role: 'editor' };
     },
   });
-  const { names } = server.flotilla instanceof NodeServer ? server.flotilla : expect.unreachable();
+  const { namespaces } = server.flotilla instanceof NodeServer ? server.flotilla : expect.unreachable();
   const slow = new WebSocket(server.at('/sync/g/board'));
   const first = new Promise((resolve) => slow.once('message', resolve));
   await expect.poll(() => finish, polling).toBeDefined();
   await server.flotilla.disconnect({ name: board.name, user: 'ann' });
-  await names.use('used-later', () => undefined);
-  await expect.poll(() => names.find('used-later') === null, polling).toBe(true);
+  await namespaces.use('used-later', () => undefined);
+  await expect.poll(() => namespaces.find('used-later') === null, polling).toBe(true);
   finish?.();
   expect(String(await first)).toContain('must be authorized again');
-  await expect.poll(() => names.find(board.name) === null, { interval: 500, timeout: 40_000 }).toBe(true);
+  await expect.poll(() => namespaces.find(board.name) === null, { interval: 500, timeout: 40_000 }).toBe(true);
 });
 
-test('`onOpen` ends when its name hibernates, and its feed continues after the wake-up', async () => {
+test('`onOpen` ends when its namespace hibernates, and its feed continues after the wake-up', async () => {
   const signals: AbortSignal[] = [];
   const commands: unknown[] = [];
   let after: string | null = null;
@@ -154,7 +157,7 @@ test('`onOpen` ends when its name hibernates, and its feed continues after the w
   expect(commands).toEqual(['one', 'two']);
 });
 
-test.each(['board', ''])('Z9 a group in the name "%s" expires only after its last page has left', async (name) => {
+test.each(['board', ''])('Z9 a group in the namespace "%s" expires only after its last page has left', async (name) => {
   const onOpen = vi.fn();
   const { flotilla } = await mount({ ...soon, closeAfterMs: 100, forgetAfterMs: 500, onOpen });
   const page = await createInPage(flotilla.address(name));
@@ -167,7 +170,7 @@ test.each(['board', ''])('Z9 a group in the name "%s" expires only after its las
   await expect.poll(() => namesIn(flotilla), polling).toEqual([]);
 });
 
-test('Z9 the empty name is backed up while it hibernates', async () => {
+test('Z9 the empty namespace is backed up while it hibernates', async () => {
   const directory = temporaryFolder();
   const { flotilla } = await mount({ ...soon, backup: { directory, everyMs: 5000 } });
   const page = await createInPage(flotilla.address());
@@ -185,7 +188,7 @@ describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
     await group.propose(command);
   }
 
-  test('Z8 the owner keeps a name for its own and forwarded pages, until it shuts down or they leave', async () => {
+  test('Z8 the owner keeps a namespace for local and forwarded pages until it shuts down or they leave', async () => {
     const deployment = await Deployment.open(database());
     const owner = await deployment.start(options);
     const direct = await createInPage(owner.flotilla.address('board'));
@@ -206,7 +209,7 @@ describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
     expect(await other.flotilla.groups()).toMatchObject([{ status: 'idle' }]);
   });
 
-  test('Z8 an owner that loses a hibernating name disconnects its pages', async () => {
+  test('Z8 an owner that loses a hibernating namespace disconnects its pages', async () => {
     const deployment = await Deployment.open(database());
     const owner = await deployment.start(options);
     const page = await createInPage(owner.flotilla.address('board'));

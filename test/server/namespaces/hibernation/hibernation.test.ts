@@ -1,9 +1,9 @@
-/** Each condition for the hibernation of a name, on a description of its state that the test changes. */
+/** Each condition for the hibernation of a namespace, on a description of its state that the test changes. */
 import { expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../../src/core/configuration.ts';
 import { fromPage, fromServer } from '../../../../src/features/server-client/hibernation-messages.ts';
 import { Hibernation, type PageSockets } from '../../../../src/server/namespaces/hibernation/hibernation.ts';
-import type { NamedServer } from '../../../../src/server/namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../../../../src/server/namespaces/namespace-server.ts';
 import { VirtualClock } from '../../../../toolkit/world/virtual-clock.ts';
 import { node } from '../../../core/cluster.ts';
 
@@ -29,7 +29,7 @@ const settled = {
 };
 type Facts = typeof settled;
 
-function serverWith(facts: Facts): NamedServer {
+function serverWith(facts: Facts): NamespaceServer {
   const raft = Object.assign(facts, { progressOf: () => facts });
   const status = () => ({ members: [{ id: 'page', isSelf: false, connected: facts.connected }] });
   const components = { raft, snapshots: { copies: facts }, peerServices: { stateComparison: facts } };
@@ -43,10 +43,10 @@ function serverWith(facts: Facts): NamedServer {
     get usedAt() {
       return facts.usedAt;
     },
-  } as unknown as NamedServer;
+  } as unknown as NamespaceServer;
 }
 
-/** Opens a name with the pages `a` and `b`, and advances to the first poll. */
+/** Opens a namespace with the pages `a` and `b`, and advances to the first poll. */
 function start(change: Partial<Facts> = {}) {
   const clock = new VirtualClock();
   const facts = { ...settled, ...change };
@@ -67,7 +67,7 @@ function start(change: Partial<Facts> = {}) {
   const hibernation = new Hibernation({ clock, afterMs, sockets, open, close });
   hibernation.opened(server);
   clock.pass(afterMs + 1000);
-  /** Returns whether the name hibernates after these pages have consented. */
+  /** Returns whether the namespace hibernates after these pages have consented. */
   const consent = (...consenting: readonly string[]): boolean => {
     for (const page of consenting) void hibernation.received(page, fromPage.canWake);
     return close.mock.calls.length > 0;
@@ -80,7 +80,7 @@ test.each<[string, Partial<Facts>]>([
   ['the server may lead its pair alone', {}],
   ['the server is the only voter', { configuration: voters('server') }],
   ['only an offline member lags', { match: 4, connected: false }],
-])('Z2 a name hibernates if %s', (_, change) => {
+])('Z2 a namespace hibernates if %s', (_, change) => {
   expect(start(change).consent('a', 'b')).toBe(true);
 });
 
@@ -99,7 +99,7 @@ test.each<[string, Partial<Facts>]>([
   ['it was just used', { usedAt: afterMs }],
   ['the server is not ready', { readiness: { status: 'failing' } }],
   ['a group has a problem', { readiness: { status: 'ok', problems: [{}] } }],
-])('Z2 a name stays open if %s, before or during the poll', (_, change) => {
+])('Z2 a namespace stays open if %s, before or during the poll', (_, change) => {
   expect(start(change).takeAsked()).toEqual([]);
   const { facts, consent } = start();
   Object.assign(facts, change);
@@ -153,7 +153,7 @@ test('Z1 consent without a poll is ignored', () => {
   expect(start({ usedAt: afterMs }).consent('a', 'b')).toBe(false);
 });
 
-test('only `wake` from a suspended page opens the name', async () => {
+test('only `wake` from a suspended page opens the namespace', async () => {
   const { hibernation, consent, sent, open } = start();
   expect(hibernation.received('a', 'other')).toBeNull();
   await hibernation.received('a', fromPage.wake);

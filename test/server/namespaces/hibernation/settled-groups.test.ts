@@ -3,10 +3,10 @@ import { settledState } from '../../../../src/server/namespaces/hibernation/sett
 import { NodeServer } from '../../../../src/server/node/node-server.ts';
 import { createInPage, mount, polling } from '../../mounted.ts';
 
-test('Z2 Z3 a name is settled only while the server leads, and each command changes its state', async () => {
+test('Z2 Z3 a namespace is settled only while the server leads, and each command changes its state', async () => {
   const { flotilla } = await mount();
   const group = await createInPage(flotilla.address('board'));
-  const core = flotilla instanceof NodeServer ? flotilla.names.find('board')?.core : undefined;
+  const core = flotilla instanceof NodeServer ? flotilla.namespaces.find('board')?.core : undefined;
   const state = (): string | null => (core === undefined ? expect.unreachable() : settledState(core));
   await expect.poll(state, polling).not.toBeNull();
   const before = state();

@@ -1,4 +1,4 @@
-/** Each way in which the fence of a name ends a claim. */
+/** Each way in which the fence of a namespace ends a claim. */
 import { expect, test, vi } from 'vitest';
 import { FencedLevel, type Loss } from '../../../../src/server/stores/leases/fenced-level.ts';
 import { SharedDatabase, unanswered } from './fixture.ts';

@@ -71,7 +71,7 @@ export class SharedDatabase {
     });
     const own = async (name: string): Promise<Claim> => {
       const claim = await store.claim(name, { isOwnerUnreachable: false });
-      return 'database' in claim ? claim : expect.unreachable('another process owns the name');
+      return 'database' in claim ? claim : expect.unreachable('another process owns the namespace');
     };
     return { store, tables, log, own };
   }

@@ -121,7 +121,7 @@ test('H10 a database that resumes slowly is no outage, but one that fails is', a
   expect(cluster.problem).not.toBeNull();
 });
 
-test('H11 an owner gives up its names when another process confirms that its lease has expired', async () => {
+test('H11 an owner gives up its namespaces when another process confirms that its lease has expired', async () => {
   const { database, first } = await twoIdle();
   const { lost } = await first.own('board');
   cutOff(first);
@@ -132,7 +132,7 @@ test('H11 an owner gives up its names when another process confirms that its lea
   expect(first.store.cluster.problem).toContain('another process confirms');
 });
 
-test('H11 an owner keeps its names through an outage, also if another process reconnects first', async () => {
+test('H11 an owner keeps its namespaces through an outage, also if another process reconnects first', async () => {
   const { database, first, second } = await twoIdle();
   const { lost } = await first.own('board');
   const cuts = [second, first].map(cutOff);

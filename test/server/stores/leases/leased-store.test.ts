@@ -21,7 +21,7 @@ async function withOwner() {
 test.each([
   [leaseMs, false],
   [unreachableLeaseMs, true],
-])('a name is free after %i ms of silence if `isOwnerUnreachable` is %s', async (silentMs, isOwnerUnreachable) => {
+])('a namespace is free after %i ms of silence if `isOwnerUnreachable` is %s', async (silentMs, isOwnerUnreachable) => {
   const { database, beat } = await withOwner();
   const { store } = await database.start();
   beat.mockImplementation(unanswered);
@@ -31,7 +31,7 @@ test.each([
   expect(await store.claim('board', { isOwnerUnreachable })).toHaveProperty('database');
 });
 
-test('a process without heartbeats gives up its names, and claims none until the next heartbeat', async () => {
+test('a process without heartbeats gives up its namespaces, and claims none until the next heartbeat', async () => {
   const { database, claim, beat, own, log } = await withOwner();
   beat.mockImplementation(unanswered);
   await database.pass(cutOffMs - 1);
@@ -39,7 +39,7 @@ test('a process without heartbeats gives up its names, and claims none until the
   await database.pass(1);
   expect(claim.lost.aborted).toBe(true);
   await expect(own('other')).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
-  expect(log).toEqual([expect.stringContaining('writes wait'), expect.stringContaining('given up its names')]);
+  expect(log).toEqual([expect.stringContaining('writes wait'), expect.stringContaining('given up its namespaces')]);
   beat.mockRestore();
   await database.pass(beatMs);
   expect(database.rows.claimantOf('board')).toBeNull();
@@ -62,7 +62,7 @@ test.each([
   expect(log.some((line) => line.includes('the database has lost'))).toBe(isReported);
 });
 
-test('a heartbeat detects lost writes although the number of names is unchanged', async () => {
+test('a heartbeat detects lost writes although the number of namespaces is unchanged', async () => {
   const { database, store, claim, log } = await withOwner();
   const { process } = store.cluster;
   const fences = database.rows.claimsOf(process);
@@ -74,7 +74,7 @@ test('a heartbeat detects lost writes although the number of names is unchanged'
   expect(log).toEqual([expect.stringContaining('the database has lost')]);
 });
 
-test('an audit frees neither a held name nor one whose claim is in flight', async () => {
+test('an audit frees neither a held namespace nor one whose claim is in flight', async () => {
   const { database, tables, store, own } = await withOwner();
   vi.spyOn(tables, 'claim').mockImplementationOnce(async (...given) => {
     const claimed = await database.connect().claim(...given);
@@ -85,7 +85,7 @@ test('an audit frees neither a held name nor one whose claim is in flight', asyn
   expect(database.rows.claimsOf(store.cluster.process)).toHaveLength(2);
 });
 
-test('each attempt to claim a name has its own token', async () => {
+test('each attempt to claim a namespace has its own token', async () => {
   const { database, tables, own } = await withOwner();
   const attempts = vi.spyOn(tables, 'claim').mockImplementationOnce(unanswered);
   await Promise.all([own('other'), database.pass(100)]);

@@ -15,7 +15,7 @@ const process = randomUUID();
 const rowsOf = (schema: string) =>
   Promise.all(dataTables.map((table) => cluster().query(`TABLE ${schema}.flotilla_${table}`)));
 
-/** Creates a schema in which a live process owns the name `board`, and copies it. */
+/** Creates a schema in which a live process owns the namespace `board`, and copies it. */
 async function copyTo(copy: string) {
   const original = newSchema();
   const store = await openStore(cluster().url(), original);

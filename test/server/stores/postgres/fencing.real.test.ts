@@ -44,7 +44,7 @@ async function twoProcesses() {
 }
 
 describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
-  test('gives each contested name to one process, and all processes one key', async () => {
+  test('gives each contested namespace to one process, and all processes one key', async () => {
     const schema = newSchema();
     const stores = await Promise.all([1, 2, 3].map(() => openStore(poolFor(cluster().url(), { max: 3 }), schema)));
     const keys = stores.map((store, i) =>
@@ -114,7 +114,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     if (step === 'write') await expect(writeNote(claim, 'on top of a gap')).rejects.toMatchObject(lost);
     else clock.isBeating = true;
     await expect.poll(() => claim.lost.aborted).toBe(true);
-    expect(log).toContainEqual(expect.stringContaining('name board: data: the database has lost 1 writes'));
+    expect(log).toContainEqual(expect.stringContaining('namespace board: data: the database has lost 1 writes'));
   });
 
   test('a delayed copy of an earlier write changes nothing', async () => {
@@ -140,7 +140,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     await checkFence(claim);
   });
 
-  test('closing frees all names at once, and the active ones are found', async () => {
+  test('closing frees all namespaces at once, and the active ones are found', async () => {
     const { first, second, claim, clock } = await twoProcesses();
     clock.isBeating = true;
     await own(first, 'other');
@@ -152,7 +152,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     for (const name of ['board', 'other']) expect(await second.claim(name, patient)).toHaveProperty('database');
   });
 
-  test('finds the active names of a dead process, and prunes its row', async () => {
+  test('finds the active namespaces of a dead process, and prunes its row', async () => {
     const { first, second, claim, sql, silence } = await twoProcesses();
     await claim.markActive(true);
     await silence(first, 100);
@@ -164,7 +164,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     expect(await second.activeNames()).toEqual(['board']);
   });
 
-  test('frees a name whose release has failed', async () => {
+  test('frees a namespace whose release has failed', async () => {
     const { first, second, claim, clock, sql } = await twoProcesses();
     clock.isBeating = true;
     await claim.release('keep');
@@ -173,7 +173,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     await own(second, 'board');
   });
 
-  test('lists and counts groups by owner, and forgets a discarded name', async () => {
+  test('lists and counts groups by owner, and forgets a discarded namespace', async () => {
     const { second, claim, sql } = await twoProcesses();
     const entry = (owner: string | null): string => JSON.stringify({ owner, usedAt: 1, topics: ['ü'] });
     await claim.database.writeNotes([
@@ -202,7 +202,7 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     );
   });
 
-  test('reads the same from its cache as from the database, also when a name outgrows the cache', async () => {
+  test('reads the same from its cache as from the database, also when a namespace outgrows the cache', async () => {
     const store = await openStore(cluster().url(), newSchema());
     const key = (i: number): string => `${i % 2 === 0 ? 'entries' : 'notes'}!${String(i).padStart(4, '0')}`;
     let claim = await own(store, 'board');

@@ -7,7 +7,7 @@ import { hasPostgres, postgresPassword, TemporaryPostgres } from '../../../../sc
 import type { Clock } from '../../../../src/clock.ts';
 import { beatMs } from '../../../../src/server/stores/leases/fenced-tables.ts';
 import type { LeasedStore } from '../../../../src/server/stores/leases/leased-store.ts';
-import type { Claim, NameStore } from '../../../../src/server/namespaces/namespace-store.ts';
+import type { Claim, NamespaceStore } from '../../../../src/server/namespaces/namespace-store.ts';
 import { openPostgres } from '../../../../src/server/stores/postgres/open-postgres.ts';
 import { postgres } from '../../../../src/server/stores/postgres/postgres-option.ts';
 import { describeEvent } from '../../../../src/server/namespaces/problem-log.ts';
@@ -61,8 +61,8 @@ export async function openStore(
   return store;
 }
 
-/** Claims a name, as soon as no other process owns it. */
-export async function own(store: NameStore, name: string): Promise<Claim> {
+/** Claims a namespace, as soon as no other process owns it. */
+export async function own(store: NamespaceStore, name: string): Promise<Claim> {
   for (;;) {
     const claim = await store.claim(name, { isOwnerUnreachable: false });
     if ('database' in claim) return claim;
@@ -70,7 +70,7 @@ export async function own(store: NameStore, name: string): Promise<Claim> {
   }
 }
 
-export function heartbeats({ cluster }: NameStore, count: number): Promise<void> {
+export function heartbeats({ cluster }: NamespaceStore, count: number): Promise<void> {
   return new Promise((resolve) => {
     let seen = 0;
     const stop = cluster?.onHeartbeat(() => {

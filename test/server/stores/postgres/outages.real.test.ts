@@ -195,11 +195,11 @@ describe.skipIf(!hasPostgres)('the PostgreSQL store', () => {
     const url = await startPooler(cluster(), 1);
     const schema = newSchema();
     const [first, second] = await Promise.all([openStore(url, schema), openStore(url, schema)]);
-    const names = ['a', 'b', 'c', 'd'];
-    await Promise.all(names.map(async (name) => writeNote(await own(first, name), name)));
+    const namespaces = ['a', 'b', 'c', 'd'];
+    await Promise.all(namespaces.map(async (name) => writeNote(await own(first, name), name)));
     await first.close();
-    expect(await Promise.all(names.map(async (name) => (await own(second, name)).database.note('note')))).toEqual(
-      names,
+    expect(await Promise.all(namespaces.map(async (name) => (await own(second, name)).database.note('note')))).toEqual(
+      namespaces,
     );
   });
 

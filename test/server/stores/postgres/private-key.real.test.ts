@@ -53,7 +53,7 @@ describe.skipIf(!hasPostgres)('the private key in PostgreSQL', () => {
     expect(await warningsOf(cluster().url().replace('//postgres', '//one'), schema)).toEqual([]);
   });
 
-  test.each(['created', 'moved'])('is sent once if it is %s there, and each name has its copy', async (how) => {
+  test.each(['created', 'moved'])('is sent once if it is %s there, and each namespace has its copy', async (how) => {
     const relay = await Relay.open(cluster());
     const schema = newSchema();
     const option = postgres(poolFor(relay.url), { schema });

@@ -52,7 +52,7 @@ describe.skipIf(!hasPostgres)('the statements of the PostgreSQL store', () => {
     expect(await tables.listGroups()).toHaveLength(1);
   });
 
-  test.each(['discard', 'delete'])('a %s leaves the same key of another name alone', async (step) => {
+  test.each(['discard', 'delete'])('a %s leaves the same key of another namespace alone', async (step) => {
     const { tables, claim } = await openTables();
     const board = await claim('board');
     for (const fence of [board, await claim('other')]) await tables.write(fence, 1, addGroup);

@@ -6,7 +6,7 @@ import { ExpiringWarnings } from '../../../../src/server/assembly/expiring-warni
 import type { OpenScope } from '../../../../src/server/backend/backend.ts';
 import type { ServerFiles } from '../../../../src/server/hosting/catalog/server-files.ts';
 import { disconnect } from '../../../../src/server/namespaces/disconnect.ts';
-import { pathOfName, validateName } from '../../../../src/server/namespaces/namespaces.ts';
+import { pathOfNamespace, validateName } from '../../../../src/server/namespaces/namespaces.ts';
 import { type Authorize, PageAccess } from '../../../../src/server/namespaces/page-access.ts';
 import { describeEvent, problemLog } from '../../../../src/server/namespaces/problem-log.ts';
 import { serverLogOf } from '../../../../src/server/namespaces/server-logger.ts';
@@ -54,7 +54,7 @@ export async function startServer(
   const warnings = new ExpiringWarnings(clock, problemLog(log, ''));
   const level = disk.open({ pause: (ms) => pause(clock, ms), trueNow: clock.now(), exit: () => clock.end() });
   const address = (name = ''): string =>
-    `${url}${pathOfName(validateName(name, 'name'))}#${assembly.names.key.publicKey}`;
+    `${url}${pathOfNamespace(validateName(name, 'name'))}#${assembly.namespaces.key.publicKey}`;
   const assembly = await assembleServer({
     clock,
     log,

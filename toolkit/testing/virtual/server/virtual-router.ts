@@ -6,7 +6,7 @@ import type { Clock } from '../../../../src/clock.ts';
 import type { ServerRouting, SocketAdapter } from '../../../../src/server/assembly/assemble-server.ts';
 import type { PageAuthorization } from '../../../../src/server/hosting/connections/page-connections.ts';
 import { SocketHold } from '../../../../src/server/namespaces/socket-hold.ts';
-import type { NamedServer } from '../../../../src/server/namespaces/namespace-server.ts';
+import type { NamespaceServer } from '../../../../src/server/namespaces/namespace-server.ts';
 import { routeOf } from '../../../../src/server/namespaces/namespaces.ts';
 import type { VirtualSocket } from './virtual-socket.ts';
 
@@ -33,24 +33,24 @@ export class VirtualRouter implements SocketAdapter {
   }
 
   async accept(socket: VirtualSocket, request: Request): Promise<void> {
-    const { pages, names } = this.#routing;
+    const { pages, namespaces } = this.#routing;
     const name = routeOf(new URL(request.url).pathname)?.name ?? '';
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     const result = await pages.connect({ name, origin: undefined, readRequest: () => request }, (authorization) =>
-      names.use(name, (server) => this.#connect(server, socket, authorization)),
+      namespaces.use(name, (server) => this.#connect(server, socket, authorization)),
     );
     if (result.kind === 'connected') return;
     closeWith(socket as unknown as WebSocket, result.refusal.code, result.refusal.message);
   }
 
-  #connect(server: NamedServer, socket: VirtualSocket, authorization: PageAuthorization): void {
+  #connect(server: NamespaceServer, socket: VirtualSocket, authorization: PageAuthorization): void {
     if (socket.readyState !== socket.OPEN) return;
     const clock = this.#clock;
     const hold = new SocketHold(() => socket.terminate());
     hold.take(server);
     const awake = server.core.deps.connections.topicsFor(authorization);
-    const topics = this.#routing.names.hibernating?.adopt(server, awake, { authorization, hold }) ?? awake;
+    const topics = this.#routing.namespaces.hibernating?.adopt(server, awake, { authorization, hold }) ?? awake;
     const connection = new Connection(socket as unknown as WebSocket, '', topics, completeOptions({ clock }));
     const stopChecking = clock.every(checkMs, () => connection.check(clock.now()));
     socket.once('close', () => {
