@@ -86,7 +86,11 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['rights'],
     focus: 'rollback',
     edits: [
-      { file: 'src/server/hosting/procedures/recovery.ts', right: '...(isCarried && {', wrong: '...(false && {' },
+      {
+        file: 'src/server/hosting/procedures/recovery.ts',
+        right: '...(carried !== null && {',
+        wrong: '...(false && {',
+      },
     ],
   },
   {

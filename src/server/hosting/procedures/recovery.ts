@@ -3,6 +3,20 @@
  * procedure for every store and caller: collect the whole logs (I10), merge them (I11), continue with the newest known
  * permissions (P18), and report what is lost or runs again (I13). A rollback continues from a backup in place of the
  * merged log.
+ *
+ * A group passes through three states:
+ *
+ * - Collecting: it is loaded, and the browsers send their logs. A quorum ends the recovery. A rollback skips this.
+ * - Choosing: it is unloaded and locked, and `chooseLog` and `choosePermissions` decide how it continues. They store
+ *   nothing, so a refusal leaves the group as it was.
+ * - Writing: `writeGeneration` replaces its store. It is still locked, and is loaded again when it has a visitor.
+ *
+ * Invariants:
+ *
+ * - The commands that are dropped or run again are logged before the log is replaced, so a crash cannot hide them.
+ * - Before commands are dropped, the previous state is saved, if the server has a place for it.
+ * - The permissions come from all branches and the checkpoint, even in a rollback, which therefore undoes no removal.
+ * - The new generation succeeds the newest one that is known or announced.
  */
 import { pause } from '../../../clock.ts';
 import { configurationIn } from '../../../core/configuration.ts';
@@ -14,6 +28,7 @@ import { noKeys } from '../../../identity/stored-keys.ts';
 import { type GroupId, isGroupId, isHostId } from '../../../ids.ts';
 import { mergeRecoveryId, rightsRecoveryId } from '../../../identity/rights-recovery.ts';
 import { type Backup, forceNewGeneration, type RecoveryStep } from '../../../features/recovery/new-generation.ts';
+import type { GroupRecord } from '../../../storage/database.ts';
 import { newGroupId } from '../../../storage/new-member.ts';
 import { CarriedRights } from '../recovery/carried-rights.ts';
 import { type RightsCheckpoint, latestOf } from '../catalog/checkpoint.ts';
@@ -136,9 +151,36 @@ interface GenerationOptions {
 export async function startGeneration(
   deps: ServerDeps,
   id: GroupId,
-  { logs = [], backup, mayReplaceServer = false, announced = [] }: GenerationOptions,
+  options: GenerationOptions,
 ): Promise<readonly string[]> {
-  const { host, database, index, clock, backups } = deps;
+  const log = await chooseLog(deps, id, options);
+  const permissions = choosePermissions(deps, id, log, options);
+  const outcome = await writeGeneration(deps, id, { ...log, carried: permissions.carried }, options);
+  return [...log.notes, ...permissions.notes, ...outcome];
+}
+
+interface ChosenLog {
+  readonly record: GroupRecord;
+  /** The server's own log. */
+  readonly stored: Backup;
+  readonly isRolledBack: boolean;
+  readonly branches: readonly Replayed[];
+  /** The log with which the group continues. */
+  readonly merge: Merge;
+  readonly isMerged: boolean;
+  /** The newest checkpoint of any branch or of the index. */
+  readonly known: RightsCheckpoint;
+  /** The newest permissions of all branches; null without access control. */
+  readonly rights: CarriedRights | null;
+  readonly notes: readonly string[];
+}
+
+/** Merges the server's log with those of the browsers, or takes the backup of a rollback in their place. */
+async function chooseLog(
+  { database, index, settings }: ServerDeps,
+  id: GroupId,
+  { logs = [], backup }: GenerationOptions,
+): Promise<ChosenLog> {
   const record = await database.group(id);
   const stored = record && (await readStore(database, record));
   if (record === null || stored === null) throw noData(id);
@@ -148,45 +190,76 @@ export async function startGeneration(
   for (const log of logs) {
     if (await isDecodable(own, log)) usable.push(log);
     else
-      deps.settings.logProblem(
-        `recovery of group ${id}`,
-        `the log of device ${log.device} is malformed, and is left out`,
-      );
+      settings.logProblem(`recovery of group ${id}`, `the log of device ${log.device} is malformed, and is left out`);
   }
   const { all: branches, rights } = await findBranches(own, usable);
   const merge = planMerge(backup === undefined ? branches : [await replay(database, id, backup)]);
-  const { base, appended, version } = merge;
-  const source = base.log;
+  const { base, appended } = merge;
   const known = latestOf(...branches.map((branch) => branch.checkpoint), checkpoint) ?? base.checkpoint;
   const isMerged = appended.length > 0;
   const notes = backup === undefined ? [] : [describeLoss(stored, base)];
   if (isMerged) notes.push(mergedNote);
-  if (rights !== null && !rights.mayRecover(host.id)) {
+  return { record, stored, isRolledBack: own.isRolledBack, branches, merge, isMerged, known, rights, notes };
+}
+
+interface ChosenPermissions {
+  /** The permissions to append to the chosen log; null if it already ends with them, or there is no access control. */
+  readonly carried: CarriedRights | null;
+  readonly notes: readonly string[];
+}
+
+/**
+ * Decides which permissions the new generation must carry over. Adds this server to them if it replaces a lost one.
+ * @throws RaftError NOT_ALLOWED if this server may not recover the group
+ */
+function choosePermissions(
+  { host }: ServerDeps,
+  id: GroupId,
+  { merge: { base }, isMerged, rights }: ChosenLog,
+  { mayReplaceServer = false }: GenerationOptions,
+): ChosenPermissions {
+  const notes: string[] = [];
+  if (rights === null) return { carried: null, notes };
+  if (!rights.mayRecover(host.id)) {
     if (!mayReplaceServer || rights.wasRemoved(host.id) || rights.device(host.id) !== null) {
       throw new RaftError(
         'NOT_ALLOWED',
         `this server may not recover group ${id}: ask an owner to call group.recover()`,
       );
     }
-    rights.addServer(host.id, lastIndexOf(source));
+    rights.addServer(host.id, lastIndexOf(base.log));
     notes.push(
       'The backup had no host key, so this server is a new device: browsers that have the group must rejoin it',
     );
   }
   const { table } = base.checkpoint;
-  const isCarried =
-    rights !== null && (table === null || isMerged || !rights.hasSamePermissions(new CarriedRights(table)));
+  const isCarried = table === null || isMerged || !rights.hasSamePermissions(new CarriedRights(table));
+  return { carried: isCarried ? rights : null, notes };
+}
+
+/** Reports what the recovery changes, replaces the group's store, and backs it up. Returns notes for the operator. */
+async function writeGeneration(
+  deps: ServerDeps,
+  id: GroupId,
+  chosen: ChosenLog & Pick<ChosenPermissions, 'carried'>,
+  { backup, announced = [] }: GenerationOptions,
+): Promise<readonly string[]> {
+  const { host, database, index, clock, backups } = deps;
+  const { record, stored, isRolledBack, branches, merge, isMerged, known, rights, carried } = chosen;
+  const { base, version } = merge;
+  const source = base.log;
+  const notes: string[] = [];
   if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
   if (backups !== null) await index.update(id, { isBackupDue: true });
   const lost = lostBy(merge, branches);
-  const reruns = backup === undefined ? findReruns(merge, branches, own.isRolledBack) : [];
+  const reruns = backup === undefined ? findReruns(merge, branches, isRolledBack) : [];
   const rerunReport = `${rerunNote}: ${reruns.map((range) => range.id).join(' ')}`;
   if (reruns.length > 0) notes.push(rerunReport);
   // Keep what is dropped, also in case the operator has picked the wrong file.
   if (backup !== undefined || lost.length > 0) notes.push(...(await keepAside(deps, id, backup?.path)));
   await host.restore(async (stores, random) => {
     const wallTime = clock.wallTime();
-    const start = { wallTime, ...versionAfter(version, table, known) };
+    const start = { wallTime, ...versionAfter(version, base.checkpoint.table, known) };
     const steps: RecoveryStep[] = [];
     if (isMerged) {
       steps.push({
@@ -196,9 +269,9 @@ export async function startGeneration(
     }
     const final: RecoveryStep = {
       id: newGroupId(random),
-      ...(isCarried && {
+      ...(carried !== null && {
         id: rightsRecoveryId(newGroupId(random)),
-        commands: (member, last) => rights.toEntries({ ...start, member, last }),
+        commands: (member, last) => carried.toEntries({ ...start, member, last }),
       }),
     };
     steps.push(final);
@@ -228,7 +301,7 @@ export async function startGeneration(
   await backups
     ?.exportGeneration(id)
     .catch((error: unknown) => notes.push(`Its backup has failed: ${messageOf(error)}`));
-  return isCarried ? [...notes, rightsKept] : notes;
+  return carried === null ? notes : [...notes, rightsKept];
 }
 
 /**
