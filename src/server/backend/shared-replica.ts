@@ -13,6 +13,15 @@ export interface SharedReplicaInit {
   readonly retired: () => void;
 }
 
+/**
+ * The replica is opening, open or closed. It closes when it fails to open or stops, by `close`, or after its last
+ * caller has left: at once if it is retired, and otherwise after `lingerMs`, unless another caller arrives.
+ *
+ * Invariants:
+ *
+ * - A closed replica is retired, and `retired` is called only once.
+ * - A replica that finishes opening after `close` is closed at once.
+ */
 export class SharedReplica {
   readonly opened: Promise<BackendReplica>;
   readonly #init: SharedReplicaInit;

@@ -48,6 +48,23 @@ const resumeAgainMs = 60_000;
 
 const shuttingDown = (): RaftError => new RaftError('CLOSED', 'this server is shutting down');
 
+/**
+ * In this process, a namespace is in one of four states:
+ *
+ * - Absent: this process has no server for it. The next use starts to open it. It may be hibernating under a claim that
+ *   `hibernating` retains.
+ * - `opening`: it is being claimed and loaded. It becomes absent again if that fails, or another process owns it.
+ * - `open`: it has a `NamespaceServer`, until it is idle, hibernates or is abandoned, or the registry closes.
+ * - `closing`: its server is releasing it. A use waits until it is absent, and then opens it again.
+ *
+ * Invariants:
+ *
+ * - A namespace is not opened again before its previous server has closed or been abandoned. Concurrent uses share one
+ *   attempt to open it.
+ * - While an action of `use` runs, its namespace is not released for idleness. It can still be abandoned.
+ * - A permanent root is never released for idleness.
+ * - Once `closeGroups` has been called, every new use fails with CLOSED.
+ */
 export class NamespaceRegistry implements OwnerCaller {
   readonly key: ServerKey;
   readonly store: NamespaceStore;

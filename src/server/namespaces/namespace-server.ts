@@ -60,6 +60,21 @@ const checkClaim = ({ database }: Claim): Promise<void> => database.connection.r
 
 const wakeRecordOf = ({ alarm, database }: Claim): WakeRecord => alarm?.wakeRecord ?? wakeRecordIn(database);
 
+/**
+ * An open namespace is in one of three states, which `tick` and the getters derive:
+ *
+ * - In use: it has a hold, running work or a command that is due soon, or its last visit ended less than `closeAfterMs`
+ *   ago. `onOpen` runs from `activate` on.
+ * - Unused: `onOpen` is ended or postponed, and the groups unload.
+ * - Idle (`isIdle`): it is unused, no group is loaded, and no `disconnect` is recent. The registry then closes it.
+ *
+ * It ends once, by `close`, `hibernate` or `abandon`. The next use gets a new object.
+ *
+ * Invariants:
+ *
+ * - Once the claim is lost or released, no change of the backup folder starts, because the next owner writes there too.
+ * - The database is discarded only if it is empty and the claim is not lost.
+ */
 export class NamespaceServer {
   readonly name: string;
   readonly core: ServerCore;

@@ -31,6 +31,19 @@ const healthyMs = 10_000;
 /** How long a run gets to return after its signal, before the next run or the shutdown continues. */
 const graceMs = 2000;
 
+/**
+ * `#use` is what the namespace wants: `idle`, `active`, `postponed` (idle, but still recorded as in use) or, finally,
+ * `closed`. `#state` is what the hook does, and `reconcile` makes it follow `#use`:
+ *
+ * - `stopped`: the namespace is not active, or has no group.
+ * - `running`: a run has started and has not thrown. It may have returned, but its signal is not aborted yet.
+ * - `backing-off`: the last run has thrown, and a timer starts the next.
+ *
+ * Invariants:
+ *
+ * - At most one run has a signal that is not aborted. The outcome of any other run is ignored.
+ * - A run starts when the previous one has returned, or has had `graceMs` to do so.
+ */
 export class OpenHook {
   readonly #init: OpenHookInit;
   readonly #backoff = new Backoff(firstRetryMs, longestRetryMs, () => this.#init.clock.random());

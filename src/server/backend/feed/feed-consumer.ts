@@ -40,6 +40,18 @@ const lostMessages = {
   RECOVERED: 'the group was restored or force-recovered, and its history does not include the cursor',
 };
 
+/**
+ * A consumer is in one of three states:
+ *
+ * - Starting (`#replay` is null): it needs the server's snapshot, or the start of the log. It returns here if its
+ *   position is lost and the application has passed `resync`.
+ * - Replaying: it applies the entries up to `#through` without yielding them. If a resync is due, it calls `resync`
+ *   when it has reached the cursor.
+ * - Delivering: it yields the applied commands after `#through`.
+ *
+ * The cursor passes a change only when the application asks for the next one. The server therefore never learns of
+ * progress beyond a change that the application is still processing.
+ */
 export class FeedConsumer<State, Command, Result> {
   readonly #source: FeedSource;
   readonly #group: GroupId;

@@ -77,6 +77,25 @@ const otherUser = (link: PeerLink): AdmissionDenial => ({
   detail: 'this browser belongs to an account, and `authorize` has not returned that user',
 });
 
+/**
+ * Each link of a page has a `Binding` to its device and its signaling connection. No verdict is stored: `#judge`
+ * derives it from the connection and the table of users, so it can change with either. A link is in one of three
+ * states:
+ *
+ * - Being checked (`checkPeer`): it is admitted at once if it is `accepted`. Otherwise `#admit` waits briefly for the
+ *   table and for a new role to be applied. It then admits a link that is `accepted`, `changed` or `recovering`, and
+ *   refuses any other.
+ * - Admitted, but not accepted: the link can replicate and vote, but its commands are dropped. `#settle` judges it
+ *   repeatedly, and applies the role, ends the connection or refuses the link.
+ * - Accepted: its commands pass. It is judged again whenever the permissions change.
+ *
+ * Invariants:
+ *
+ * - A link is bound to one device for its whole life.
+ * - The commands of an account's device pass only while it has an accepted link, whoever relays them (G3).
+ * - The role of a superseded connection is never proposed, because it could undo a newer one (G2).
+ * - At most one `sign-in` call of this class is pending for each user, and one `#settle` runs for each link.
+ */
 export class AccountLinks implements GroupFeature {
   readonly #init: AccountLinksInit;
   readonly #changes: ChangeSignal;

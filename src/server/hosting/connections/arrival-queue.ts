@@ -36,6 +36,16 @@ const burstGapMs = 1500;
 const checkMs = 25;
 const shortestRetryMs = 5000;
 
+/**
+ * A page is first waiting, in the batch of its namespace, and then has a turn. The turn ends when the page has
+ * connected or left, when the process has been idle for long enough, or after `longestTurnMs`. Its end closes nothing.
+ *
+ * Invariants:
+ *
+ * - At most `maxTurns` pages have a turn, and none starts while the process itself has one (`#accepting`).
+ * - Batches start in the order of their creation. A batch takes no further page once one of its pages has started.
+ * - `#waiting` is the number of pages in all batches, and the timer runs exactly while it is not zero.
+ */
 export class ArrivalQueue {
   readonly #clock: Clock;
   readonly #idleMs: () => number;

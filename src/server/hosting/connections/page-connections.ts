@@ -80,6 +80,18 @@ export class PageConnection {
   }
 }
 
+/**
+ * A connection is queued until its turn in the `ArrivalQueue`, then welcomed, and finally closed. A connection that is
+ * resumed after a hibernation skips the queue. An open connection can also become superseded, which is permanent: it
+ * was resumed, or `authorize` has since returned another role or display name for its user.
+ *
+ * Invariants:
+ *
+ * - A connection's authorization never changes. A page gets a new one only by reconnecting.
+ * - `#open` has exactly the open connections, including the queued ones.
+ * - A `disconnect` is remembered for `inFlightMs`, and ends each connection of that user whose call of `authorize` had
+ *   begun before it (G4).
+ */
 export class PageConnections {
   readonly #topics: Topics;
   readonly #clock: Clock;

@@ -11,6 +11,22 @@ import { deleteUnusedSuccessor, type DeletionDeps } from './group-deletion.ts';
 /** How long a connecting page gets to register its group. It first waits up to 10 s for the server's member. */
 const registrationMs = 20_000;
 
+/**
+ * The index determines whether there is an expired group. This class adds only two timers, which are not stored. With
+ * an expired group, the namespace is in one of three states:
+ *
+ * - Vacant: it has no group, and `open` may create a successor.
+ * - Returning (`isReturning`): a writer has announced the expired group, a page has recently entered its topic, or the
+ *   arrival queue may be holding such a page back. No successor may be created. The first two reasons each last for at
+ *   most `registrationMs`.
+ * - Succeeded: `open` has created a new group. `prepareReturn` deletes it if it is still unused. Otherwise the expired
+ *   group is refused, and `reportReplaced` tells the operator.
+ *
+ * Invariants:
+ *
+ * - Only the last expired group that was not deleted can return, because earlier ones have outdated permissions (O2).
+ * - A successor that has been used is never deleted for the expired group (O3).
+ */
 export class ExpiredNamespace {
   readonly #deps: DeletionDeps;
   /** Until when a writer that has the expired group is expected to register it. */

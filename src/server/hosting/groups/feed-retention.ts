@@ -30,6 +30,17 @@ interface Lag {
   readonly bytes: number;
 }
 
+/**
+ * A registered feed has a stored progress, which is null if it is unknown. It may also have a newer one that is not
+ * saved yet. A feed stops retaining the log when it lags by more than the limit, or the log can no longer be replayed
+ * to it.
+ *
+ * Invariants:
+ *
+ * - The log is retained for both the stored and the unsaved progress, so a crash cannot leave a feed without it.
+ * - A registration or a step back is durable when `report` resolves. Only a step forward waits for `save`.
+ * - `save` registers no feed, so it cannot bring back one that was removed.
+ */
 export class FeedRetention {
   readonly #init: FeedRetentionInit;
   /** The progress that is on disk. Only this releases the log, so that a crash cannot leave a feed without it. */

@@ -14,6 +14,20 @@ import { HostingContext, type HostingDeps } from './hosting-context.ts';
 
 const tickMs = 1000;
 
+/**
+ * A group that is in use has one `GroupSlot`, and any other has none. The states of a slot are:
+ *
+ * - `loading`: callers of `load` share the one attempt, which ends as `loaded` or `failed`.
+ * - `loaded`: the server's member runs. If it is closed or recovered, the slot is dropped. Any other stop is a failure.
+ * - `failed`: `load` returns null until the slot is dropped, normally by the first tick after `retryAt`.
+ * - `locked`: `whileUnloaded` is changing the store. Loads and other changes wait, and the slot is dropped afterwards.
+ *
+ * Invariants:
+ *
+ * - The changes that `whileUnloaded` makes to one group run one at a time, and never while it is loading or loaded.
+ * - If a slot is dropped while the group has a visitor, a new load starts at once.
+ * - Once `close` has been called, no load or change starts.
+ */
 export class HostedGroups {
   readonly #context: HostingContext;
   readonly #loader: GroupLoader;

@@ -91,6 +91,24 @@ async function withCopiedSnapshot(log: CommittedState): Promise<CommittedState> 
   }
 }
 
+/**
+ * A collection has one `Source` for each store whose log is wanted. It first reads the server's own log, and sends no
+ * request before that. A source is in one of four states:
+ *
+ * - Unlinked (`peer` is null): its page has asked for admission, or has disconnected. It is awaited for a limited time.
+ * - Asked (`download` is null): the request is repeated until an outline arrives and no other download is in progress.
+ *   A malformed part returns a source to this state. A page with an earlier release cannot send an outline, so its
+ *   entries are pulled through the server's replica instead.
+ * - Downloading: each part is requested when the previous one has arrived.
+ * - Complete (`log` is set): the log stays, even if the page disconnects.
+ *
+ * Invariants:
+ *
+ * - `logs` has only whole logs, and a source is never removed.
+ * - `poll` does not return true while a linked writer owes its log, however long that takes (I10). The exceptions are
+ *   in `skipped`: the operator has chosen not to wait, or the log exceeds the size limit.
+ * - Time advances only in `poll`, and by at most `maxStepMs`, so a stall of the server does not use up a page's time.
+ */
 export class LogCollection {
   readonly #peers: Peers;
   readonly #deps: CollectionDeps;

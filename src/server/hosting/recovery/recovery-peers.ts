@@ -38,6 +38,16 @@ export interface RecoveryPeersInit {
   readonly isImported: boolean;
 }
 
+/**
+ * The server's log is in one of two states:
+ *
+ * - Outdated (`isOutdated`): it comes from a backup or a rolled-back store, and the member has no quorum. The newest
+ *   known permissions then decide about admission, and pull replication takes data only from devices with write access.
+ * - Current: this feature leaves admission and replication alone.
+ *
+ * In either state, `collect` starts a `LogCollection`. There is at most one, and it lasts until `reset`, as do
+ * `authorizations` and `visitors`.
+ */
 export class RecoveryPeers implements GroupFeature {
   readonly context: FeatureContext;
   readonly #init: RecoveryPeersInit;

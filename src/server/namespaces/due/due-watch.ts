@@ -47,6 +47,19 @@ const longestRetryMs = 3_600_000;
 const backlogAdvice =
   'the group is catching up on a backlog. If that does not end, `due` keeps returning times in the past';
 
+/**
+ * The usual cycle of `WatchState` is `resting`, `opening`, `watching`, `unloading` and `resting` again. A restore or
+ * deletion leads to `waiting`, from which each tick tries to open the replica. A failure leads to `resting`, with the
+ * time of the retry as the wake time. `closed` is final.
+ *
+ * Invariants:
+ *
+ * - There is at most one replica, and only in `opening` and `watching`. Leaving those states closes it.
+ * - Before the replica opens, the wake time is set to `unknown`, so the namespace is woken at once after a crash.
+ * - The time that the replica has read is stored only after the server's member has stopped, and only if nothing has
+ *   committed since.
+ * - A write of the wake time that fails is repeated at the next tick.
+ */
 export class DueWatch {
   readonly #init: DueWatchInit;
   #state: WatchState = { kind: 'resting' };

@@ -35,6 +35,19 @@ interface Page extends AcceptedPage {
   readonly connection: SuspendableConnection;
 }
 
+/**
+ * The claim is in one of three states:
+ *
+ * - Lent (`#borrower` is set): a `NamespaceServer` has it.
+ * - Retained: no server has it, but pages are suspended.
+ * - Released (`releasing` is set): this is final, and the next use of the namespace needs a new claim.
+ *
+ * Invariants:
+ *
+ * - The claim is released only when no server has it and no page is suspended.
+ * - A page is connected, and then holds the namespace open, or is suspended, and then does not.
+ * - If the claim is lost, all suspended pages are disconnected (Z8).
+ */
 export class ClaimedNamespace implements PageSockets<Page> {
   /** Resolves when the claim has been released, or that has failed. Null while the claim is held. */
   releasing: Promise<void> | null = null;

@@ -43,6 +43,19 @@ export const validateHibernateAfter: Validator = validator(
   (given) => typeof given === 'number' && given >= 100,
 );
 
+/**
+ * The namespace is in one of two states:
+ *
+ * - Awake: from `opened` on, an `IdleWatch` waits until the namespace and its pages are idle, unless hibernation is
+ *   disabled.
+ * - Hibernating: the namespace is closed, and its sockets are suspended. `ping` is answered, `wake` opens the
+ *   namespace, and other messages are dropped.
+ *
+ * Invariants:
+ *
+ * - Every connected socket is told and suspended before the namespace closes, in one synchronous step.
+ * - Every suspended socket is resumed when the namespace opens, whatever has opened it (Z5).
+ */
 export class Hibernation<Socket> {
   readonly #init: HibernationInit<Socket>;
   /** G4: a call of `authorize` that began before a `disconnect` can take longer than `afterMs`. */

@@ -38,6 +38,17 @@ const slowWriteMs = 3000;
 const withValues = Number.POSITIVE_INFINITY;
 const withoutValues = -1;
 
+/**
+ * A level is usable from `load` until it is closed, which lets the queued writes finish, or lost, which fails them.
+ * Both are final. While the database is unavailable, the level stays usable, and its writes wait.
+ *
+ * Invariants:
+ *
+ * - One write is in flight at a time. Its number is `writes + 1`, also when it is repeated.
+ * - `writes` and the cache change only after the database has acknowledged a write.
+ * - A write that fails ends the claim, so no later write can follow a missing one.
+ * - A read that the cache answers does not verify the claim. `check` always asks the database.
+ */
 export class FencedLevel implements Level {
   readonly fence: Fence;
   readonly #tables: FencedTables;

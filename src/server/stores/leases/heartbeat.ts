@@ -21,6 +21,22 @@ export interface HeartbeatListener {
   afterBeat(): void;
 }
 
+/**
+ * Between `start` and `stop`, the process is in one of these states:
+ *
+ * - Beating: the last heartbeat has succeeded.
+ * - Failing (`#failure` is set) or late: heartbeats fail or go unanswered, but the process retains its namespaces.
+ * - Cut off (`problem` is set): no heartbeat has succeeded for `cutOffMs`, or another process has confirmed that the
+ *   lease has expired (H11). Heartbeats continue, and the first success ends this state, like the previous one.
+ * - Paused: the lease is ended, and no heartbeat is sent until `resume`. The time limit of the cut-off applies again
+ *   once the first heartbeat after that has ended.
+ *
+ * Invariants:
+ *
+ * - At most one heartbeat is in flight, and none starts while a pause is ending the lease.
+ * - A process that is failing or cut off does not pause.
+ * - A heartbeat does not declare a process dead that was seen alive after that heartbeat had started.
+ */
 export class LeaseHeartbeat {
   readonly #init: HeartbeatInit;
   readonly #listener: HeartbeatListener;

@@ -37,6 +37,18 @@ const wakeMs = 500;
 
 const ignore = (): void => undefined;
 
+/**
+ * The states of the process are:
+ *
+ * - `unannounced`: it is in use, but other processes may be paused.
+ * - `announcing`: it is leaving the idle list and waking the others. A failure returns it to `unannounced`.
+ * - `active`: it may claim. It becomes `idle` after `idleAfterMs` without a claim or a use.
+ * - `idle`: it adds itself to the idle list, and its heartbeat continues.
+ * - `paused`: all processes with a lease were listed, and no work was outstanding, so its heartbeat is paused.
+ * - `stopped`: this is final.
+ *
+ * Any use returns an `idle` or `paused` process to `unannounced`, so it always announces itself before it claims again.
+ */
 export class IdlePause {
   readonly #init: IdlePauseInit;
   readonly #waker: PeerWaker;

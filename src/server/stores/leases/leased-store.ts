@@ -41,6 +41,19 @@ const leaveMs = 1000;
 /** How long `open` retries the first heartbeat, whose own time limit is short. */
 const firstBeatMs = 5000;
 
+/**
+ * A claim has a random token, and is in one of three states:
+ *
+ * - Unsettled: the statement that makes or releases it is in flight, so the database may or may not have it.
+ * - Held: it has a `FencedLevel` in `#held`.
+ * - Ended: it was released or lost. If the database still has it, `#audit` frees it after a later heartbeat.
+ *
+ * Invariants:
+ *
+ * - Each attempt to claim has a new token, so a claim that has ended is never held again.
+ * - `#audit` frees only tokens that are neither held nor unsettled.
+ * - A cut-off and `close` end all held claims. No claim becomes held during a cut-off, or after `close`.
+ */
 export class LeasedStore implements NamespaceStore {
   readonly hasPermanentRoot = false;
   readonly cluster: Cluster;
