@@ -180,7 +180,7 @@ export const isLogOnly = (machineVersion: number | null | undefined): boolean =>
 
 export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
-  /** An access-control operation, which the library applies instead of the machine (`access-control/table/operations.ts`). */
+  /** An operation that the library applies instead of the machine (`access-control/table/operations.ts`). */
   | { readonly kind: 'access-control'; readonly version: number; readonly body: Uint8Array }
   /** Upgrades the group to this machine version. */
   | { readonly kind: 'upgrade'; readonly version: number };

@@ -1,7 +1,7 @@
 /**
  * Signs commands with this device's key, and verifies other devices' signatures, for
- * `access-control/member/signed-commands.ts`. Web Crypto is asynchronous and the member is not, so results are delivered
- * through callbacks.
+ * `access-control/member/signed-commands.ts`. Web Crypto is asynchronous and the member is not, so results are
+ * delivered through callbacks.
  */
 import { toBase64Url } from '../../../encoding/base64url.ts';
 import { RaftError } from '../../../errors.ts';
