@@ -39,7 +39,7 @@ declare global {
   const shoppingList: flotilla.MachineDefinition<readonly string[], string, number>;
   const [chosen, wrong]: flotilla.RoomGroup[];
   const id: flotilla.GroupId;
-  const person: flotilla.PersonId;
+  const user: flotilla.PersonId;
   const [invite, page, card, to]: string[];
   function show(...values: unknown[]): void;
   function draw(people: readonly { readonly name: string; readonly x: number; readonly y: number }[]): void;
