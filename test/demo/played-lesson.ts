@@ -8,7 +8,7 @@ import { Timeline } from '../../demo/view/timeline.ts';
 /** A step of a lesson, and what happens in it. */
 export interface Played extends Scene {
   readonly step: Step;
-  /** The cluster before the step's actions. `described` is the cluster at the start of the step, and `shown` at its end. */
+  /** The cluster before the step's actions. `described` is the one at the step's start, and `shown` at its end. */
   readonly was: Picture;
   readonly described: Picture;
   readonly shown: Picture;

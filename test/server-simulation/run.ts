@@ -132,7 +132,7 @@ interface Run {
   readonly maxEvents: number;
 }
 
-/** Replaces the globals of the thread: see `test/server-simulation/world/globals.ts`. Only one run may be active at a time. */
+/** Replaces the globals of the thread: see `world/globals.ts`. Only one run may be active at a time. */
 async function run({ seed, scheduler, report, maxEvents }: Run, direct: () => Promise<void>): Promise<RunResult> {
   const crashed = (error: unknown): void =>
     report.fail('crash', error instanceof Error ? (error.stack ?? error.message) : String(error));
