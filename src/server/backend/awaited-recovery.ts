@@ -11,6 +11,13 @@ import { isDroppedBy, type Recovery } from '../../identity/group-generation.ts';
 import type { FoundGroup } from '../namespaces/backend-calls.ts';
 import type { ReplicaDatabase } from './replica-database.ts';
 
+/**
+ * A replica is unconfirmed (`awaitsRecovery`) until a linearizable read completes or one of its own commands is
+ * applied. An empty replica that replaces it starts unconfirmed too.
+ *
+ * `historyReplaced` is aborted when a replacement becomes visible, and only if that may have other entries. A new
+ * signal then takes its place.
+ */
 export class AwaitedRecovery implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #database: ReplicaDatabase;

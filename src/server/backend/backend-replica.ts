@@ -43,6 +43,16 @@ const lockedForever: StoreLocks = {
   preempt: () => undefined,
 };
 
+/**
+ * The replica runs until its group stops or `close` is called, which is final. Meanwhile it checks itself every
+ * `checkMs`, one check at a time:
+ *
+ * - If it has no link, it looks its group up at the owner, and closes if the group was deleted, or restored with
+ *   another host key.
+ * - If it has a write pending and no quorum, it requests a recovery. A replica that only reads never does.
+ *
+ * Its record has a stand-in for the server's address until `requireAddress` succeeds.
+ */
 export class BackendReplica {
   readonly group: AnyGroup;
   readonly #init: BackendReplicaInit;

@@ -69,11 +69,23 @@ const pollMs = 100;
 const closedError = (): RaftError => new RaftError('CLOSED', 'this server is closed');
 const endedError = (): RaftError => new RaftError('CLOSED', 'the signal of this call of `onOpen` is aborted');
 
+/**
+ * Each replica is shared, dedicated (`open` with `settings`) or retired. A retired replica still serves its handles,
+ * but a new call of `open` starts another.
+ *
+ * Invariants:
+ *
+ * - A scope has at most one shared replica for each namespace, `id`, and machine name and version. Calls outside
+ *   `onOpen` count as one scope, and no replica is shared between scopes.
+ * - A replica keeps the machine and the options of the call that has started it.
+ * - `#replicas` has every replica that is not closed, so `close` and the end of a scope also reach the retired ones.
+ *   After `close`, or in a scope that has ended, no replica starts.
+ */
 export class Backend {
   readonly #init: BackendInit;
   /** The open replicas, each with its scope. */
   readonly #replicas = new Map<SharedReplica, OpenScope | undefined>();
-  /** The replicas that take further users, by scope and key. Those outside any scope are under the backend itself. */
+  /** The replicas that take further calls, by scope and key. Those outside any scope are under the backend itself. */
   readonly #shared = new WeakMap<OpenScope | Backend, Map<string, SharedReplica>>();
   /** Why a replica has not reached the owner of its namespace, by the replica's `closed` signal. */
   readonly #outages = new WeakMap<AbortSignal, string>();

@@ -27,6 +27,14 @@ const waitsFor: Readonly<Record<ErasureProgress, string>> = {
   done: 'its commit',
 };
 
+/**
+ * An erasure runs once, in three steps:
+ *
+ * - Enabling: `enableErasure` is repeated until the owner reports `done`. A timeout has the outcome `not-done`.
+ * - Proposing (`#isProposed`): the replica proposes it. From here on, a timeout has the outcome `unknown`.
+ * - Finishing: `finishErasure` is repeated until it reports `done`. If it reports `entry`, the erasure is proposed
+ *   again. The result is always that of the first proposal.
+ */
 export class Erasure {
   readonly #init: ErasureInit;
   readonly #ended = new AbortController();

@@ -70,7 +70,13 @@ export function acceptBackend(
   new Connection(socket as ServerSocket, 'the backend', server.core.topics.forBackends, options);
 }
 
-/** Implements the part of `ws` that `Connection` uses. `client` is the other end, as `SignalingClient` uses it. */
+/**
+ * Implements the part of `ws` that `Connection` uses. `client` is the other end, as `SignalingClient` uses it.
+ *
+ * The pair is open until either end closes it, which closes both. Events arrive in the order in which they were sent,
+ * and never within the call that sends them. Messages that were sent before `close` still arrive, later ones are
+ * dropped, and the last event of each end is its one close event.
+ */
 export class SocketPair extends EventEmitter {
   readonly OPEN: number = open;
   readonly bufferedAmount = 0;

@@ -52,6 +52,16 @@ const waitMs = 8000;
 const firstRetryMs = 20;
 const longestRetryMs = 150;
 
+/**
+ * Invariants:
+ *
+ * - `#owners` is only a hint. It is cleared at each heartbeat, and an entry is dropped when an attempt of `deliver`
+ *   fails, and before a delivery that is not repeatable.
+ * - A delivery that is not repeatable gets no further attempt once one may have run.
+ * - Every attempt at another process is watched. A watch ends at most once: at a heartbeat that finds that process dead
+ *   or this one cut off, or on `close`.
+ * - No attempt starts after `close`, or while the cluster has a `problem`.
+ */
 export class OwnerRouter implements OwnerCaller {
   readonly peers: PeerClient;
   readonly #init: OwnerRouterInit;

@@ -59,6 +59,13 @@ const noBytes = new Uint8Array(0);
 
 const newId = (): string => toBase64Url(randomBytes(16));
 
+/**
+ * A process has no session until it has answered a `hello` with a challenge. The session ends after `sessionMs`, when
+ * an attempt in it fails, or when a call that is not repeatable begins.
+ *
+ * Only `hello` is sent without a session. If it fails, the attempt counts as `unreachable`, because the request itself
+ * was never sent.
+ */
 export class PeerClient implements LeasePeers {
   readonly #key: ServerKey;
   readonly #clock: Clock;

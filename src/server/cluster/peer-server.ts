@@ -12,6 +12,11 @@ import { type Answer, type Destination, encodeError, PeerCipher, type RequestHea
 /** How long a challenge is handed out. It is accepted for twice as long. */
 const challengeMs = 30_000;
 
+/**
+ * A challenge is handed out for `challengeMs`, is only accepted for another `challengeMs`, and is then forgotten with
+ * the ids that have used it. `verify` therefore accepts each request at most once. The exception is `hello`, which
+ * needs no challenge and only returns the current one.
+ */
 export class PeerServer {
   readonly #namespaces: NamespaceRegistry;
   readonly #clock: Clock;

@@ -19,6 +19,13 @@ import { type ObjectContext, upgraded } from './workers-runtime.ts';
 const minAlarmMs = 1000;
 const maxAlarmMs = 10_000;
 
+/**
+ * An instance does not know its namespace at first. It learns it from a request, from a note of the alarm, or from a
+ * suspended socket, and then retains one `ObjectServer` for life, whether the namespace is open or not.
+ *
+ * The runtime can replace the instance while sockets and the alarm remain, so each event may be the first of an
+ * instance.
+ */
 export class NamespaceObject implements EdgeObject {
   readonly #config: EdgeConfig;
   readonly #context: ObjectContext;

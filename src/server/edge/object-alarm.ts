@@ -62,6 +62,20 @@ export const activeNamespaceIn = (storage: AlarmStorage): ActiveNamespace | null
 export const scheduledNamespaceIn = (storage: AlarmStorage): ScheduledNamespace | null =>
   readNote(storage, scheduledKey) as ScheduledNamespace | null;
 
+/**
+ * The two notes outlive the instance, and its fields do not. The work of `onOpen` is in one of these states:
+ *
+ * - `stopped` without the `active` note: there is no work.
+ * - `stopped` with the note: the work was postponed or interrupted, and the alarm resumes it.
+ * - `starting`: the alarm has counted an attempt, and opens the namespace. After `maxAttempts`, it postpones the work
+ *   instead.
+ * - `running`: the alarm only sets itself again.
+ *
+ * Invariants:
+ *
+ * - Each write of a note sets the alarm to the earlier of the notes' times, or deletes it if there is no note.
+ * - An attempt is counted durably before it starts, so one that crashes the object counts too.
+ */
 export class ObjectAlarm implements WorkAlarm {
   readonly #init: ObjectAlarmInit;
   /** Whether this instance of the object runs `onOpen`. `starting` while the alarm opens the namespace. */

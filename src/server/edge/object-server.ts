@@ -49,6 +49,17 @@ interface Assembly {
   readonly backend: WorkerBackend;
 }
 
+/**
+ * The server is in one of three states:
+ *
+ * - Absent (`#opening` is null): it has no timer, and the next call assembles it.
+ * - Opening: concurrent calls share one attempt. If that fails, the server is absent again once they have all ended.
+ * - Assembled (`#assembly` is set): it becomes absent at the first check that finds no call running and the store
+ *   unclaimed.
+ *
+ * Each assembly has a store of its own, so the previous one has released the storage before the next can claim it. They
+ * all share one `ObjectAlarm`.
+ */
 export class ObjectServer {
   readonly #init: ObjectServerInit;
   readonly #clock: Clock;

@@ -20,6 +20,16 @@ const checkMs = 1000;
 /** The maximum size of a WebSocket message on a link. Links send encrypted chunks of 16 KiB. */
 const maxLinkMessageBytes = 64 * 1024;
 
+/**
+ * The runtime's sockets outlive this instance. The signaling socket of a page is in one of three states:
+ *
+ * - Connected: it has a `Connection` and one hold on the namespace, and counts toward the limits on connections.
+ * - Suspended: it has neither, and its `PageAttachment` is stored with the runtime's socket. Any instance can resume
+ *   it, without checking the limits.
+ * - Orphaned: it was connected in an earlier instance. Its next message closes it, so that the page reconnects.
+ *
+ * The sockets of backends and of links are never suspended.
+ */
 export class ObjectSockets implements PageSockets<WebSocket> {
   readonly #context: ObjectContext;
   readonly #clock: Clock;

@@ -26,6 +26,17 @@ const maxSweepMs = 3_600_000;
 /** How often those groups are counted again while there are any. Browsers and other processes may restore them. */
 const recountMs = 5000;
 
+/**
+ * With backups, each sweep also searches the whole backup folder for lost groups, until one has ended without a problem
+ * (`#isReconciled`). Later sweeps start from the catalog alone.
+ *
+ * Invariants:
+ *
+ * - At most one sweep runs at a time, and none starts work on a namespace after `stop`.
+ * - `awaited` resolves only after the first sweep has counted the lost groups, or has failed.
+ * - A namespace stays in `#unreserved`, and is due in every sweep, until its owner has maintained it or the catalog
+ *   shows a restore state for it.
+ */
 export class NamespaceSweep {
   readonly #init: NamespaceSweepInit;
   readonly #timers: readonly (() => void)[];

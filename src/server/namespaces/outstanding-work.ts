@@ -24,6 +24,15 @@ const longestChangeMs = 15 * 60_000;
 const startShare = 1 / 4;
 const longestStartMs = 5 * 60_000;
 
+/**
+ * `state` is derived anew at each call:
+ *
+ * - `none`: there is no `onOpen`, or it is neither failing nor postponed, no consumer is busy and no feed is behind.
+ * - `stalled`: the hook is postponed, or the store has an alarm and the work does not advance. With busy consumers,
+ *   that means no progress for `longestChangeMs`. Without any, it means that the hook is failing, or that all feeds
+ *   that are behind lag and their consumers have had time to start.
+ * - `running`: any other work.
+ */
 export class OutstandingWork {
   readonly #init: OutstandingWorkInit;
   readonly #busy = new Set<{ readonly since: number }>();

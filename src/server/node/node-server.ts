@@ -67,6 +67,17 @@ const validateHttp = validator('an HTTP server, such as the result of `app.liste
   return typeof http.emit === 'function' && typeof http.address === 'function';
 });
 
+/**
+ * The server runs until the first `close`, whose shutdown all later calls share. It can serve any number of HTTP
+ * servers.
+ *
+ * Invariants:
+ *
+ * - Only the first HTTP server, attached or seen in a request, can determine the public URL and the address of this
+ *   process.
+ * - An HTTP server has at most one `SocketDrain`. Closing it ends only its own WebSockets, and hands the groups over
+ *   only if no other drain is open.
+ */
 export class NodeServer implements FlotillaServer {
   readonly namespaces: NamespaceRegistry;
   readonly backend: Backend;

@@ -6,6 +6,10 @@ import { prefixOf } from '../namespaces/http-options.ts';
 
 const placeholder = 'ws://localhost';
 
+/**
+ * The origin is unknown until it is configured, or `href` is read while the first followed HTTP server listens on a
+ * port. It never changes afterwards, even if that server closes or listens on another port.
+ */
 export class ServerUrl {
   /** The path of the URL without a trailing slash; empty at the root. */
   readonly prefix: string;

@@ -37,6 +37,16 @@ export function locateKey(key: string): { readonly name: string; readonly key: s
 
 const ownerIn = (entry: Uint8Array): string | null => (JSON.parse(new TextDecoder().decode(entry)) as IndexEntry).owner;
 
+/**
+ * No claim is ever refused or lost, because no other process can open the directory.
+ *
+ * Invariants:
+ *
+ * - A catalog note or a wake note is written in the same batch as the record that it copies, so a crash cannot separate
+ *   them.
+ * - `#counts` and `#wakeTimes` change only after that batch has been written. Like the notes, they leave out the empty
+ *   namespace, and so does `countGroups`.
+ */
 export class DirectoryStore implements NamespaceStore {
   readonly hasPermanentRoot = true;
   readonly #root: LevelDatabase;

@@ -69,6 +69,17 @@ export function needsBackup(
 /** Discards the backup of a store without committed entries or a configuration, which would displace useful ones. */
 class EmptyStore extends Error {}
 
+/**
+ * At most one pass runs at a time. An export may wait for the queue of manifests, and either for that of the keys, but
+ * never the reverse.
+ *
+ * Invariants:
+ *
+ * - A backup is verified before it gets its name, and is in the manifest before any older one is deleted.
+ * - A manifest is not written while the server's copy of the group is incomplete, or is known to be rolled back.
+ * - The checkpoint of an intact manifest is never replaced by an earlier one.
+ * - After `close`, a pass starts no further export, and `groupChanged` does nothing.
+ */
 export class Backups {
   readonly evidence: FolderEvidence;
   readonly #init: BackupsInit;

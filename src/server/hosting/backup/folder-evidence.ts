@@ -47,6 +47,11 @@ export function markOf({ checkpoint, stores }: Manifest): string {
   return [checkpoint?.generation.length, checkpoint?.index, stores.at(-1)].join(' ');
 }
 
+/**
+ * A group is compared with the folder until `prepareLoad` has succeeded for it, and is trusted from then on. The
+ * comparison is skipped if the manifest has the mark that the index has recorded (`backedUp`), or the folder belongs to
+ * another server. A folder that cannot be read is no evidence.
+ */
 export class FolderEvidence {
   readonly #init: FolderEvidenceInit;
   /** The groups that were loaded since the database was opened. A rollback always closes the database. */

@@ -88,6 +88,19 @@ const deletedPrefix = 'deleted';
 const checkpointPrefix = 'checkpoint ';
 const checkpointKey = (group: GroupId): string => checkpointPrefix + group;
 
+/**
+ * A group has an entry, and each of its topics has a note that lists the groups that claim it. `IndexEntry.usedAt` and
+ * `RestoreState` describe the states of an entry.
+ *
+ * Invariants:
+ *
+ * - Entries change one at a time, each in one write with the notes of its topics. `groupIn` waits for earlier changes.
+ * - The counts, `backendGroups` and `feeds` are derived from the entries, and change only after that write has
+ *   succeeded.
+ * - A topic resolves to its earliest remaining claimant, and `onTopicReleased` is called when it loses its last.
+ * - A group in `former` belongs to the backend again if it returns.
+ * - Removing an entry also removes its reruns, and its invite keys unless the group may return. Its checkpoint stays.
+ */
 export class GroupIndex {
   readonly tombstones: Tombstones;
   readonly former: FormerGroups;

@@ -62,6 +62,22 @@ const inviteRequired = (topic: string): ProtocolError =>
     topic,
   );
 
+/**
+ * A page or a backend has one `Visit` for each topic that it joins. The visit of a page is in one of two states:
+ *
+ * - Waiting (`admit` is set): the page has asked for a room's group, and its join is not answered yet. It is admitted
+ *   if the topic has no group, or once a member is there to offer it. It is refused if the group cannot be loaded, the
+ *   server's member leaves, or the namespace is closed to new groups.
+ * - Joined: the page is a member of the topic. Any other join starts in this state.
+ *
+ * Invariants:
+ *
+ * - A waiting page counts in `clients`, but other pages do not see it. Neither do they see a backend, which can
+ *   exchange messages only with the server's member and itself.
+ * - A visit holds at most `maxHeldMessages` for the server's member while the group loads.
+ * - A topic is in `#hosted` only while it has a visit or the server's member.
+ * - An admission or a refusal has no effect once its visit has ended or been replaced.
+ */
 export class ServerTopics extends LocalTopics {
   readonly #resolver: TopicResolver;
   readonly #visits = new Map<string, Map<PeerName, Visit>>();
@@ -259,7 +275,7 @@ export class ServerTopics extends LocalTopics {
     for (const visit of this.#visitsOf(topic)) this.#admit(topic, visit);
   }
 
-  /** Returns the number of pages in a topic, including those that wait for the answer to their join. */
+  /** Returns the number of pages and backends in a topic, including pages that wait for the answer to their join. */
   clients(topic: string): number {
     return this.#visits.get(topic)?.size ?? 0;
   }

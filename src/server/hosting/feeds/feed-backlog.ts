@@ -36,6 +36,18 @@ interface Watched {
   lacksVoters: boolean;
 }
 
+/**
+ * A registered feed is in one of three states:
+ *
+ * - Not behind: no command follows its progress, it waits for a quorum whose voters are absent, or nothing is known
+ *   about its group yet.
+ * - Behind: it has a `Backlog`, from a comparison or from `assumeBehind`.
+ * - Lagging: it has been behind for `laggingMs`. That time starts again whenever it reaches the head of its `Backlog`,
+ *   so a feed that keeps up with a busy group does not lag.
+ *
+ * A group is compared at each `check` while it is loaded, and once more when it stops. That result outlasts the
+ * unloading.
+ */
 export class FeedBacklog {
   readonly #deps: ServerDeps;
   readonly #watched = new Map<GroupId, Watched>();

@@ -70,6 +70,16 @@ const retryMs = 1000;
 
 const none: FeedResponse = { kind: 'none' };
 
+/**
+ * No consumer has a session here. Its progress is stored by the group's `FeedRetention`.
+ *
+ * Invariants:
+ *
+ * - `#unloadedAt` has a group only until its next use, so a head in it is still the head of the log.
+ * - A log is read only from the member that is loaded now, and never from a clone.
+ * - A position that the log lacks is reported as RECOVERED only after a linearizable read.
+ * - `close` ends the pending waits. Later calls that would wait or load a group to read it fail with CLOSED.
+ */
 export class FeedReads {
   readonly backlog: FeedBacklog;
   readonly #deps: ServerDeps;

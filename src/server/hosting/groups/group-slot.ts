@@ -53,7 +53,7 @@ export class GroupSlot {
     this.visitedAt = this.#createdAt = now;
   }
 
-  /** The number of pages in the group's own topic. */
+  /** The number of pages and backends in the group's own topic. */
   get clients(): number {
     return this.#context.deps.topics.clients(this.entry.topics[0] ?? '');
   }

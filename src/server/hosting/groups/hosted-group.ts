@@ -51,6 +51,16 @@ interface HostedGroupInit {
   readonly deps: { readonly settings: ServerSettings; readonly index: GroupIndex };
 }
 
+/**
+ * It lasts for one load of the group, and persists nothing. The group counts as having no quorum from the load until a
+ * `tick` finds one.
+ *
+ * Invariants:
+ *
+ * - Leadership is not requested while the server `isLeaving`, or while the size verdict is not `fits`.
+ * - At most one handover runs at a time.
+ * - `newCheckpoint` returns nothing from a clone, and nothing that is ahead of the durable log.
+ */
 export class HostedGroup {
   readonly group: LogOnlyGroup;
   readonly feeds: FeedRetention;

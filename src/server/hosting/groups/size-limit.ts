@@ -57,6 +57,17 @@ const tailBytes = 2 * defaultSnapshotOptions.bytes;
 
 const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
 
+/**
+ * The verdict starts as `fits` or `suspended`, and changes only when a compaction concludes, to `fits` or `too-large`.
+ * A compaction concludes when the store has a snapshot that includes its target, when an offered one is too large, or
+ * when it runs out of patience.
+ *
+ * Invariants:
+ *
+ * - At most one compaction runs, and a pause follows it. Compactions repeat for as long as the group does not fit.
+ * - Messages are dropped only while `#allowance` is set: from the load of a group that was handed over above the limit,
+ *   until it fits.
+ */
 export class SizeLimit implements GroupFeature {
   readonly #init: SizeLimitInit;
   readonly #limit: number;

@@ -9,6 +9,10 @@ import type { MemberMessage } from '../../../transport/messages.ts';
 /** How many polls without progress a request may remain unanswered before the next page is asked. */
 const retryPolls = 2;
 
+/**
+ * One page is the source at a time, and the awaited pages take turns. The source changes when it is no longer awaited,
+ * or after `retryPolls` polls without progress, unless its snapshot is being received.
+ */
 export class CommittedPull {
   /** The page that was asked last; null if none is awaited. */
   source: AdmittedLink | null = null;

@@ -6,6 +6,11 @@ import { type CommittedState, logUpTo } from '../../../storage/cross-tab-databas
 import type { LogPart, LogRequest } from '../../../transport/messages.ts';
 import { commonIndex, decodeEntries, endOf, type LogOutline, outlineOf } from '../../../features/recovery/log-parts.ts';
 
+/**
+ * A download receives the entries after `#sharedIndex`, then the snapshot unless it has a `base`, and is then complete.
+ * It accepts only the part that `next` names, so what it has is always contiguous, and a repeated part changes nothing.
+ * Call `finish` only when `next` is null.
+ */
 export class LogDownload {
   readonly #outline: LogOutline;
   /** The known log that supplies everything up to `#sharedIndex`; null if the whole log is downloaded. */

@@ -22,6 +22,13 @@ const resumeMs = 15_000;
 const turnMs = 1000;
 const retryMs = 10_000;
 
+/**
+ * At most one pass over the due namespaces runs at a time. No namespace is woken while this process delegates its
+ * claims.
+ *
+ * While the heartbeat is paused, a tick does not query the store. It ends the pause at `#resumeAt`, which `hasWork` has
+ * set to `resumeMs` before the next wake time.
+ */
 export class NamespaceWaker implements WorkSource {
   readonly #init: NamespaceWakerInit;
   readonly #stopTimer: () => void;

@@ -16,6 +16,10 @@ interface HibernatingNamespacesInit extends Pick<ClaimedNamespaceInit, 'clock' |
 /** Longer than the interval of `GroupUpkeep`, which passes the last change of permissions to the backups. */
 const minWithBackupsMs = 1500;
 
+/**
+ * A namespace has at most one `ClaimedNamespace`, from its claim until the end of its release, whether it is open or
+ * hibernates. `claim` waits for a release that is in progress before it asks the store again.
+ */
 export class HibernatingNamespaces {
   readonly #init: HibernatingNamespacesInit;
   readonly #afterMs: number;

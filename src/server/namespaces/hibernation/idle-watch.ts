@@ -23,6 +23,16 @@ const longestCheckMs = 1000;
 /** How long pages get to respond to the first poll. */
 const responseMs = 500;
 
+/**
+ * The namespace is in one of three states:
+ *
+ * - Active: its groups are not settled or are comparing their states, something other than a page holds it, or it has
+ *   changed or been used within `afterMs`. No page is asked.
+ * - Quiet: the pages are polled. While some withhold their consent, only those are asked again, and then all.
+ * - Idle: the namespace is still quiet, and every connected page has consented in the same poll. `idle` is called.
+ *
+ * A change of the `settledState` discards the poll, so a consent counts only for the state in which it was requested.
+ */
 export class IdleWatch<Socket> {
   readonly stop: () => void;
   readonly #init: IdleWatchInit<Socket>;

@@ -13,6 +13,14 @@ export interface SocketOwner {
   dismiss(socket: Socket): void;
 }
 
+/**
+ * The HTTP server is in one of three states, and returns to `open` whenever it listens again:
+ *
+ * - `open`: requests and WebSockets are only tracked.
+ * - `awaits-requests`: `close` has been called, and a response is unfinished. The WebSockets still work.
+ * - `closed`: the groups are handed over, and then the WebSockets are dismissed, even if that has failed. A new
+ *   WebSocket is destroyed at once.
+ */
 export class SocketDrain {
   readonly #owner: SocketOwner;
   readonly #webSockets = new Set<Socket>();

@@ -30,6 +30,13 @@ const copyOf = ({ key, bytes, value }: FoundRecord): FoundRecord => ({
   value: value && new Uint8Array(value),
 });
 
+/**
+ * The cache covers all records, only the notes, or nothing. It moves on to the next of these when it reaches the limit
+ * of its scope, and never back.
+ *
+ * Within the scope it has every key, so a key that it lacks does not exist. A value above `maxValueBytes` has only its
+ * size here, and a query that wants that value goes to the database.
+ */
 export class RecordCache {
   /** The index in `scopes`. Beyond its end, nothing is cached. */
   #scope: number;

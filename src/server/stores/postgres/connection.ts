@@ -60,6 +60,13 @@ const isTransient = (error: unknown): boolean =>
 /** Node reports a failure to connect to all addresses of a host without a message. */
 const unanswered = (cause: unknown): Unanswered => new Unanswered(messageOf(cause) || codeOf(cause), { cause });
 
+/**
+ * A connection is new, connected or broken. It breaks on a failure to connect, a transient error, silence, `destroy` or
+ * `end`. That is final: the pending call and all later ones throw `Unanswered`. Any other error of a statement leaves
+ * it usable.
+ *
+ * The caller must run only one call at a time, because `#interrupt` can reject only one.
+ */
 export class PostgresConnection {
   readonly createdAt: number;
   readonly #pool: PoolInternals;

@@ -26,6 +26,16 @@ const idleMs = 30_000;
 /** The slowest upload that does not count as silence. */
 const bytesPerMs = 500;
 
+/**
+ * A connection is busy, while it connects or runs a statement, or idle. A broken one is never used again.
+ *
+ * Invariants:
+ *
+ * - At most `size` statements run, each on a connection of its own. The others wait in order of arrival. A statement
+ *   that is still connecting can have two attempts open.
+ * - A statement is sent at most once. The caller decides whether to repeat one that is `Unanswered`.
+ * - After `close`, running, waiting and new statements throw `Unanswered`.
+ */
 export class Connections {
   readonly #pool: PostgresPool;
   readonly #clock: Clock;
