@@ -76,7 +76,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   snapshots: ['the longest step in which a page takes or reads a snapshot of 1 to 50 MB', snapshots],
   startup: ['processor time of a page that opens a stored group of 9,000 commands; floor: one of 10', startup],
   groups: ['three hosts with 1 to 100 groups at rest; floor: one group', groups],
-  class: ['what the page that leads a class pays for 10, 30 and 60 phones; floor: for none', ofTheClass],
+  class: ['what the page that leads a class pays for 10 and 30 phones; floor: for none', ofTheClass],
   traces: ['time and memory to check a large trace, in Node and Chromium. Needs Linux', traces],
   hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
   'page-cpu': ['CPU time of three pages, idle and at one command a second; floor: Yjs', pageCpu],
