@@ -13,7 +13,12 @@ interface Manifest {
 // The check finds packages relative to its own file, so a copy of it runs in a project with made-up versions.
 const project = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-peers-')));
 afterAll(() => rmSync(project, { recursive: true }));
-for (const file of ['src/optional-package.ts', 'src/errors.ts', 'signaling-server/optional-peers.ts']) {
+for (const file of [
+  'src/optional-package.ts',
+  'src/errors.ts',
+  'src/copies.ts',
+  'signaling-server/optional-peers.ts',
+]) {
   cpSync(file, join(project, file));
 }
 const copy = join(project, 'src/optional-package.ts');

@@ -9,7 +9,7 @@ const lesson = { ...election, steps: election.steps.slice(0, 2) };
 const scenes = rehearse(lesson);
 const [first, last] = scenes;
 if (first === undefined || last === undefined) throw new Error('the lesson has two steps');
-const places = lesson.steps.flatMap((_, step) => [`${step} told`, `${step} playing`, `${step} shown`]);
+const places = lesson.steps.flatMap((_, step) => [`${step} introduced`, `${step} playing`, `${step} shown`]);
 
 /** A fake player whose time advances only through `pass`. */
 class StillPlayer implements Stage {
