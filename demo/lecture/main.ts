@@ -170,6 +170,8 @@ async function openAudience(): Promise<void> {
   const { drawCode, openClass } = await import('../live/lecture-class.tsx');
   audience = await openClass(begun?.group);
   if (begun !== null) begun = { ...begun, group: audience.id };
+  // The class is saved before its code is shown, so that a reload keeps it.
+  tick();
   drawCode(find('#code'), audience.address);
   find('#class').hidden = false;
   audience.onChange(showAudience);
