@@ -87,7 +87,7 @@ export class ClusterRecording {
     this.recording.add([this.#named(timed)], timed.at);
   }
 
-  /** Shows a message on its way. */
+  /** Shows a message in flight. */
   addMessage(msg: MessageRecord): void {
     if (msg.kind.endsWith('Response')) this.#responses.push({ due: this.now + flightMs, msg });
     else this.#addFlight(msg);

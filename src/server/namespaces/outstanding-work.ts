@@ -25,7 +25,7 @@ const startShare = 1 / 4;
 const longestStartMs = 5 * 60_000;
 
 /**
- * `state` is derived anew at each call:
+ * `state` is computed at each call:
  *
  * - `none`: there is no `onOpen`, or it is neither failing nor postponed, no consumer is busy and no feed is behind.
  * - `stalled`: the hook is postponed, or the store has an alarm and the work does not advance. With busy consumers,
