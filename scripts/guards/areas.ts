@@ -9,6 +9,7 @@ export interface Area {
 const within = (folder: string, ...names: readonly string[]): string[] => names.map((name) => `${folder}/${name}`);
 
 const storeTests = within('test/server/stores', 'leases/', 'postgres/fencing');
+const cloneTests = within('test/features', 'recovery/copies.test', 'recovery/second-copy', 'access-control/cloned-');
 
 export const areas: Readonly<Record<string, Area>> = {
   fencing: {
@@ -76,6 +77,32 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts'),
     ],
     tests: within('test', 'host/stored-loss', 'host/signing-out', 'host/resigning', 'calls/sign-out'),
+  },
+  resignations: {
+    sources: ['src/member/membership/resignations.ts'],
+    tests: within('test/host', 'resigning', 'signing-out'),
+  },
+  'voter-policy': {
+    sources: within('src/member/membership', 'voter-policy.ts', 'autopilot.ts'),
+    tests: within('test', 'member/membership/voter-', 'member/membership/autopilot', 'host/resigning'),
+  },
+  watermarks: {
+    sources: [
+      ...within('src/features', 'recovery/clone-detection.ts', 'server-client/server-watermark.ts'),
+      'src/host/last-seen.ts',
+    ],
+    tests: [...cloneTests, 'test/features/server-client/server-watermark', 'test/host/last-seen'],
+  },
+  incarnations: {
+    sources: ['src/identity/cloned-store.ts', 'src/host/stored-member.ts'],
+    tests: [...cloneTests, 'test/host/restored'],
+  },
+  'group-time': {
+    sources: [
+      ...within('src/member', 'group-clock.ts', 'leader-time.ts', 'time-estimate.ts', 'time-exchange.ts'),
+      ...within('src', 'host/open-time.ts', 'storage/group-times.ts', 'browser/unload-times.ts'),
+    ],
+    tests: [...within('test/member', 'group-clock', 'time-', 'wall-clocks'), 'test/host/open-time'],
   },
   erasure: {
     sources: [
