@@ -19,6 +19,7 @@ const withBuild = (url: string, build: Build): string =>
 const words = (count: number): string[] => Array.from({ length: count }, (_, i) => `word ${i + 1}`);
 
 for (const [first, second, long] of [
+  ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
   ['c185246a', 'today', ''],
   ['3c4d2b2', 'today', ' @long'],
@@ -100,6 +101,7 @@ const enterWithRoles: Enter = (tab, to) =>
   );
 
 for (const [first, second, long] of [
+  ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
   ['c185246a', 'today', ''],
   ['3c4d2b2', 'today', ' @long'],
