@@ -372,3 +372,20 @@ test('V9 `minVoters` has no effect beside an always-on member', () => {
     }),
   );
 });
+
+test.each([
+  ['nobody', [], 'at-minimum'],
+  ['an online voter that the majority needs', ['b'], 'demote d: left'],
+  ['two online voters', ['b', 'c'], 'demote d: left'],
+  ['an offline voter', ['e'], 'at-minimum'],
+  ['an online voter, and an offline voter that can be removed first', ['b', 'e'], 'at-minimum'],
+])('V9 P16 `minVoters` yields only if no removal can proceed: removing %s', (_, removed: string[], decision) => {
+  const voters = [leader, voter('b'), voter('c'), voter('d', { liveness: left }), voter('e', { liveness: left })];
+  const members = voters.map((one) => ({ ...one, isRevoked: removed.includes(one.id) }));
+  expect(decide(members, { minVoters: 5 })).toBe(decision);
+});
+
+test('V9 P16 `minVoters` holds if a removal leaves exactly a majority online', () => {
+  const members = [leader, voter('b', { isRevoked: true }), voter('c'), voter('d', { liveness: left })];
+  expect(decide(members, { minVoters: 5 })).toBe('at-minimum');
+});
