@@ -1,5 +1,5 @@
 /** The wake times that `DueWatch` stores. The group is scripted, so that an entry can commit between any two steps. */
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../../../src/errors.ts';
 import type { AnyGroup, AnyMachine } from '../../../../src/host/feature.ts';
 import type { ServerDeps } from '../../../../src/server/hosting/groups/server-deps.ts';
@@ -260,4 +260,44 @@ test('H15 a wake time does not recover a restored group that nobody uses', async
   expect(name.problem).toContain('awaits a visitor');
   name.groups.isInUse = () => true;
   expect((await name.start()).open).toHaveBeenCalledOnce();
+});
+
+const failures = {
+  opens: (name: OpenNamespace, error: RaftError) => {
+    name.open.mockRejectedValueOnce(error);
+    return name.start();
+  },
+  runs: async (name: OpenNamespace, error: RaftError) => (await name.start()).stopReplica(error),
+};
+
+describe.each(['opens', 'runs'] as const)('H16 a failure while the replica %s keeps the deadline', (phase) => {
+  test.each(['RECOVERED', 'NO_SUCH_GROUP'] as const)('after %s, even if no group is loaded', async (code) => {
+    const name = new OpenNamespace({ at: wakeAt });
+    await failures[phase](name, new RaftError(code, 'replaced'));
+    expect([name.stored, name.watch.isBusy]).toEqual([{ at: 'unknown' }, true]);
+    name.groups.groups = [];
+    await name.tickAt(1000);
+    await name.unload();
+    expect(name.stored).toEqual({ at: wakeAt });
+  });
+
+  test.each([
+    ['RECOVERED', 0],
+    ['STORAGE_FAILED', 1000],
+  ] as const)('after %s, even if the namespace closes before the next tick', async (code, at) => {
+    const name = new OpenNamespace({ at: wakeAt });
+    await failures[phase](name, new RaftError(code, 'failed'));
+    await name.watch.close(Promise.resolve());
+    expect(name.stored?.at).toBe(at);
+  });
+});
+
+test('H16 a group that is missing during a restore keeps its wake time, and a deleted group loses it', async () => {
+  const name = new OpenNamespace({ at: wakeAt });
+  Object.assign(name.index, { hasBackendGroup: false, size: 0 });
+  name.groups.isAnyLocked = true;
+  expect((await name.start()).stored).toEqual({ at: wakeAt });
+  name.groups.isAnyLocked = false;
+  await name.tickAt(1000);
+  expect(name.stored).toBeNull();
 });
