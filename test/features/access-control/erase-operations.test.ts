@@ -53,3 +53,36 @@ test('P40 removes a guest, and erases their name', () => {
   expect(table.authorOf('guest' as HostId)).toBeNull();
   expect(stored()).not.toContain('Gus');
 });
+
+test('P40 replaces the id of an erased user as the creator or revoker of an invite, and keeps other ids', () => {
+  const { table, act, invite, stored } = start();
+  invite('team', 'for the team');
+  act({ kind: 'revoke', invite: 'team' as InviteId }, 'laptop');
+  act({ kind: 'erase', user: eve });
+  const hash = table.storedId(eve);
+  expect(table.invite('team' as InviteId)).toMatchObject({ by: 'backend', endedBy: hash });
+  expect(table.invite('own' as InviteId)).toMatchObject({ by: hash, endedBy: 'backend' });
+  expect(table.user('guest' as PersonId)?.invitedBy).toBe(hash);
+  expect(stored()).not.toContain(eve);
+});
+
+test.each<[string, Operation]>([
+  ['removed another user', { kind: 'remove', user: 'guest' as PersonId }],
+  ['demoted another user', { kind: 'role', user: 'guest' as PersonId, role: 'reader' }],
+  ['removed their own device', { kind: 'remove-device', device: 'laptop' as HostId }],
+  ['changed their name', { kind: 'name', name: 'Eve Baker' }],
+  ['left', { kind: 'remove', user: eve }],
+])('P40 keeps neither the id nor a name of a user who has %s', (_, operation) => {
+  const { act, invite, stored } = start();
+  invite('personal', 'for Eve Adams');
+  act(operation, 'laptop');
+  act({ kind: 'erase', user: eve });
+  expect(stored()).not.toMatch(/eve@|Eve /);
+});
+
+test('P40 erases the labels that mention a guest, and keeps the others', () => {
+  const { table, act, invite } = start();
+  invite('personal', 'for Gus');
+  act({ kind: 'erase', user: 'guest' as PersonId });
+  expect(table.invites.map(({ label }) => label)).toEqual(['my brother', '']);
+});
