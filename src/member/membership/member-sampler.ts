@@ -1,0 +1,107 @@
+/** Collects the facts about each member from which the leader's autopilot decides who votes. */
+import type { Clock } from '../../clock.ts';
+import { isVoter, membersOf } from '../../core/configuration.ts';
+import type { NodeId } from '../../core/types.ts';
+import type { PageFacts } from '../../transport/messages.ts';
+import type { AttachedPolicy } from '../member-policy.ts';
+import { type PeerDeps, visiblePage } from '../peer-reports.ts';
+import type { Resignations } from './resignations.ts';
+import type { KnownMember, Liveness } from './voter-policy.ts';
+
+export interface MemberSamplerInit extends Omit<PeerDeps, 'transport'> {
+  readonly policy: Pick<AttachedPolicy, 'membership'>;
+  readonly clock: Pick<Clock, 'now'>;
+  /** Returns whether this member's page is hidden, and whether it runs on a phone. */
+  readonly page: () => PageFacts;
+  readonly tickMs: number;
+  /** The baseline election timeout, before the core extends it. */
+  readonly electionTicks: number;
+}
+
+interface LivenessRecord {
+  kind: Liveness['kind'];
+  /**
+   * When the member's `kind` last changed, in milliseconds on the leader's monotonic clock. -Infinity for a learner
+   * that has been offline since this leader first checked.
+   */
+  since: number;
+  lastActiveAt: number;
+  hiddenSince: number | null;
+}
+
+/**
+ * Tracks whether each member is online and since when, as input for the leader's voter policy. The records are reset in
+ * each new term.
+ */
+export class MemberSampler {
+  readonly #init: MemberSamplerInit;
+  readonly #resignations: Resignations;
+  #term = 0;
+  #records: Map<NodeId, LivenessRecord> = new Map();
+
+  constructor(init: MemberSamplerInit, resignations: Resignations) {
+    this.#init = init;
+    this.#resignations = resignations;
+  }
+
+  /**
+   * Samples and returns the facts about every member of the current configuration; null unless this member is the
+   * leader.
+   */
+  sample(): KnownMember[] | null {
+    const { raft } = this.#init;
+    if (raft.role !== 'leader') return null;
+    if (raft.term !== this.#term) this.#records.clear();
+    this.#term = raft.term;
+    const before = this.#records;
+    this.#records = new Map();
+    return membersOf(raft.configuration).map((id) => this.#sampleMember(id, before.get(id)));
+  }
+
+  #sampleMember(id: NodeId, before: LivenessRecord | undefined): KnownMember {
+    const { id: own, raft, policy, peers, clock, page } = this.#init;
+    const { configuration } = raft;
+    const now = clock.now();
+    const progress = raft.progressOf(id);
+    const votes = isVoter(configuration, id);
+    const hasResigned = this.#resignations.has(id);
+    const lastActiveAt = id === own || progress?.recentlyActive === true ? now : (before?.lastActiveAt ?? now);
+    const kind = this.#kindOf(id, now - lastActiveAt);
+    // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An
+    // offline learner gets none, because it may have been offline for days.
+    const first = kind === 'here' || votes ? now : -Infinity;
+    const since = before?.kind === kind ? before.since : before === undefined ? first : now;
+    const { isHidden, isPhone } = (id === own ? page() : peers.reportOf(id)) ?? visiblePage;
+    const hiddenSince = isHidden ? (before?.hiddenSince ?? now) : null;
+    this.#records.set(id, { kind, since, lastActiveAt, hiddenSince });
+    return {
+      id,
+      browser: id.split('.', 1)[0] ?? id,
+      isVoter: votes,
+      isLeader: id === own,
+      // Current voters stay eligible here. `MembershipPolicy.reconcile` decides when it is safe to demote them.
+      mayVote: votes || (!hasResigned && !configuration.readers.includes(id) && policy.membership.mayVote(id)),
+      hasResigned,
+      isRevoked: votes && !policy.membership.mayVote(id),
+      liveness: { kind, forMs: now - since },
+      hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
+      isPhone,
+      isAlwaysOn: peers.isAlwaysOn(id),
+      isCaughtUp: progress?.caughtUp === true,
+      isRestoring: peers.isConnected(id) && progress?.state === 'snapshot',
+    };
+  }
+
+  /**
+   * Classifies a member's liveness. A connected member that is silent for an election timeout counts as unreachable
+   * (`vanished`), because the link to a frozen tab stays open.
+   */
+  #kindOf(id: NodeId, silentMs: number): Liveness['kind'] {
+    const { peers, raft, tickMs, electionTicks } = this.#init;
+    // A resting leader takes one sample per heartbeat. CheckQuorum can clear `recentlyActive` before two in a row.
+    const sampledTicks = raft.baselineTicks > electionTicks ? 2.5 * electionTicks : 0;
+    const timeoutMs = Math.max(raft.electionTicks, raft.baselineTicks, sampledTicks) * tickMs;
+    if (peers.isConnected(id)) return silentMs > timeoutMs ? 'vanished' : 'here';
+    return peers.hasLeft(id) ? 'left' : 'vanished';
+  }
+}
