@@ -9,7 +9,7 @@ import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.
 import { InvariantViolation } from './invariant-violation.ts';
 import type { LinkActivity } from './link-activity.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
-import { endQuiet, heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
+import { endQuiet, heartbeatTicks, reportReachable, sendHeartbeats, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { electionTicksFor, type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
@@ -641,6 +641,22 @@ export class Raft {
   /** Whether this replica has learned that it was removed or banned. */
   get isRemoved(): boolean {
     return this.#replica.isExcluded;
+  }
+
+  /** Makes a leader send heartbeats now, and returns their round; Infinity on any other replica. @internal */
+  startHeartbeatRound(): number {
+    return this.#run((replica) => {
+      const { role } = replica;
+      if (role.name !== 'leader') return Infinity;
+      sendHeartbeats(replica, role);
+      return role.reads.round;
+    });
+  }
+
+  /** Returns the latest heartbeat round of this leader that a member has responded to; 0 if none. @internal */
+  acknowledgedRound(id: NodeId): number {
+    const { role } = this.#replica;
+    return role.name === 'leader' ? (role.progress.get(id)?.round ?? 0) : 0;
   }
 
   /** Returns a member's replication progress; null if this replica is not the leader or `id` is not a member. */

@@ -5,6 +5,7 @@
 import { isJoint, isOnlyVoter, type MemberStep } from '../../core/configuration.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
+import { MajorityCheck } from './majority-check.ts';
 import { MemberSampler, type MemberSamplerInit } from './member-sampler.ts';
 import { Resignations, type ResignationsInit } from './resignations.ts';
 import {
@@ -37,6 +38,7 @@ export class Autopilot {
   readonly resignations: Resignations;
   readonly #sampler: MemberSampler;
   readonly #admission: LearnerAdmission;
+  readonly #majorityCheck: MajorityCheck;
   /**
    * The configuration version and the number of closed links at the last decision. Null forces a new decision after
    * every event.
@@ -60,6 +62,7 @@ export class Autopilot {
     this.resignations = new Resignations(init);
     this.#sampler = new MemberSampler(init, this.resignations);
     this.#admission = new LearnerAdmission(init);
+    this.#majorityCheck = new MajorityCheck(init);
   }
 
   tick(ticks: number): void {
@@ -126,13 +129,9 @@ export class Autopilot {
     const decision = resignationChange(members) ?? decide(members, policy);
     this.isWaiting = decision.reason === 'awaiting-return' || decision.reason === 'awaiting-candidate';
     const next = explainDecision(decision);
-    let lastChange = this.status?.lastChange ?? null;
-    if (decision.kind !== 'none') {
-      if (raft.proposeMembership(stepsOf(decision), { reason: next }).accepted) lastChange = next;
-      else this.#decidedFor = null;
-    } else if (decision.reason === 'awaiting-candidate' && isOnlyVoter(configuration, id)) {
-      this.#decidedFor = null;
-    }
+    const isProposed = this.#propose(decision.kind === 'none' ? null : decision);
+    const lastChange = isProposed ? next : (this.status?.lastChange ?? null);
+    if (decision.reason === 'awaiting-candidate' && isOnlyVoter(configuration, id)) this.#decidedFor = null;
     if (next !== this.status?.next || lastChange !== this.status.lastChange) this.status = { next, lastChange };
   }
 
@@ -140,9 +139,28 @@ export class Autopilot {
   #changeWithoutPolicy(members: readonly KnownMember[]): void {
     for (const { id, isVoter: votes } of members) if (votes) this.#manualVoters.add(id);
     const eligible = members.filter((member) => member.isVoter || !this.#manualVoters.has(member.id));
-    const change = resignationChange(members) ?? alwaysOnPromotion(eligible);
-    if (change === null) return;
-    this.#init.raft.proposeMembership(stepsOf(change), { reason: explainDecision(change) });
+    this.#propose(resignationChange(members) ?? alwaysOnPromotion(eligible));
+  }
+
+  /** Proposes the change that is due, once the remaining voters have responded (V12). Returns whether it did. */
+  #propose(change: VoterChange | null): boolean {
+    if (change !== null && !this.#tryChange(change)) {
+      // Any event may be the missing response.
+      this.#decidedFor = null;
+      return false;
+    }
+    this.#majorityCheck.reset();
+    return change !== null;
+  }
+
+  #tryChange(change: VoterChange): boolean {
+    const { raft } = this.#init;
+    const steps = stepsOf(change);
+    const promoted = steps.find(({ kind }) => kind === 'add-voter')?.id ?? null;
+    const remaining = raft.configuration.voters.filter((voter) => voter !== change.id);
+    if (promoted !== null) remaining.push(promoted);
+    if (!this.#majorityCheck.confirm(remaining, promoted)) return false;
+    return raft.proposeMembership(steps, { reason: explainDecision(change) }).accepted;
   }
 
   /**

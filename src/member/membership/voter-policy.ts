@@ -63,7 +63,7 @@ export type VoterChange =
       readonly kind: 'replace';
       readonly id: NodeId;
       readonly successor: NodeId;
-      readonly reason: 'left' | 'vanished' | 'less-stable';
+      readonly reason: 'left' | 'vanished' | 'less-stable' | 'resigned';
     };
 
 export type VoterDecision =
@@ -157,14 +157,21 @@ const absenceOf = ({ liveness }: KnownMember): 'left' | 'vanished' => (liveness.
 
 /** Returns the next change that takes the vote from a member that signs out (V10); null if none is due or possible. */
 export function resignationChange(members: readonly KnownMember[]): VoterChange | null {
-  const resigned = members.filter(({ isVoter, hasResigned }) => isVoter && hasResigned);
-  const next = best(resigned, ({ isLeader }) => Number(isLeader));
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const resigned = voters.filter(({ hasResigned }) => hasResigned);
+  // Offline voters go first and the leader last, because each change needs those who are online.
+  const next = best(resigned, (voter) => Number(isLive(voter)) + Number(voter.isLeader));
   if (next === null || votersToSpare(members) < 0) return null;
-  const hasSuccessor = members.some((member) => member.isVoter && member !== next && isLive(member));
-  if (hasSuccessor) return { kind: 'demote', id: next.id, reason: 'resigned' };
-  const candidate = members.toSorted(byTimeOnline).find((member) => isCandidate(member, 0));
-  return candidate === undefined ? null : { kind: 'promote', id: candidate.id, reason: 'free-seat' };
+  const others = without(voters, next);
+  if (hasLiveMajority(others)) return { kind: 'demote', id: next.id, reason: 'resigned' };
+  const successor = members.toSorted(byTimeOnline).find((member) => isCandidate(member, 0));
+  if (successor === undefined) return null;
+  // A joint change would need both of two voters (M4).
+  if (others.length <= 1) return { kind: 'promote', id: successor.id, reason: 'free-seat' };
+  return { kind: 'replace', id: next.id, successor: successor.id, reason: 'resigned' };
 }
+
+const hasLiveMajority = (voters: readonly KnownMember[]): boolean => 2 * voters.filter(isLive).length > voters.length;
 
 /** Returns the promotion of an always-on member if a page is the only voter (V8); otherwise null. */
 export function alwaysOnPromotion(members: readonly KnownMember[]): VoterChange | null {

@@ -41,8 +41,8 @@ test('V5 a voter whose tab is closed loses its vote at once, and gets it back wh
 });
 
 test.each([
-  ['others', 45],
-  ['leaders', 130],
+  ['others', 65],
+  ['leaders', 150],
 ])('V5 the last member can commit after the %s close one by one, every %i ms over 10 ms links', (who, gapMs) => {
   const world = grown(['b', 'c', 'd', 'e']);
   world.clock.until(() => voters(world) === 'a b c d e', 'five voters');
