@@ -16,7 +16,10 @@ const hasServerRenderer = (): boolean => typeof document === 'undefined' && vSho
 export function serverRenderingCheck(): () => boolean {
   const hasApp = hasInjectionContext();
   if (hasApp && inject<unknown>(ssrContextKey, null) !== null) return () => true;
-  if (getCurrentInstance() !== null) return () => false;
+  // If a component throws, Vue can keep it as the current instance during later requests. So only a component of an app
+  // that is not rendered on the server proves a client.
+  const instance = getCurrentInstance();
+  if (instance !== null && !(ssrContextKey in instance.appContext.provides)) return () => false;
   // Unit tests run composables in a bare effect scope, often in a process that also tests server rendering.
   const { process } = globalThis as { readonly process?: { readonly env?: { readonly NODE_ENV?: string } } };
   const isTest = process?.env?.NODE_ENV === 'test';

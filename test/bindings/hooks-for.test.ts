@@ -3,7 +3,7 @@ import { createElement } from 'react';
 import { renderToStaticMarkup } from 'react-dom/server';
 import { render } from 'svelte/server';
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
-import { createSSRApp, h } from 'vue';
+import { createSSRApp, getCurrentInstance, h } from 'vue';
 import { renderToString } from 'vue/server-renderer';
 import { z } from 'zod';
 import { defineMachine, definePresence, developmentMode, type Group, type PendingCommand } from '../../src/index.ts';
@@ -44,7 +44,12 @@ const inVue: Render = (group, machine) => {
     provideGroup(group);
     return () => h(Child);
   };
-  return renderToString(createSSRApp({ setup }));
+  const app = createSSRApp({ setup });
+  return new Promise((resolve, reject) => {
+    // Without a handler, Vue would keep a component that throws as its current instance, also in later test files.
+    app.config.errorHandler = reject;
+    renderToString(app).then(resolve, reject);
+  });
 };
 
 const inSvelte: Render = (group, machine) => {
@@ -75,6 +80,7 @@ describe.each([
     const group = await groupOf(list);
     expect(await show(group, listCalled(list.name))).toBe('1');
     await expect(show(group, listCalled('other'))).rejects.toMatchObject({ code: 'WRONG_MACHINE' });
+    expect(getCurrentInstance()).toBeNull();
   });
 
   test('accepts a group that runs the machine in development mode', async () => {
