@@ -103,8 +103,8 @@ test.each([
 });
 
 test('`serializeState` accepts the table of another bundle', async () => {
-  vi.resetModules();
-  const other = await import('../../src/encoding/immutable-sorted-map.ts');
+  // The query makes a second copy of the module. `vi.resetModules` would also affect the later files of this process.
+  const other = await vi.importActual<{ Table: typeof Table }>('../../src/encoding/immutable-sorted-map.ts?copy');
   const table = new other.Table([[1, 'one']]);
   expect(other.Table).not.toBe(Table);
   expect(deserializeState(serializeState({ table })).table.get(1)).toBe('one');
