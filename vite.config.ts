@@ -8,6 +8,7 @@ import { flakyReporter } from './scripts/shared/flaky/vitest-reporter.ts';
 import { linkPreview } from './scripts/shared/link-preview.ts';
 import { filledIn } from './scripts/shared/masthead.ts';
 import { nodeShims } from './scripts/shared/node-shims/plugin.ts';
+import { shuffledFiles } from './scripts/shared/shuffled-files.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -25,6 +26,8 @@ const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'examp
 
 /** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
 const experimental = { fsModuleCache: true };
+
+const shuffleSeed = process.env.SHUFFLE_SEED;
 
 const config: ViteUserConfig = defineConfig({
   root: at('demo'),
@@ -69,6 +72,7 @@ const config: ViteUserConfig = defineConfig({
     // More than there are cores, since tests of processes and servers wait half of their time.
     maxWorkers: Math.ceil(1.5 * availableParallelism()),
     reporters: ['default', flakyReporter],
+    sequence: shuffleSeed === undefined ? {} : { sequencer: shuffledFiles(shuffleSeed) },
     // Many tests provoke warnings. They are printed only if the test fails.
     silent: 'passed-only',
     tags: [{ name: 'mutant', description: 'Tests a checker with an injected bug, at a pinned seed.' }],
