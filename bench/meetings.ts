@@ -4,7 +4,8 @@
  */
 import type { NodeId } from '../src/core/types.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../src/member/member-options.ts';
-import { type KnownMember, nextVoterChange } from '../src/member/membership/voter-policy.ts';
+import type { MemberFacts } from '../src/member/membership/member-facts.ts';
+import { nextVoterChange } from '../src/member/membership/voter-policy.ts';
 
 interface Habits {
   readonly team: number;
@@ -38,7 +39,7 @@ export function blockedMeetings({ team, attendance, minVoters }: Habits, random:
 /** Changes `voters` until the autopilot has nothing more to do. */
 function settle(voters: Set<NodeId>, present: readonly NodeId[], policy: VoterPolicy): void {
   const leader = present.find((id) => voters.has(id));
-  const factsOf = (id: NodeId): KnownMember => ({
+  const factsOf = (id: NodeId): MemberFacts => ({
     id,
     browser: id,
     isVoter: voters.has(id),

@@ -13,7 +13,7 @@ import type { Origin } from '../transport/messages.ts';
 import { type LinkPolicy, openLinkPolicy } from './link-policy.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './commands/proposal-queue.ts';
-import type { KnownMember } from './membership/voter-policy.ts';
+import type { MemberFacts } from './membership/member-facts.ts';
 
 /** The policy of one member. An instance must not be shared, because `commands` holds replicated state. */
 export interface MemberPolicy {
@@ -114,7 +114,7 @@ export interface MembershipPolicy {
    * Proposes the next membership change that the policy requires. Returns whether a change was proposed.
    * @param sampleMembers returns the leader's facts about each member; null unless this member is the leader
    */
-  reconcile(sampleMembers: () => readonly KnownMember[] | null): boolean;
+  reconcile(sampleMembers: () => readonly MemberFacts[] | null): boolean;
 }
 
 export const unsignedCommands: CommandSigning = {

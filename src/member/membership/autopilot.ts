@@ -8,15 +8,9 @@ import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
 import { MajorityCheck } from './majority-check.ts';
 import { MemberSampler, type MemberSamplerInit } from './member-sampler.ts';
 import { Resignations, type ResignationsInit } from './resignations.ts';
-import {
-  type DecideVoters,
-  type KnownMember,
-  type VoterChange,
-  alwaysOnPromotion,
-  explainDecision,
-  resignationChange,
-  votersToSpare,
-} from './voter-policy.ts';
+import type { MemberFacts } from './member-facts.ts';
+import { type VoterChange, explainDecision } from './voter-decision.ts';
+import { type DecideVoters, alwaysOnPromotion, resignationChange, votersToSpare } from './voter-policy.ts';
 
 export type { LearnerKind };
 
@@ -136,7 +130,7 @@ export class Autopilot {
   }
 
   /** Applies V8 and V10: a server that never votes could not host the group, and a deleted voter never returns. */
-  #changeWithoutPolicy(members: readonly KnownMember[]): void {
+  #changeWithoutPolicy(members: readonly MemberFacts[]): void {
     for (const { id, isVoter: votes } of members) if (votes) this.#manualVoters.add(id);
     const eligible = members.filter((member) => member.isVoter || !this.#manualVoters.has(member.id));
     this.#propose(resignationChange(members) ?? alwaysOnPromotion(eligible));

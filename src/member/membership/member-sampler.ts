@@ -6,7 +6,7 @@ import type { PageFacts } from '../../transport/messages.ts';
 import type { AttachedPolicy } from '../member-policy.ts';
 import { type PeerDeps, visiblePage } from '../peer-reports.ts';
 import type { Resignations } from './resignations.ts';
-import type { KnownMember, Liveness } from './voter-policy.ts';
+import type { MemberFacts, Liveness } from './member-facts.ts';
 
 export interface MemberSamplerInit extends Omit<PeerDeps, 'transport'> {
   readonly policy: Pick<AttachedPolicy, 'membership'>;
@@ -48,7 +48,7 @@ export class MemberSampler {
    * Samples and returns the facts about every member of the current configuration; null unless this member is the
    * leader.
    */
-  sample(): KnownMember[] | null {
+  sample(): MemberFacts[] | null {
     const { raft } = this.#init;
     if (raft.role !== 'leader') return null;
     if (raft.term !== this.#term) this.#records.clear();
@@ -58,7 +58,7 @@ export class MemberSampler {
     return membersOf(raft.configuration).map((id) => this.#sampleMember(id, before.get(id)));
   }
 
-  #sampleMember(id: NodeId, before: LivenessRecord | undefined): KnownMember {
+  #sampleMember(id: NodeId, before: LivenessRecord | undefined): MemberFacts {
     const { id: own, raft, policy, peers, clock, page } = this.#init;
     const { configuration } = raft;
     const now = clock.now();

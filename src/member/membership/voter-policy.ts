@@ -9,82 +9,11 @@
  * (scylladb#30801), so `members` must contain every voter of the configuration.
  */
 import { neededToCommit } from '../../core/two-voters.ts';
-import type { NodeId } from '../../core/types.ts';
 import { type VoterPolicy, defaultVoterPolicy } from '../member-options.ts';
+import type { MemberFacts } from './member-facts.ts';
+import type { VoterChange, VoterDecision } from './voter-decision.ts';
 
-export interface Liveness {
-  readonly kind:
-    /** Online: connected to the leader and responsive. */
-    | 'here'
-    /** The member closed its link gracefully, for example because its page closed. */
-    | 'left'
-    /** Unreachable: the member is unresponsive, or its link broke. */
-    | 'vanished';
-  /**
-   * How long the member has been in this state, in milliseconds; Infinity for a learner that this leader never saw
-   * online.
-   */
-  readonly forMs: number;
-}
-
-/** What the leader knows about a member, as input for the voter policy. */
-export interface KnownMember {
-  readonly id: NodeId;
-  /** The id of the member's browser. Members of one browser share a disk and a network, and fail together. */
-  readonly browser: string;
-  readonly isVoter: boolean;
-  readonly isLeader: boolean;
-  /**
-   * Whether the member is eligible to vote. Read-only members (M18) and removed devices are not. Always true for a
-   * current voter.
-   */
-  readonly mayVote: boolean;
-  /** Whether a voter is about to lose its vote, because its user was removed or has become a reader. */
-  readonly isRevoked?: boolean;
-  /** Whether the member is signing out (V10). */
-  readonly hasResigned?: boolean;
-  readonly liveness: Liveness;
-  /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
-  readonly hiddenMs: number;
-  readonly isPhone: boolean;
-  /** Whether the member is a long-running, log-only process rather than a page. */
-  readonly isAlwaysOn: boolean;
-  /** Whether the member has caught up with the log, which a promotion requires (M14). Ignored for voters. */
-  readonly isCaughtUp: boolean;
-  /** Whether the member is receiving a snapshot. It is alive, but acknowledges no entries until it has finished. */
-  readonly isRestoring: boolean;
-}
-
-export type VoterChange =
-  | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' | 'always-on' }
-  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' | 'resigned' }
-  /** Demotes `id` and promotes `successor` in one joint change. */
-  | {
-      readonly kind: 'replace';
-      readonly id: NodeId;
-      readonly successor: NodeId;
-      readonly reason: 'left' | 'vanished' | 'less-stable' | 'resigned';
-    };
-
-export type VoterDecision =
-  | VoterChange
-  | {
-      readonly kind: 'none';
-      readonly reason:
-        /** Too few voters are responsive to commit a change. */
-        | 'no-majority'
-        /** A voter is offline, but still within its grace period. */
-        | 'awaiting-return'
-        /** A member will be promoted once it has been online long enough and has caught up. */
-        | 'awaiting-candidate'
-        /** The only vote is moving to an always-on member, which has yet to become the leader. */
-        | 'awaiting-handover'
-        /** A voter is offline, and keeps its vote because of `minVoters`. */
-        | 'at-minimum'
-        | 'settled';
-    };
-
-export type DecideVoters = (members: readonly KnownMember[], policy: VoterPolicy) => VoterDecision;
+export type DecideVoters = (members: readonly MemberFacts[], policy: VoterPolicy) => VoterDecision;
 
 /** Returns the next change of voters, or the reason why there is none. */
 export const nextVoterChange: DecideVoters = (members, policy) => {
@@ -132,18 +61,18 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
 };
 
 /** Returns the number of voters that must remain (V9); 0 if `minVoters` does not apply. */
-function voterFloor(members: readonly KnownMember[], { minVoters = 0 }: VoterPolicy): number {
+function voterFloor(members: readonly MemberFacts[], { minVoters = 0 }: VoterPolicy): number {
   if (minVoters === 0 || members.some(({ isAlwaysOn }) => isAlwaysOn)) return 0;
   const voters = members.filter(({ isVoter }) => isVoter);
   const revoked = voters.filter(({ isRevoked }) => isRevoked);
-  const isNeeded = (voter: KnownMember): boolean => 2 * without(voters, voter).filter(isLive).length < voters.length;
+  const isNeeded = (voter: MemberFacts): boolean => 2 * without(voters, voter).filter(isLive).length < voters.length;
   // P16: commands wait until a removed user has lost the vote, and that change must leave a majority online (V2).
   if (revoked.length > 0 && revoked.every(isNeeded)) return 0;
   return Math.min(minVoters, voters.length);
 }
 
 /** Returns the change that gives a lost voter's place to an online member; null if there is no candidate. */
-function successionOf(lost: KnownMember, members: readonly KnownMember[], policy: VoterPolicy): VoterChange | null {
+function successionOf(lost: MemberFacts, members: readonly MemberFacts[], policy: VoterPolicy): VoterChange | null {
   const others = members.filter((member) => member.isVoter && member !== lost);
   const candidates = members.filter((member) => isCandidate(member, policy.stableMs));
   const successor = best(candidates, (candidate) => cost([...others, candidate], policy));
@@ -153,10 +82,10 @@ function successionOf(lost: KnownMember, members: readonly KnownMember[], policy
   return { kind: 'replace', id: lost.id, successor: successor.id, reason: absenceOf(lost) };
 }
 
-const absenceOf = ({ liveness }: KnownMember): 'left' | 'vanished' => (liveness.kind === 'left' ? 'left' : 'vanished');
+const absenceOf = ({ liveness }: MemberFacts): 'left' | 'vanished' => (liveness.kind === 'left' ? 'left' : 'vanished');
 
 /** Returns the next change that takes the vote from a member that signs out (V10); null if none is due or possible. */
-export function resignationChange(members: readonly KnownMember[]): VoterChange | null {
+export function resignationChange(members: readonly MemberFacts[]): VoterChange | null {
   const voters = members.filter(({ isVoter }) => isVoter);
   const resigned = voters.filter(({ hasResigned }) => hasResigned);
   // Offline voters go first and the leader last, because each change needs those who are online.
@@ -171,22 +100,22 @@ export function resignationChange(members: readonly KnownMember[]): VoterChange 
   return { kind: 'replace', id: next.id, successor: successor.id, reason: 'resigned' };
 }
 
-const hasLiveMajority = (voters: readonly KnownMember[]): boolean => 2 * voters.filter(isLive).length > voters.length;
+const hasLiveMajority = (voters: readonly MemberFacts[]): boolean => 2 * voters.filter(isLive).length > voters.length;
 
 /** Returns the promotion of an always-on member if a page is the only voter (V8); otherwise null. */
-export function alwaysOnPromotion(members: readonly KnownMember[]): VoterChange | null {
+export function alwaysOnPromotion(members: readonly MemberFacts[]): VoterChange | null {
   if (members.some(({ isVoter, isLeader, isAlwaysOn }) => isVoter && (isAlwaysOn || !isLeader))) return null;
   const candidate = members.find((member) => member.isAlwaysOn && isCandidate(member, 0));
   return candidate === undefined ? null : { kind: 'promote', id: candidate.id, reason: 'always-on' };
 }
 
 /** Returns whether the voters are a page that leads and an always-on member that can succeed it. */
-function isHandingOver(voters: readonly KnownMember[]): boolean {
+function isHandingOver(voters: readonly MemberFacts[]): boolean {
   return voters.length === 2 && voters.every((voter) => isLive(voter) && voter.isAlwaysOn !== voter.isLeader);
 }
 
 /** Returns how many more voters can fail while the rest can still commit (V6); negative if they already cannot. */
-export function votersToSpare(members: readonly KnownMember[]): number {
+export function votersToSpare(members: readonly MemberFacts[]): number {
   const voters = members.filter(({ isVoter }) => isVoter);
   return voters.filter(isLive).length - neededToCommit(voters.length);
 }
@@ -196,7 +125,7 @@ export function votersToSpare(members: readonly KnownMember[]): number {
  * failures. Each browser gets one vote (V3), but up to three tabs of one browser may vote, because they close one at a
  * time.
  */
-function voterCount(members: readonly KnownMember[], { voters: most, votersOfTwo }: VoterPolicy): number {
+function voterCount(members: readonly MemberFacts[], { voters: most, votersOfTwo }: VoterPolicy): number {
   const count = Math.min(members.length, most);
   if (count <= 2) return Math.min(count, votersOfTwo);
   // V7: the always-on members must form a quorum when all pages close at once. The leader of two voters commits alone
@@ -212,8 +141,8 @@ function voterCount(members: readonly KnownMember[], { voters: most, votersOfTwo
  * Returns a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
  * The voter that has been offline longest goes first.
  */
-function lostVoter(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): KnownMember | null {
-  const isLost = ({ liveness: presence, isLeader, isRestoring }: KnownMember): boolean => {
+function lostVoter(voters: readonly MemberFacts[], { vanishedMs }: VoterPolicy): MemberFacts | null {
+  const isLost = ({ liveness: presence, isLeader, isRestoring }: MemberFacts): boolean => {
     if (isLeader || presence.kind === 'here') return false;
     // V4: a voter that is receiving a snapshot does not count as offline, however long it is silent.
     return presence.kind === 'left' || (presence.forMs >= vanishedMs && !isRestoring);
@@ -225,7 +154,7 @@ function lostVoter(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy):
  * Picks the voter to demote when there are too many: preferably an unresponsive one, and the one whose removal leaves
  * the lowest `cost`. Never picks the leader.
  */
-function surplusVoter(voters: readonly KnownMember[], policy: VoterPolicy): KnownMember | null {
+function surplusVoter(voters: readonly MemberFacts[], policy: VoterPolicy): MemberFacts | null {
   const others = voters.filter(({ isLeader }) => !isLeader);
   const absent = others.filter((member) => !isLive(member));
   // On a tie, demote the most recently connected voter, so that established voters stay.
@@ -238,12 +167,12 @@ function surplusVoter(voters: readonly KnownMember[], policy: VoterPolicy): Know
  * After the promotion, the next decision demotes the surplus voter.
  */
 function betterCandidate(
-  voters: readonly KnownMember[],
-  candidates: readonly KnownMember[],
+  voters: readonly MemberFacts[],
+  candidates: readonly MemberFacts[],
   policy: VoterPolicy,
-): KnownMember | null {
+): MemberFacts | null {
   const replaceable = voters.filter(({ isLeader }) => !isLeader);
-  const costWith = (candidate: KnownMember): number =>
+  const costWith = (candidate: MemberFacts): number =>
     Math.min(...replaceable.map((voter) => cost([...without(voters, voter), candidate], policy)));
   const candidate = best(candidates, costWith);
   return candidate !== null && costWith(candidate) < cost(voters, policy) ? candidate : null;
@@ -253,7 +182,7 @@ function betterCandidate(
  * Scores a set of voters; lower is better (V3). The penalties, largest first: sharing a browser, running on a phone,
  * being hidden, and being a page rather than an always-on process.
  */
-function cost(voters: readonly KnownMember[], { hiddenMs }: VoterPolicy): number {
+function cost(voters: readonly MemberFacts[], { hiddenMs }: VoterPolicy): number {
   const shared = voters.length - new Set(voters.map(({ browser }) => browser)).size;
   const phones = voters.filter(({ isPhone }) => isPhone).length;
   // V1 (no change on a tie): pages are often hidden together, so a hidden candidate is penalized at once, and a voter
@@ -264,12 +193,12 @@ function cost(voters: readonly KnownMember[], { hiddenMs }: VoterPolicy): number
 }
 
 /** Returns whether the member can acknowledge entries, and so counts toward a quorum. */
-function isLive({ liveness: presence, isRestoring, isLeader }: KnownMember): boolean {
+function isLive({ liveness: presence, isRestoring, isLeader }: MemberFacts): boolean {
   return isLeader || (presence.kind === 'here' && !isRestoring);
 }
 
 function isCandidate(
-  { isVoter, mayVote, liveness: presence, isCaughtUp, isRestoring }: KnownMember,
+  { isVoter, mayVote, liveness: presence, isCaughtUp, isRestoring }: MemberFacts,
   stableMs: number,
 ): boolean {
   if (isVoter || !mayVote || !isCaughtUp || isRestoring) return false;
@@ -279,17 +208,17 @@ function isCandidate(
 /**
  * Returns whether the member may vote and is online or only briefly offline. Reloads thus keep the voter count stable.
  */
-function isExpected({ mayVote, liveness: presence, isRestoring }: KnownMember, { vanishedMs }: VoterPolicy): boolean {
+function isExpected({ mayVote, liveness: presence, isRestoring }: MemberFacts, { vanishedMs }: VoterPolicy): boolean {
   return mayVote && (presence.kind === 'here' || isRestoring || presence.forMs < vanishedMs);
 }
 
-function without(members: readonly KnownMember[], member: KnownMember): KnownMember[] {
+function without(members: readonly MemberFacts[], member: MemberFacts): MemberFacts[] {
   return members.filter((other) => other !== member);
 }
 
 /** Sorts online members first, longest online at the front, then offline members. Ties are broken by id. */
-function byTimeOnline(one: KnownMember, other: KnownMember): number {
-  const time = ({ liveness: presence }: KnownMember): number =>
+function byTimeOnline(one: MemberFacts, other: MemberFacts): number {
+  const time = ({ liveness: presence }: MemberFacts): number =>
     presence.kind === 'here' ? presence.forMs : -presence.forMs;
   const first = time(one);
   const second = time(other);
@@ -298,8 +227,8 @@ function byTimeOnline(one: KnownMember, other: KnownMember): number {
 }
 
 /** Returns the first member with the lowest cost; null if there is none. */
-function best(members: readonly KnownMember[], costOf: (member: KnownMember) => number): KnownMember | null {
-  let found: KnownMember | null = null;
+function best(members: readonly MemberFacts[], costOf: (member: MemberFacts) => number): MemberFacts | null {
+  let found: MemberFacts | null = null;
   let lowest = Infinity;
   for (const member of members) {
     const itsCost = costOf(member);
@@ -308,30 +237,4 @@ function best(members: readonly KnownMember[], costOf: (member: KnownMember) => 
     lowest = itsCost;
   }
   return found;
-}
-
-const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
-  'free-seat': 'promoted: the group needs more voters',
-  better: 'promoted: replaces a less stable voter',
-  'always-on': 'promoted: keeps the group available without a page',
-  left: 'demoted: its page was closed',
-  // The simulator checks that a voter that receives a snapshot is not demoted as offline (V4), by the word "away".
-  vanished: 'demoted: away for too long',
-  surplus: 'demoted: the group needs fewer voters',
-  // It allows a demotion under any policy (V10) by the words "signing out".
-  resigned: 'demoted: it is signing out',
-  'less-stable': 'demoted: a more stable member is online',
-  'at-minimum': 'an offline voter keeps its vote because of `minVoters`',
-  'no-majority': 'too few voters are reachable to change the voters',
-  'awaiting-return': 'a voter is unreachable, but within its grace period',
-  'awaiting-candidate': 'a member will be promoted once it is stable and has caught up',
-  'awaiting-handover': 'an always-on member is about to become the leader',
-  settled: 'no change of voters is needed',
-};
-
-/** Describes a decision in one sentence, for the status and the trace. */
-export function explainDecision(decision: VoterDecision): string {
-  const sentence = sentences[decision.reason];
-  if (decision.kind === 'replace') return `${decision.id} ${sentence}; ${decision.successor} replaces it`;
-  return decision.kind === 'none' ? sentence : `${decision.id} ${sentence}`;
 }

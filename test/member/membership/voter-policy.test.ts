@@ -3,24 +3,20 @@ import { expect, test } from 'vitest';
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../../../src/member/member-options.ts';
-import {
-  explainDecision,
-  type KnownMember,
-  nextVoterChange,
-  type VoterDecision,
-  votersToSpare,
-} from '../../../src/member/membership/voter-policy.ts';
+import type { MemberFacts } from '../../../src/member/membership/member-facts.ts';
+import { explainDecision, type VoterDecision } from '../../../src/member/membership/voter-decision.ts';
+import { nextVoterChange, votersToSpare } from '../../../src/member/membership/voter-policy.ts';
 
 const policy: VoterPolicy = { ...defaultVoterPolicy, votersOfTwo: 2, vanishedMs: 10_000 };
 
 const here = { kind: 'here', forMs: 60_000 } as const;
 const left = { kind: 'left', forMs: 0 } as const;
-const vanished = (forMs: number): KnownMember['liveness'] => ({ kind: 'vanished', forMs });
+const vanished = (forMs: number): MemberFacts['liveness'] => ({ kind: 'vanished', forMs });
 
-type Facts = Partial<Omit<KnownMember, 'id'>>;
+type Facts = Partial<Omit<MemberFacts, 'id'>>;
 
 /** Creates a member that is online, visible, caught up and alone in its browser. */
-function member(name: string, facts: Facts = {}): KnownMember {
+function member(name: string, facts: Facts = {}): MemberFacts {
   return {
     id: name as NodeId,
     browser: name,
@@ -38,7 +34,7 @@ function member(name: string, facts: Facts = {}): KnownMember {
 }
 
 const leader = member('a', { isVoter: true, isLeader: true });
-const voter = (name: string, facts: Facts = {}): KnownMember => member(name, { isVoter: true, ...facts });
+const voter = (name: string, facts: Facts = {}): MemberFacts => member(name, { isVoter: true, ...facts });
 
 /** Formats a decision, such as `promote d: free-seat`. */
 function told(decision: VoterDecision): string {
@@ -46,10 +42,10 @@ function told(decision: VoterDecision): string {
   return kind === 'none' ? reason : `${kind} ${decision.id}: ${reason}`;
 }
 
-const decide = (members: readonly KnownMember[], changes: Partial<VoterPolicy> = {}): string =>
+const decide = (members: readonly MemberFacts[], changes: Partial<VoterPolicy> = {}): string =>
   told(nextVoterChange(members, { ...policy, ...changes }));
 
-function after(members: readonly KnownMember[], decision: VoterDecision): KnownMember[] {
+function after(members: readonly MemberFacts[], decision: VoterDecision): MemberFacts[] {
   if (decision.kind === 'none') return [...members];
   const isVoter = decision.kind === 'promote';
   const successor = decision.kind === 'replace' ? decision.successor : null;
@@ -60,7 +56,7 @@ function after(members: readonly KnownMember[], decision: VoterDecision): KnownM
 }
 
 /** Applies decisions until no further change is needed, and returns the members. */
-function settled(members: readonly KnownMember[], given: VoterPolicy): KnownMember[] {
+function settled(members: readonly MemberFacts[], given: VoterPolicy): MemberFacts[] {
   let current = [...members];
   for (let steps = 0; steps <= 3 * members.length; steps++) {
     const decision = nextVoterChange(current, given);
@@ -70,10 +66,10 @@ function settled(members: readonly KnownMember[], given: VoterPolicy): KnownMemb
   throw new Error(`no end to the changes of ${JSON.stringify(members)}`);
 }
 
-const votersOf = (members: readonly KnownMember[]): KnownMember[] => members.filter(({ isVoter }) => isVoter);
+const votersOf = (members: readonly MemberFacts[]): MemberFacts[] => members.filter(({ isVoter }) => isVoter);
 
 const livenesses = fc.record({
-  kind: fc.constantFrom<KnownMember['liveness']['kind']>('here', 'here', 'here', 'left', 'vanished'),
+  kind: fc.constantFrom<MemberFacts['liveness']['kind']>('here', 'here', 'here', 'left', 'vanished'),
   forMs: fc.constantFrom(0, 1000, 5000, 20_000, Number.POSITIVE_INFINITY),
 });
 
@@ -179,7 +175,7 @@ test('V3 every online browser gets one voter before any browser gets two', () =>
         isRestoring: false,
       }));
       const end = votersOf(settled(able, given));
-      const browsers = (list: readonly KnownMember[]): number => new Set(list.map(({ browser }) => browser)).size;
+      const browsers = (list: readonly MemberFacts[]): number => new Set(list.map(({ browser }) => browser)).size;
       expect(browsers(end)).toBe(Math.min(end.length, browsers(able)));
     }),
   );
@@ -228,7 +224,7 @@ test('V5 with a live majority, every voter that has left or timed out is eventua
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
       if (votersToSpare(end) < 0) return;
-      const isGone = ({ liveness, isRestoring }: KnownMember): boolean =>
+      const isGone = ({ liveness, isRestoring }: MemberFacts): boolean =>
         liveness.kind === 'left' ||
         (liveness.kind === 'vanished' && liveness.forMs >= policy.vanishedMs && !isRestoring);
       expect(votersOf(end).filter(isGone)).toEqual([]);
@@ -320,7 +316,7 @@ test('the votersOfTwo option sets how many of two members vote', () => {
 
 test('an even number of voters is reduced only after a departed member has stayed offline for vanishedMs', () => {
   const others = ['b', 'c', 'd'].map((name) => voter(name));
-  const reloaded = (liveness: KnownMember['liveness']): KnownMember => member('e', { liveness });
+  const reloaded = (liveness: MemberFacts['liveness']): MemberFacts => member('e', { liveness });
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 9000 })])).toBe('awaiting-candidate');
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 10_000 })])).toBe('demote d: surplus');
 });

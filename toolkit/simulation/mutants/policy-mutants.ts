@@ -1,11 +1,8 @@
 /** Mutants of the autopilot's policy for promoting and demoting voters. */
 import { defaultVoterPolicy } from '../../../src/member/member-options.ts';
-import {
-  type DecideVoters,
-  type KnownMember,
-  nextVoterChange,
-  type VoterDecision,
-} from '../../../src/member/membership/voter-policy.ts';
+import type { MemberFacts } from '../../../src/member/membership/member-facts.ts';
+import type { VoterDecision } from '../../../src/member/membership/voter-decision.ts';
+import { type DecideVoters, nextVoterChange } from '../../../src/member/membership/voter-policy.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Member options with an autopilot that reacts within a short run. The autopilot needs CheckQuorum. */
@@ -30,7 +27,7 @@ const longTransfers = {
 
 /** Returns the correct policy, applied to member facts that `change` has falsified. */
 const seeing =
-  (change: (member: KnownMember) => Partial<KnownMember>): DecideVoters =>
+  (change: (member: MemberFacts) => Partial<MemberFacts>): DecideVoters =>
   (members, policy) =>
     nextVoterChange(
       members.map((member) => ({ ...member, ...change(member) })),
@@ -39,13 +36,13 @@ const seeing =
 
 /** Returns the correct policy, overridden whenever `decide` returns a decision. */
 const before =
-  (decide: (members: readonly KnownMember[], right: VoterDecision) => VoterDecision | null): DecideVoters =>
+  (decide: (members: readonly MemberFacts[], right: VoterDecision) => VoterDecision | null): DecideVoters =>
   (members, policy) => {
     const right = nextVoterChange(members, policy);
     return decide(members, right) ?? right;
   };
 
-function candidate(members: readonly KnownMember[]): KnownMember | undefined {
+function candidate(members: readonly MemberFacts[]): MemberFacts | undefined {
   return members.find(
     ({ isVoter, mayVote, isCaughtUp, liveness: presence }) =>
       !isVoter && mayVote && isCaughtUp && presence.kind === 'here',

@@ -8,7 +8,7 @@ import type { Raft } from '../../../core/raft.ts';
 import type { Configuration, Index, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
 import type { AccessTable } from '../table/access-table.ts';
-import type { KnownMember } from '../../../member/membership/voter-policy.ts';
+import type { MemberFacts } from '../../../member/membership/member-facts.ts';
 import type { MembershipPolicy } from '../../../member/member-policy.ts';
 
 /** The reason that is traced with each change. The simulator recognizes these changes by it. */
@@ -19,7 +19,7 @@ interface RoleMembershipPolicyInit {
   readonly table: AccessTable;
 }
 
-type SampleMembers = () => readonly KnownMember[] | null;
+type SampleMembers = () => readonly MemberFacts[] | null;
 
 export class RoleMembershipPolicy implements MembershipPolicy {
   readonly #init: RoleMembershipPolicyInit;
@@ -83,7 +83,7 @@ export class RoleMembershipPolicy implements MembershipPolicy {
     const dueAt = steps.length === 0 ? null : (this.#dueAt ?? raft.appliedIndex);
     this.#dueAt = dueAt;
     if (dueAt === null) return [];
-    const isResponsive = ({ id, isLeader, liveness: presence }: KnownMember): boolean =>
+    const isResponsive = ({ id, isLeader, liveness: presence }: MemberFacts): boolean =>
       isLeader || (presence.kind === 'here' && (raft.progressOf(id)?.match ?? 0) >= dueAt);
     const voters = (sampleMembers() ?? []).filter((member) => raft.configuration.voters.includes(member.id));
     const step = steps.find(({ id }) => {
