@@ -643,6 +643,12 @@ export class Raft {
     return this.#replica.isExcluded;
   }
 
+  /** Whether this replica is a leader that is transferring its leadership. @internal */
+  get isTransferring(): boolean {
+    const { role } = this.#replica;
+    return role.name === 'leader' && role.transfer !== null;
+  }
+
   /** Makes a leader send heartbeats now, and returns their round; Infinity on any other replica. @internal */
   startHeartbeatRound(): number {
     return this.#run((replica) => {

@@ -120,6 +120,7 @@ export function memberOptions(
   };
   const options = {
     autopilot: autopilot === false ? null : policy,
+    keepsHiddenPhones: hasServer || (typeof autopilot === 'object' && autopilot.hiddenMs !== undefined),
     snapshots: snapshotOptionsOf(snapshots),
     restAfterTicks: restAfterMs / defaultMemberOptions.tickMs,
     ...settings,

@@ -85,6 +85,8 @@ export interface MemberInit<State, Command, Result> {
   readonly isReadOnly?: () => boolean;
   /** Returns whether this member is a server whose backend owns the group. Default: it is not. */
   readonly isOwner?: (() => boolean) | undefined;
+  /** Returns whether a member's browser was already a member some hours ago (V14). Default: none was. */
+  readonly isKnown?: (id: NodeId) => boolean;
   readonly timeOffset?: StoredOffset | undefined;
   readonly carriedTimes?: readonly CarriedTime[] | undefined;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
@@ -136,6 +138,7 @@ export function createComponents<State, Command, Result>(
     page,
     storage,
     voterPolicy: settings.autopilot,
+    isGuest: settings.isGuest,
     isOwner: init.isOwner,
   });
   const reads = new Reads(raft);
@@ -316,6 +319,7 @@ export function createComponents<State, Command, Result>(
     random,
     page,
     isReadOnly,
+    isKnown: init.isKnown ?? (() => false),
     options: settings,
     decideVoters: init.decideVoters,
     diverged: (error, isStored) => driver.diverged(error, isStored),

@@ -62,6 +62,14 @@ export interface MemberOptions {
   readonly maxLearners: number;
   /** The policy by which the leader promotes and demotes voters; null if the application chooses the voters. */
   readonly autopilot: VoterPolicy | null;
+  /**
+   * Whether a hidden phone keeps its vote like any other page, against V13: the application has set `hiddenMs`, or the
+   * group has a server.
+   * @internal
+   */
+  readonly keepsHiddenPhones?: boolean | undefined;
+  /** Whether this member takes no vote (V15). @internal */
+  readonly isGuest?: boolean | undefined;
   /** The ticks without use after which the leader of a visible group rests (E25). Default: never. */
   readonly restAfterTicks?: number | undefined;
   /** Whether the time of a backend's group follows this server's clock even without `due` (C16). @internal */

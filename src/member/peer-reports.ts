@@ -64,6 +64,7 @@ interface LinkedPeer {
   readonly machineVersion: number;
   /** The peer's minor version of the wire format. */
   readonly minor: number;
+  readonly isGuest: boolean;
   /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
   /** The period in which that report was sent. */
@@ -101,6 +102,7 @@ export interface PeerReportsInit {
   readonly storage: Pick<Storage, 'durability'>;
   /** The configured policy for promoting and demoting voters; null if the application chooses the voters. */
   readonly voterPolicy: VoterPolicy | null;
+  readonly isGuest?: boolean | undefined;
   /** See `MemberInit.isOwner`. */
   readonly isOwner?: (() => boolean) | undefined;
 }
@@ -151,8 +153,8 @@ export class PeerReports {
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
-  connected(peer: NodeId, machineVersion: number, minor: number = wireMinor): void {
-    this.#linked.set(peer, { machineVersion, minor, lastReport: null });
+  connected(peer: NodeId, machineVersion: number, minor: number = wireMinor, isGuest = false): void {
+    this.#linked.set(peer, { machineVersion, minor, isGuest, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
   }
@@ -443,6 +445,17 @@ export class PeerReports {
   /** Returns whether `id` is an always-on, log-only member, such as a server. False for a disconnected peer. */
   isAlwaysOn(id: NodeId): boolean {
     return isLogOnly(this.machineVersionOf(id));
+  }
+
+  /** Returns whether `id` has declared itself a guest (V15). False for a disconnected peer. */
+  isGuest(id: NodeId): boolean {
+    return (id === this.#init.id ? this.#init : this.#linked.get(id))?.isGuest === true;
+  }
+
+  /** Returns whether `id` has no persistent storage. False for a peer that has not sent a report. */
+  isInMemory(id: NodeId): boolean {
+    const { id: own, storage } = this.#init;
+    return id === own ? storage.durability === 'memory' : this.reportOf(id)?.isInMemory === true;
   }
 
   /** Returns whether `id` is connected and its release has `capability`. */

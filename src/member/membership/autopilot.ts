@@ -1,6 +1,6 @@
 /**
  * Manages the membership while this member is the leader. Promotes and demotes voters one change at a time, as
- * `voter-policy.ts` decides (rules V1 to V10), and adds new members through `learner-admission.ts`.
+ * `voter-policy.ts` decides (rules V1 to V15), and adds new members through `learner-admission.ts`.
  */
 import { isJoint, isOnlyVoter, type MemberStep } from '../../core/configuration.ts';
 import type { Index, NodeId } from '../../core/types.ts';
@@ -17,6 +17,8 @@ export type { LearnerKind };
 export interface AutopilotInit extends MemberSamplerInit, ResignationsInit {
   readonly maxLearners: number;
   readonly decide: DecideVoters;
+  /** See `MemberOptions.keepsHiddenPhones`. */
+  readonly keepsHiddenPhones: boolean | undefined;
 }
 
 /** Human-readable status of the autopilot, which promotes and demotes voters automatically. */
@@ -75,7 +77,7 @@ export class Autopilot {
     const policy = peers.voterPolicy;
     const isPairWanted = policy?.votersOfTwo === 2 && policy.voters > 1;
     const isLed = raft.leader !== null && isOnlyVoter(raft.configuration, raft.leader);
-    return isPairWanted && isLed && learners.includes(id) && !readers.includes(id);
+    return isPairWanted && isLed && learners.includes(id) && !readers.includes(id) && !peers.isGuest(id);
   }
 
   /**
@@ -104,7 +106,7 @@ export class Autopilot {
   /** Proposes the next change of voters, if any. The core rejects a change while another is in progress (M1). */
   #changeVoters(): void {
     if (this.#init.policy.membership.reconcile(() => this.#sampler.sample())) return;
-    const { id, raft, peers, decide } = this.#init;
+    const { id, raft, peers, decide, keepsHiddenPhones } = this.#init;
     const { configuration } = raft;
     this.#decidedFor = { version: configuration.version, departures: peers.departures };
     const members = this.#sampler.sample();
@@ -119,8 +121,11 @@ export class Autopilot {
       if (members !== null) this.#changeWithoutPolicy(members);
       return;
     }
-    if (isJoint(configuration)) return;
-    const decision = resignationChange(members) ?? decide(members, policy);
+    if (isJoint(configuration) || raft.isTransferring) {
+      this.#majorityCheck.reset();
+      return;
+    }
+    const decision = resignationChange(members) ?? decide(members, { keepsHiddenPhones, ...policy });
     this.isWaiting = decision.reason === 'awaiting-return' || decision.reason === 'awaiting-candidate';
     const next = explainDecision(decision);
     const isProposed = this.#propose(decision.kind === 'none' ? null : decision);
@@ -149,12 +154,21 @@ export class Autopilot {
 
   #tryChange(change: VoterChange): boolean {
     const { raft } = this.#init;
+    if (change.kind === 'transfer') return this.#tryTransfer(change.id);
     const steps = stepsOf(change);
     const promoted = steps.find(({ kind }) => kind === 'add-voter')?.id ?? null;
     const remaining = raft.configuration.voters.filter((voter) => voter !== change.id);
     if (promoted !== null) remaining.push(promoted);
     if (!this.#majorityCheck.confirm(remaining, promoted)) return false;
     return raft.proposeMembership(steps, { reason: explainDecision(change) }).accepted;
+  }
+
+  /** One of two voters grants its vote in advance (W4), because its page may freeze before the election. */
+  #tryTransfer(successor: NodeId): boolean {
+    const { raft } = this.#init;
+    if (!this.#majorityCheck.confirm(raft.configuration.voters, successor)) return false;
+    this.#sampler.offeredLeadership(successor);
+    return raft.transferLeadership(successor, true).accepted;
   }
 
   /**
@@ -175,7 +189,7 @@ export class Autopilot {
   }
 }
 
-function stepsOf(change: VoterChange): readonly MemberStep[] {
+function stepsOf(change: Exclude<VoterChange, { kind: 'transfer' }>): readonly MemberStep[] {
   const step = { kind: change.kind === 'promote' ? 'add-voter' : 'add-learner', id: change.id } as const;
   return change.kind === 'replace' ? [step, { kind: 'add-voter', id: change.successor }] : [step];
 }

@@ -32,6 +32,14 @@ export interface MemberFacts {
   readonly isRevoked?: boolean;
   /** Whether the member is signing out (V10). */
   readonly hasResigned?: boolean;
+  /** Whether the member's page has declared that it will not return (V15). */
+  readonly isGuest?: boolean;
+  /** Whether the member's browser was already a member some hours ago (V14). */
+  readonly isKnown?: boolean;
+  /** Whether the member loses its store when its page closes. */
+  readonly isInMemory?: boolean;
+  /** Whether the member has halted, or has not taken over the leadership when it was offered. */
+  readonly cannotLead?: boolean;
   readonly liveness: Liveness;
   /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
   readonly hiddenMs: number;
@@ -42,4 +50,33 @@ export interface MemberFacts {
   readonly isCaughtUp: boolean;
   /** Whether the member is receiving a snapshot. It is alive, but acknowledges no entries until it has finished. */
   readonly isRestoring: boolean;
+}
+
+/** Returns whether the member can acknowledge entries, and so counts toward a quorum. */
+export function isLive({ liveness, isRestoring, isLeader }: MemberFacts): boolean {
+  return isLeader || (liveness.kind === 'here' && !isRestoring);
+}
+
+export function hasLiveMajority(voters: readonly MemberFacts[]): boolean {
+  return 2 * voters.filter(isLive).length > voters.length;
+}
+
+/** Returns whether the member is a learner that can be promoted now, and has been online for `stableMs`. */
+export function isCandidate(member: MemberFacts, stableMs: number): boolean {
+  const { isVoter, mayVote, liveness, isCaughtUp, isRestoring } = member;
+  if (isVoter || !mayVote || !isCaughtUp || isRestoring) return false;
+  return liveness.kind === 'here' && liveness.forMs >= stableMs;
+}
+
+export function without(members: readonly MemberFacts[], member: MemberFacts): MemberFacts[] {
+  return members.filter((other) => other !== member);
+}
+
+/** Sorts online members first, longest online at the front, then offline members. Ties are broken by id. */
+export function byTimeOnline(one: MemberFacts, other: MemberFacts): number {
+  const time = ({ liveness }: MemberFacts): number => (liveness.kind === 'here' ? liveness.forMs : -liveness.forMs);
+  const first = time(one);
+  const second = time(other);
+  if (first !== second) return first > second ? -1 : 1;
+  return one.id < other.id ? -1 : 1;
 }

@@ -13,6 +13,8 @@ export interface MemberSamplerInit extends Omit<PeerDeps, 'transport'> {
   readonly clock: Pick<Clock, 'now'>;
   /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
+  /** See `MemberInit.isKnown`. */
+  readonly isKnown: (id: NodeId) => boolean;
   readonly tickMs: number;
   /** The baseline election timeout, before the core extends it. */
   readonly electionTicks: number;
@@ -38,10 +40,19 @@ export class MemberSampler {
   readonly #resignations: Resignations;
   #term = 0;
   #records: Map<NodeId, LivenessRecord> = new Map();
+  /**
+   * The links on which this member has offered the leadership since its page was last visible. A transfer that fails
+   * blocks commands for an election timeout (T2), so it is not repeated.
+   */
+  readonly #offers = new Map<NodeId, object | null>();
 
   constructor(init: MemberSamplerInit, resignations: Resignations) {
     this.#init = init;
     this.#resignations = resignations;
+  }
+
+  offeredLeadership(id: NodeId): void {
+    this.#offers.set(id, this.#init.peers.linkTo(id));
   }
 
   /**
@@ -49,7 +60,8 @@ export class MemberSampler {
    * leader.
    */
   sample(): MemberFacts[] | null {
-    const { raft } = this.#init;
+    const { raft, peers } = this.#init;
+    if (this.#offers.size > 0 && !peers.isHidden) this.#offers.clear();
     if (raft.role !== 'leader') return null;
     if (raft.term !== this.#term) this.#records.clear();
     this.#term = raft.term;
@@ -59,12 +71,14 @@ export class MemberSampler {
   }
 
   #sampleMember(id: NodeId, before: LivenessRecord | undefined): MemberFacts {
-    const { id: own, raft, policy, peers, clock, page } = this.#init;
+    const { id: own, raft, policy, peers, clock, page, isKnown } = this.#init;
     const { configuration } = raft;
     const now = clock.now();
     const progress = raft.progressOf(id);
     const votes = isVoter(configuration, id);
     const hasResigned = this.#resignations.has(id);
+    const isGuest = peers.isGuest(id);
+    const isWriter = !configuration.readers.includes(id) && policy.membership.mayVote(id);
     const lastActiveAt = id === own || progress?.recentlyActive === true ? now : (before?.lastActiveAt ?? now);
     const kind = this.#kindOf(id, now - lastActiveAt);
     // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An
@@ -80,11 +94,15 @@ export class MemberSampler {
       isVoter: votes,
       isLeader: id === own,
       // Current voters stay eligible here. `MembershipPolicy.reconcile` decides when it is safe to demote them.
-      mayVote: votes || (!hasResigned && !configuration.readers.includes(id) && policy.membership.mayVote(id)),
+      mayVote: votes || (isWriter && !hasResigned && !isGuest),
       hasResigned,
+      isGuest,
+      isKnown: isKnown(id),
+      isInMemory: peers.isInMemory(id),
+      cannotLead: peers.isOutdated(id) || this.#offers.get(id) === peers.linkTo(id),
       isRevoked: votes && !policy.membership.mayVote(id),
       liveness: { kind, forMs: now - since },
-      hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
+      hiddenMs: hiddenSince === null ? 0 : Math.max(1, now - hiddenSince),
       isPhone,
       isAlwaysOn: peers.isAlwaysOn(id),
       isCaughtUp: progress?.caughtUp === true,

@@ -1,16 +1,16 @@
 /** The output of the voter policy, and its description for the status and the trace. */
 import type { NodeId } from '../../core/types.ts';
 
+/** Why a voter loses its vote. */
+export type DemotionReason = 'left' | 'vanished' | 'hidden' | 'surplus' | 'less-stable' | 'resigned' | 'guest';
+
 export type VoterChange =
   | { readonly kind: 'promote'; readonly id: NodeId; readonly reason: 'free-seat' | 'better' | 'always-on' }
-  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: 'left' | 'vanished' | 'surplus' | 'resigned' }
+  | { readonly kind: 'demote'; readonly id: NodeId; readonly reason: DemotionReason }
   /** Demotes `id` and promotes `successor` in one joint change. */
-  | {
-      readonly kind: 'replace';
-      readonly id: NodeId;
-      readonly successor: NodeId;
-      readonly reason: 'left' | 'vanished' | 'less-stable' | 'resigned';
-    };
+  | { readonly kind: 'replace'; readonly id: NodeId; readonly successor: NodeId; readonly reason: DemotionReason }
+  /** Transfers the leadership to the voter `id`. */
+  | { readonly kind: 'transfer'; readonly id: NodeId; readonly reason: 'leader-hidden' };
 
 export type VoterDecision =
   | VoterChange
@@ -40,6 +40,9 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   surplus: 'demoted: the group needs fewer voters',
   // It allows a demotion under any policy (V10) by the words "signing out".
   resigned: 'demoted: it is signing out',
+  guest: 'demoted: it is a guest',
+  hidden: 'demoted: its page is hidden on a phone',
+  'leader-hidden': "takes over the leadership: the leader's page is hidden on a phone",
   'less-stable': 'demoted: a more stable member is online',
   'at-minimum': 'an offline voter keeps its vote because of `minVoters`',
   'no-majority': 'too few voters are reachable to change the voters',

@@ -1,5 +1,5 @@
 /**
- * Decides which members vote, one change at a time (rules V1 to V10). The leader's autopilot calls `nextVoterChange`
+ * Decides which members vote, one change at a time (rules V1 to V15). The leader's autopilot calls `nextVoterChange`
  * with its facts about each member, and proposes the result. The function is pure, and ignores the order of the
  * members.
  *
@@ -9,109 +9,133 @@
  * (scylladb#30801), so `members` must contain every voter of the configuration.
  */
 import { neededToCommit } from '../../core/two-voters.ts';
-import { type VoterPolicy, defaultVoterPolicy } from '../member-options.ts';
-import type { MemberFacts } from './member-facts.ts';
-import type { VoterChange, VoterDecision } from './voter-decision.ts';
+import { defaultVoterPolicy } from '../member-options.ts';
+import { byTimeOnline, hasLiveMajority, isCandidate, isLive, type MemberFacts, without } from './member-facts.ts';
+import { Seats, type VoterRules } from './seats.ts';
+import type { DemotionReason, VoterChange, VoterDecision } from './voter-decision.ts';
 
-export type DecideVoters = (members: readonly MemberFacts[], policy: VoterPolicy) => VoterDecision;
+export type DecideVoters = (members: readonly MemberFacts[], policy: VoterRules) => VoterDecision;
 
-/** Returns the next change of voters, or the reason why there is none. */
+/** Returns the next change of voters, or the reason why there is none. The first rule that applies decides. */
 export const nextVoterChange: DecideVoters = (members, policy) => {
   if (votersToSpare(members) < 0) return { kind: 'none', reason: 'no-majority' };
-  const ordered = [...members].sort(byTimeOnline);
-  const voters = ordered.filter(({ isVoter }) => isVoter);
-  const floor = voterFloor(ordered, policy);
-  const expected = ordered.filter((member) => isExpected(member, policy));
-  const wanted = Math.max(floor, voterCount(expected, policy));
-  const lost = lostVoter(voters, policy);
-  if (lost !== null) {
-    const succession = floor > 0 && voters.length <= wanted ? successionOf(lost, ordered, policy) : null;
-    if (succession !== null) return succession;
-    if (voters.length > floor) return { kind: 'demote', id: lost.id, reason: absenceOf(lost) };
-    const hasNewcomer = expected.some(({ isVoter }) => !isVoter);
-    return { kind: 'none', reason: hasNewcomer ? 'awaiting-candidate' : 'at-minimum' };
+  const seats = new Seats(members, policy);
+  return (
+    leaveHiddenLeader(seats) ??
+    releaseLostVoter(seats) ??
+    releaseHiddenPhone(seats) ??
+    moveOnlyVote(seats) ??
+    demoteSurplus(seats) ??
+    awaitSuccessor(seats) ??
+    promoteCandidate(seats)
+  );
+};
+
+/** V13: a hidden phone transfers the leadership. If no voter can take it, the later rules first promote one. */
+function leaveHiddenLeader(seats: Seats): VoterChange | null {
+  const { voters } = seats;
+  if (!voters.some((voter) => voter.isLeader && seats.isAboutToFreeze(voter))) return null;
+  const able = voters.filter((voter) => isLive(voter) && !voter.cannotLead && !seats.isAboutToFreeze(voter));
+  const successor = best(able, ({ isPhone, hiddenMs }) => 2 * Number(isPhone) + Number(hiddenMs > 0));
+  return successor && { kind: 'transfer', id: successor.id, reason: 'leader-hidden' };
+}
+
+/** V5, V9: a voter that has left or timed out is demoted. With `minVoters`, it is replaced, or keeps its vote. */
+function releaseLostVoter(seats: Seats): VoterChange | null {
+  const { voters, floor, wanted, policy } = seats;
+  const needsSuccessor = floor > 0 && voters.length <= wanted;
+  for (const lost of lostVoters(seats)) {
+    const reason = lost.liveness.kind === 'left' ? 'left' : 'vanished';
+    const isDispensable = seats.isDispensable(lost);
+    const successor = needsSuccessor || !isDispensable ? successorOf(lost, seats, policy.stableMs) : null;
+    if (successor !== null) return succession(voters, lost, successor, reason);
+    if (isDispensable) return { kind: 'demote', id: lost.id, reason };
   }
+  return null;
+}
 
-  // V8: to move the only vote, the always-on member is promoted, requests leadership, and demotes the page.
-  const promotion = wanted === 1 ? alwaysOnPromotion(ordered) : null;
-  if (promotion !== null) return promotion;
-  if (wanted === 1 && isHandingOver(voters)) return { kind: 'none', reason: 'awaiting-handover' };
-  const surplus = voters.length > wanted ? surplusVoter(voters, policy) : null;
-  if (surplus !== null) return { kind: 'demote', id: surplus.id, reason: 'surplus' };
+/** V13: a hidden phone gives up its vote before it freezes, which leaves no time to wait for `stableMs`. */
+function releaseHiddenPhone(seats: Seats): VoterChange | null {
+  const { voters, hidingFloor, wanted } = seats;
+  const phones = voters.filter((voter) => !voter.isLeader && seats.isAboutToFreeze(voter));
+  for (const phone of phones.sort((one, other) => other.hiddenMs - one.hiddenMs)) {
+    const successor = voters.length <= wanted ? successorOf(phone, seats, 0) : null;
+    if (successor !== null) return succession(voters, phone, successor, 'hidden');
+    const isSpare = voters.length > hidingFloor && seats.isDispensable(phone);
+    if (isSpare) return { kind: 'demote', id: phone.id, reason: 'hidden' };
+  }
+  return null;
+}
 
+/** V8: to move the only vote, the always-on member is promoted, requests leadership, and demotes the page. */
+function moveOnlyVote({ members, voters, wanted }: Seats): VoterDecision | null {
+  if (wanted !== 1) return null;
+  const isHandingOver =
+    voters.length === 2 && voters.every((voter) => isLive(voter) && voter.isAlwaysOn !== voter.isLeader);
+  return isHandingOver ? { kind: 'none', reason: 'awaiting-handover' } : alwaysOnPromotion(members);
+}
+
+/** Demotes a voter if there are too many, preferably an unresponsive one. */
+function demoteSurplus(seats: Seats): VoterChange | null {
+  const { voters, wanted } = seats;
+  if (voters.length <= wanted) return null;
+  const dispensable = voters.filter((voter) => seats.isDispensable(voter));
+  const absent = dispensable.filter((voter) => !isLive(voter));
+  const surplus = worstOf(absent.length > 0 ? absent : dispensable, voters, seats);
+  return surplus && { kind: 'demote', id: surplus.id, reason: 'surplus' };
+}
+
+/** V9: nobody else is promoted while a lost voter keeps its vote. */
+function awaitSuccessor(seats: Seats): VoterDecision | null {
+  const lost = lostVoters(seats);
+  if (lost.length === 0) return null;
+  const isExpected = seats.expected.some((member) => lost.some((voter) => seats.maySucceed(member, voter)));
+  return { kind: 'none', reason: isExpected ? 'awaiting-candidate' : 'at-minimum' };
+}
+
+/** V1, V3: promotes the best candidate if a seat is free, or if it is strictly better than a voter. */
+function promoteCandidate(seats: Seats): VoterDecision {
+  const { voters, wanted, floor } = seats;
   // V2: with an odd number of voters and one offline, demote before promoting. A promotion would raise the quorum, and
   // the group would stall if the new voter failed too.
   const live = voters.filter(isLive);
   if (voters.length % 2 === 1 && live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
-  // A sole voter is a single point of failure, so a second voter is promoted without waiting for it to be stable.
-  const stableMs = voters.length === 1 ? 0 : policy.stableMs;
-  // V8: the group depends on its pages while an always-on member has no vote, so a long `stableMs` is capped.
-  const alwaysOnMs = Math.min(stableMs, defaultVoterPolicy.stableMs);
-  const candidates = ordered.filter((member) => isCandidate(member, member.isAlwaysOn ? alwaysOnMs : stableMs));
-  const next = best(candidates, (candidate) => cost([...voters, candidate], policy));
-  if (next !== null && voters.length < Math.min(wanted, voterCount([...live, ...candidates], policy))) {
+  const candidates = stableCandidates(seats);
+  const next = best(candidates, (candidate) => seats.cost([...voters, candidate]));
+  if (next !== null && voters.length < Math.min(wanted, seats.countFor([...live, ...candidates]))) {
     return { kind: 'promote', id: next.id, reason: 'free-seat' };
   }
-  const better = voters.length === wanted ? betterCandidate(voters, candidates, policy) : null;
+  const better = voters.length === wanted ? betterCandidate(candidates, seats) : null;
+  // The next decision demotes the surplus voter.
   if (better !== null && floor === 0) return { kind: 'promote', id: better.id, reason: 'better' };
   if (live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
-  const worst = better && surplusVoter([...voters, better], policy);
+  const worst = better && worstOf(followersOf(voters), [...voters, better], seats);
   if (better && worst) return { kind: 'replace', id: worst.id, successor: better.id, reason: 'less-stable' };
   return { kind: 'none', reason: voters.length < wanted ? 'awaiting-candidate' : 'settled' };
-};
-
-/** Returns the number of voters that must remain (V9); 0 if `minVoters` does not apply. */
-function voterFloor(members: readonly MemberFacts[], { minVoters = 0 }: VoterPolicy): number {
-  if (minVoters === 0 || members.some(({ isAlwaysOn }) => isAlwaysOn)) return 0;
-  const voters = members.filter(({ isVoter }) => isVoter);
-  const revoked = voters.filter(({ isRevoked }) => isRevoked);
-  const isNeeded = (voter: MemberFacts): boolean => 2 * without(voters, voter).filter(isLive).length < voters.length;
-  // P16: commands wait until a removed user has lost the vote, and that change must leave a majority online (V2).
-  if (revoked.length > 0 && revoked.every(isNeeded)) return 0;
-  return Math.min(minVoters, voters.length);
 }
 
-/** Returns the change that gives a lost voter's place to an online member; null if there is no candidate. */
-function successionOf(lost: MemberFacts, members: readonly MemberFacts[], policy: VoterPolicy): VoterChange | null {
-  const others = members.filter((member) => member.isVoter && member !== lost);
-  const candidates = members.filter((member) => isCandidate(member, policy.stableMs));
-  const successor = best(candidates, (candidate) => cost([...others, candidate], policy));
-  if (successor === null) return null;
-  // A joint change would need both of two voters (M4). Three are also closer to the minimum.
-  if (others.length === 1) return { kind: 'promote', id: successor.id, reason: 'free-seat' };
-  return { kind: 'replace', id: lost.id, successor: successor.id, reason: absenceOf(lost) };
-}
-
-const absenceOf = ({ liveness }: MemberFacts): 'left' | 'vanished' => (liveness.kind === 'left' ? 'left' : 'vanished');
-
-/** Returns the next change that takes the vote from a member that signs out (V10); null if none is due or possible. */
+/**
+ * Returns the next change that takes the vote from a member that signs out (V10) or is a guest (V15); null if none is
+ * due or possible. It applies under any policy, and without one.
+ */
 export function resignationChange(members: readonly MemberFacts[]): VoterChange | null {
   const voters = members.filter(({ isVoter }) => isVoter);
-  const resigned = voters.filter(({ hasResigned }) => hasResigned);
+  const resigned = voters.filter(({ hasResigned, isGuest }) => hasResigned === true || isGuest === true);
   // Offline voters go first and the leader last, because each change needs those who are online.
   const next = best(resigned, (voter) => Number(isLive(voter)) + Number(voter.isLeader));
   if (next === null || votersToSpare(members) < 0) return null;
-  const others = without(voters, next);
-  if (hasLiveMajority(others)) return { kind: 'demote', id: next.id, reason: 'resigned' };
-  const successor = members.toSorted(byTimeOnline).find((member) => isCandidate(member, 0));
-  if (successor === undefined) return null;
-  // A joint change would need both of two voters (M4).
-  if (others.length <= 1) return { kind: 'promote', id: successor.id, reason: 'free-seat' };
-  return { kind: 'replace', id: next.id, successor: successor.id, reason: 'resigned' };
+  const reason = next.hasResigned ? 'resigned' : 'guest';
+  if (hasLiveMajority(without(voters, next))) return { kind: 'demote', id: next.id, reason };
+  const candidates = members.toSorted(byTimeOnline).filter((member) => isCandidate(member, 0));
+  const successor = best(candidates, ({ isInMemory, isKnown }) => (isInMemory ? 2 : Number(!isKnown)));
+  return successor && succession(voters, next, successor, reason);
 }
-
-const hasLiveMajority = (voters: readonly MemberFacts[]): boolean => 2 * voters.filter(isLive).length > voters.length;
 
 /** Returns the promotion of an always-on member if a page is the only voter (V8); otherwise null. */
 export function alwaysOnPromotion(members: readonly MemberFacts[]): VoterChange | null {
   if (members.some(({ isVoter, isLeader, isAlwaysOn }) => isVoter && (isAlwaysOn || !isLeader))) return null;
   const candidate = members.find((member) => member.isAlwaysOn && isCandidate(member, 0));
   return candidate === undefined ? null : { kind: 'promote', id: candidate.id, reason: 'always-on' };
-}
-
-/** Returns whether the voters are a page that leads and an always-on member that can succeed it. */
-function isHandingOver(voters: readonly MemberFacts[]): boolean {
-  return voters.length === 2 && voters.every((voter) => isLive(voter) && voter.isAlwaysOn !== voter.isLeader);
 }
 
 /** Returns how many more voters can fail while the rest can still commit (V6); negative if they already cannot. */
@@ -121,110 +145,63 @@ export function votersToSpare(members: readonly MemberFacts[]): number {
 }
 
 /**
- * Returns how many of `members` should vote. Odd numbers are preferred, because one more voter tolerates no more
- * failures. Each browser gets one vote (V3), but up to three tabs of one browser may vote, because they close one at a
- * time.
+ * Returns the voters that have left, or have been unreachable for `vanishedMs` (V5). The least likely to return goes
+ * first, and then the one that has been offline longest.
  */
-function voterCount(members: readonly MemberFacts[], { voters: most, votersOfTwo }: VoterPolicy): number {
-  const count = Math.min(members.length, most);
-  if (count <= 2) return Math.min(count, votersOfTwo);
-  // V7: the always-on members must form a quorum when all pages close at once. The leader of two voters commits alone
-  // (W1).
-  const staying = members.filter(({ isAlwaysOn }) => isAlwaysOn).length;
-  if (staying > 0) return Math.min(most, Math.max(2, 2 * staying - 1));
-  const browsers = new Set(members.map(({ browser }) => browser)).size;
-  const odd = browsers % 2 === 1 ? browsers : browsers - 1;
-  return Math.min(most, Math.max(3, odd));
-}
-
-/**
- * Returns a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
- * The voter that has been offline longest goes first.
- */
-function lostVoter(voters: readonly MemberFacts[], { vanishedMs }: VoterPolicy): MemberFacts | null {
-  const isLost = ({ liveness: presence, isLeader, isRestoring }: MemberFacts): boolean => {
-    if (isLeader || presence.kind === 'here') return false;
+function lostVoters(seats: Seats): MemberFacts[] {
+  const isLost = ({ liveness, isLeader, isRestoring }: MemberFacts): boolean => {
+    if (isLeader || liveness.kind === 'here') return false;
     // V4: a voter that is receiving a snapshot does not count as offline, however long it is silent.
-    return presence.kind === 'left' || (presence.forMs >= vanishedMs && !isRestoring);
+    return liveness.kind === 'left' || (liveness.forMs >= seats.policy.vanishedMs && !isRestoring);
   };
-  return best(voters.filter(isLost), ({ liveness: presence }) => -presence.forMs);
+  return seats.voters
+    .filter(isLost)
+    .sort((one, other) => seats.riskOf(other) - seats.riskOf(one) || other.liveness.forMs - one.liveness.forMs);
 }
 
-/**
- * Picks the voter to demote when there are too many: preferably an unresponsive one, and the one whose removal leaves
- * the lowest `cost`. Never picks the leader.
- */
-function surplusVoter(voters: readonly MemberFacts[], policy: VoterPolicy): MemberFacts | null {
-  const others = voters.filter(({ isLeader }) => !isLeader);
-  const absent = others.filter((member) => !isLive(member));
-  // On a tie, demote the most recently connected voter, so that established voters stay.
-  const newestFirst = (absent.length > 0 ? absent : others).toReversed();
-  return best(newestFirst, (member) => cost(without(voters, member), policy));
+/** Returns the best candidate for the vote of `voter`; null if there is none. */
+function successorOf(voter: MemberFacts, seats: Seats, stableMs: number): MemberFacts | null {
+  const others = without(seats.voters, voter);
+  const candidates = seats.members.filter((member) => isCandidate(member, stableMs) && seats.maySucceed(member, voter));
+  return best(candidates, (candidate) => seats.cost([...others, candidate]));
 }
 
-/**
- * Returns a candidate that would strictly lower the `cost` by replacing a voter, or null: ties cause no change (V1).
- * After the promotion, the next decision demotes the surplus voter.
- */
-function betterCandidate(
+/** Returns the first step of moving a vote. A joint change would need both of two voters (M4), so these first grow. */
+function succession(
   voters: readonly MemberFacts[],
-  candidates: readonly MemberFacts[],
-  policy: VoterPolicy,
-): MemberFacts | null {
-  const replaceable = voters.filter(({ isLeader }) => !isLeader);
+  voter: MemberFacts,
+  successor: MemberFacts,
+  reason: DemotionReason,
+): VoterChange {
+  if (voters.length <= 2) return { kind: 'promote', id: successor.id, reason: 'free-seat' };
+  return { kind: 'replace', id: voter.id, successor: successor.id, reason };
+}
+
+function stableCandidates(seats: Seats): MemberFacts[] {
+  const { members, voters, policy } = seats;
+  // A sole voter is a single point of failure, so any second voter is promoted without waiting for it to be stable.
+  if (voters.length === 1) return members.filter((member) => isCandidate(member, 0));
+  // V8: the group depends on its pages while an always-on member has no vote, so a long `stableMs` is capped.
+  const alwaysOnMs = Math.min(policy.stableMs, defaultVoterPolicy.stableMs);
+  const stable = members.filter((member) => isCandidate(member, member.isAlwaysOn ? alwaysOnMs : policy.stableMs));
+  return stable.filter((member) => !seats.isAboutToFreeze(member));
+}
+
+/** Returns a candidate that would strictly lower the cost by replacing a voter, or null: ties cause no change (V1). */
+function betterCandidate(candidates: readonly MemberFacts[], seats: Seats): MemberFacts | null {
+  const { voters } = seats;
   const costWith = (candidate: MemberFacts): number =>
-    Math.min(...replaceable.map((voter) => cost([...without(voters, voter), candidate], policy)));
+    Math.min(...followersOf(voters).map((voter) => seats.cost([...without(voters, voter), candidate])));
   const candidate = best(candidates, costWith);
-  return candidate !== null && costWith(candidate) < cost(voters, policy) ? candidate : null;
+  return candidate !== null && costWith(candidate) < seats.cost(voters) ? candidate : null;
 }
 
-/**
- * Scores a set of voters; lower is better (V3). The penalties, largest first: sharing a browser, running on a phone,
- * being hidden, and being a page rather than an always-on process.
- */
-function cost(voters: readonly MemberFacts[], { hiddenMs }: VoterPolicy): number {
-  const shared = voters.length - new Set(voters.map(({ browser }) => browser)).size;
-  const phones = voters.filter(({ isPhone }) => isPhone).length;
-  // V1 (no change on a tie): pages are often hidden together, so a hidden candidate is penalized at once, and a voter
-  // only after `hiddenMs`.
-  const hidden = voters.filter((member) => member.hiddenMs >= (member.isVoter ? Math.max(1, hiddenMs) : 1)).length;
-  const pages = voters.filter(({ isAlwaysOn }) => !isAlwaysOn).length;
-  return shared * 1e9 + phones * 1e6 + hidden * 1e3 + pages;
+/** Returns the one of `choices` without which `voters` cost least. On a tie, established voters stay. */
+function worstOf(choices: readonly MemberFacts[], voters: readonly MemberFacts[], seats: Seats): MemberFacts | null {
+  return best(choices.toReversed(), (member) => seats.cost(without(voters, member)));
 }
 
-/** Returns whether the member can acknowledge entries, and so counts toward a quorum. */
-function isLive({ liveness: presence, isRestoring, isLeader }: MemberFacts): boolean {
-  return isLeader || (presence.kind === 'here' && !isRestoring);
-}
-
-function isCandidate(
-  { isVoter, mayVote, liveness: presence, isCaughtUp, isRestoring }: MemberFacts,
-  stableMs: number,
-): boolean {
-  if (isVoter || !mayVote || !isCaughtUp || isRestoring) return false;
-  return presence.kind === 'here' && presence.forMs >= stableMs;
-}
-
-/**
- * Returns whether the member may vote and is online or only briefly offline. Reloads thus keep the voter count stable.
- */
-function isExpected({ mayVote, liveness: presence, isRestoring }: MemberFacts, { vanishedMs }: VoterPolicy): boolean {
-  return mayVote && (presence.kind === 'here' || isRestoring || presence.forMs < vanishedMs);
-}
-
-function without(members: readonly MemberFacts[], member: MemberFacts): MemberFacts[] {
-  return members.filter((other) => other !== member);
-}
-
-/** Sorts online members first, longest online at the front, then offline members. Ties are broken by id. */
-function byTimeOnline(one: MemberFacts, other: MemberFacts): number {
-  const time = ({ liveness: presence }: MemberFacts): number =>
-    presence.kind === 'here' ? presence.forMs : -presence.forMs;
-  const first = time(one);
-  const second = time(other);
-  if (first !== second) return first > second ? -1 : 1;
-  return one.id < other.id ? -1 : 1;
-}
+const followersOf = (voters: readonly MemberFacts[]): MemberFacts[] => voters.filter(({ isLeader }) => !isLeader);
 
 /** Returns the first member with the lowest cost; null if there is none. */
 function best(members: readonly MemberFacts[], costOf: (member: MemberFacts) => number): MemberFacts | null {

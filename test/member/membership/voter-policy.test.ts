@@ -5,7 +5,8 @@ import type { NodeId } from '../../../src/core/types.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../../../src/member/member-options.ts';
 import type { MemberFacts } from '../../../src/member/membership/member-facts.ts';
 import { explainDecision, type VoterDecision } from '../../../src/member/membership/voter-decision.ts';
-import { nextVoterChange, votersToSpare } from '../../../src/member/membership/voter-policy.ts';
+import { nextVoterChange, resignationChange, votersToSpare } from '../../../src/member/membership/voter-policy.ts';
+import type { VoterRules } from '../../../src/member/membership/seats.ts';
 
 const policy: VoterPolicy = { ...defaultVoterPolicy, votersOfTwo: 2, vanishedMs: 10_000 };
 
@@ -42,11 +43,12 @@ function told(decision: VoterDecision): string {
   return kind === 'none' ? reason : `${kind} ${decision.id}: ${reason}`;
 }
 
-const decide = (members: readonly MemberFacts[], changes: Partial<VoterPolicy> = {}): string =>
+const decide = (members: readonly MemberFacts[], changes: Partial<VoterRules> = {}): string =>
   told(nextVoterChange(members, { ...policy, ...changes }));
 
 function after(members: readonly MemberFacts[], decision: VoterDecision): MemberFacts[] {
   if (decision.kind === 'none') return [...members];
+  if (decision.kind === 'transfer') return members.map((one) => ({ ...one, isLeader: one.id === decision.id }));
   const isVoter = decision.kind === 'promote';
   const successor = decision.kind === 'replace' ? decision.successor : null;
   return members.map((one) => ({
@@ -84,6 +86,8 @@ const groups = fc
       hiddenMs: fc.constantFrom(0, 0, 5000, 100_000),
       isPhone: fc.constantFrom(false, false, true),
       isAlwaysOn: fc.constantFrom(false, false, true),
+      isKnown: fc.boolean(),
+      isInMemory: fc.constantFrom(false, false, false, true),
       isCaughtUp: fc.constantFrom(true, true, false),
       isRestoring: fc.constantFrom(false, false, false, true),
     }),
@@ -98,7 +102,7 @@ const groups = fc
         isLeader,
         isVoter,
         mayVote: isLeader || facts.mayVote,
-        ...(isLeader && { liveness: here }),
+        ...(isLeader && { liveness: here, isRestoring: false }),
       });
     }),
   );
@@ -147,7 +151,9 @@ test('V2 every change leaves a live majority, also when the new voter fails at o
       const next = after(members, decision);
       expect(votersToSpare(next)).toBeGreaterThanOrEqual(0);
       // Growing from one voter to two cannot tolerate that failure.
-      if (decision.kind === 'demote' || votersOf(members).length === 1) return;
+      if (decision.kind === 'demote' || decision.kind === 'transfer' || votersOf(members).length === 1) return;
+      // A replacement does not raise the quorum.
+      if (decision.kind === 'replace') return;
       const failed = next.map((one) => (one.id === decision.id ? { ...one, liveness: vanished(0) } : one));
       expect(votersToSpare(failed)).toBeGreaterThanOrEqual(0);
     }),
@@ -173,6 +179,8 @@ test('V3 every online browser gets one voter before any browser gets two', () =>
         liveness: here,
         isCaughtUp: true,
         isRestoring: false,
+        hiddenMs: one.isPhone ? 0 : one.hiddenMs,
+        browser: one.isAlwaysOn ? one.id : one.browser,
       }));
       const end = votersOf(settled(able, given));
       const browsers = (list: readonly MemberFacts[]): number => new Set(list.map(({ browser }) => browser)).size;
@@ -328,7 +336,6 @@ test('a decision is explained in a sentence', () => {
 });
 
 test('a second voter is promoted immediately, but later candidates must first stay connected for stableMs', () => {
-  const arrived = { liveness: { kind: 'here', forMs: 0 } } as const;
   expect(decide([leader, member('b', arrived)])).toBe('promote b: free-seat');
   expect(decide([leader, voter('b'), member('c', arrived)])).toBe('awaiting-candidate');
 });
@@ -345,7 +352,7 @@ test('V9 no change goes below `minVoters` or loses the majority, and the changes
       const next = after(members, nextVoterChange(members, given));
       expect(votersOf(next).length).toBeGreaterThanOrEqual(floor);
       expect(votersToSpare(next)).toBeGreaterThanOrEqual(Math.min(0, votersToSpare(members)));
-      expect(settled(members, given)[0]?.isVoter).toBe(true);
+      expect(settled(members, given).find(({ isLeader }) => isLeader)?.isVoter).toBe(true);
     }),
     { numRuns: 1000 },
   );
@@ -384,4 +391,121 @@ test.each([
 test('V9 P16 `minVoters` holds if a removal leaves exactly a majority online', () => {
   const members = [leader, voter('b', { isRevoked: true }), voter('c'), voter('d', { liveness: left })];
   expect(decide(members, { minVoters: 5 })).toBe('at-minimum');
+});
+
+const phone = { isPhone: true };
+const hiddenPhone = { isPhone: true, hiddenMs: 1 };
+const arrived = { liveness: { kind: 'here', forMs: 0 } } as const;
+const names = (members: readonly MemberFacts[]): string => members.map(({ id }) => id).join('');
+const finalVoters = (members: readonly MemberFacts[], changes: Partial<VoterRules> = {}): string =>
+  names(votersOf(settled(members, { ...policy, ...changes })));
+
+test('V13 a hidden phone transfers the leadership to an able voter, non-phones first', () => {
+  const some = [{ ...leader, ...hiddenPhone }, voter('b', phone)];
+  expect(decide([...some, voter('c')])).toBe('transfer c: leader-hidden');
+  expect(decide([...some, voter('c', { hiddenMs: 1 }), voter('d')])).toBe('transfer d: leader-hidden');
+  expect(decide([...some, voter('c', { cannotLead: true })])).toBe('transfer b: leader-hidden');
+  expect(decide([...some, voter('c', { liveness: vanished(0) })])).toBe('transfer b: leader-hidden');
+  expect(decide([{ ...leader, ...hiddenPhone }, voter('b', hiddenPhone)])).toBe('settled');
+  expect(decide([{ ...leader, hiddenMs: 1 }, voter('b')])).toBe('settled');
+});
+
+test('V13 a hidden phone gives its vote to a visible member at once, non-phones first', () => {
+  const voters = [leader, voter('b', hiddenPhone), voter('c')];
+  expect(finalVoters([...voters, member('d', { ...phone, ...arrived })])).toBe('acd');
+  expect(finalVoters([...voters, member('d', phone), member('e', arrived)])).toBe('ace');
+  expect(finalVoters([leader, voter('b', hiddenPhone), member('c', phone)])).toBe('ac');
+});
+
+test('V13 without a successor, hiding leaves two voters beside a non-phone, else three, or `minVoters`', () => {
+  const hidden = ['b', 'c', 'd', 'e'].map((name, i) => voter(name, { isPhone: true, hiddenMs: 1 + i }));
+  expect(finalVoters([leader, ...hidden])).toBe('ab');
+  expect(finalVoters([{ ...leader, ...phone }, ...hidden])).toBe('abc');
+  expect(finalVoters([leader, ...hidden], { minVoters: 3 })).toBe('abc');
+  expect(finalVoters([leader, ...hidden], { minVoters: 5 })).toBe('abcde');
+  expect(finalVoters([leader, member('b', hiddenPhone), member('c', hiddenPhone)])).toBe('ab');
+  expect(decide([leader, voter('b', hiddenPhone), voter('c', { liveness: vanished(0) })])).toBe('demote c: surplus');
+});
+
+test('V13 a phone that reloads is still expected', () => {
+  const voters = [leader, voter('b'), voter('c'), voter('d')];
+  expect(decide([...voters, member('e', { ...hiddenPhone, liveness: left })])).toBe('awaiting-candidate');
+});
+
+test('V13 does not apply with an explicit `hiddenMs`, a single vote or a server', () => {
+  const hiddenLeader = { ...leader, ...hiddenPhone };
+  const members = [hiddenLeader, voter('b', hiddenPhone), voter('c')];
+  expect(decide(members, { keepsHiddenPhones: true })).toBe('settled');
+  expect(decide(members, { votersOfTwo: 1 })).toBe('settled');
+  expect(finalVoters(members, { voters: 1 })).toBe('a');
+  expect(decide([hiddenLeader, voter('s', { isAlwaysOn: true })])).toBe('settled');
+});
+
+test('V13 among pages, changes end, keep a majority online, and stay above the floor of hiding', () => {
+  const withPhones = pages.map((members) =>
+    members.map((one) => ({ ...one, isPhone: one.isPhone || one.hiddenMs > 0 })),
+  );
+  fc.assert(
+    fc.property(withPhones, fc.oneof(policies, withMinimum), (members, given) => {
+      expect(votersToSpare(settled(members, given))).toBeGreaterThanOrEqual(Math.min(0, votersToSpare(members)));
+      const online = members.map((one) => ({ ...one, liveness: here, isRestoring: false }));
+      if (given.voters === 1 || given.votersOfTwo === 1) return;
+      const end = votersOf(settled(online, given));
+      const floor = end.every(({ isPhone }) => isPhone) ? 3 : 2;
+      expect(end.length).toBeGreaterThanOrEqual(Math.min(floor, votersOf(online).length));
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+const known = { isKnown: true };
+const team = [{ ...leader, ...known }, voter('b', known)];
+
+test('V14 a successor is at least as likely to return as the voter that it replaces', () => {
+  const replace = (ofVoter: Facts, ofMember: Facts): string =>
+    decide([...team, voter('c', { liveness: left, ...ofVoter }), member('d', ofMember)], { minVoters: 3 });
+  expect(replace(known, {})).toBe('at-minimum');
+  expect(replace(known, known)).toBe('replace c: left');
+  expect(replace({}, {})).toBe('replace c: left');
+  expect(replace({}, { isInMemory: true, ...known })).toBe('at-minimum');
+  expect(replace({ isInMemory: true }, {})).toBe('replace c: left');
+  expect(replace({ ...known, ...hiddenPhone, liveness: here }, {})).toBe('settled');
+  expect(replace({ liveness: here }, { ...known, ...phone })).toBe('replace c: less-stable');
+});
+
+test('V14 known browsers get free seats first, and members in memory last', () => {
+  const others = [member('c', { isInMemory: true }), member('d', phone)];
+  expect(finalVoters([...team, ...others], { minVoters: 3 })).toBe('abd');
+  expect(finalVoters([...team, ...others, member('e', { ...known, ...phone })], { minVoters: 3 })).toBe('abe');
+  expect(finalVoters([...team, ...others])).toBe('abc');
+  expect(finalVoters([leader, voter('b', { ...known, liveness: left }), member('c')], { minVoters: 3 })).toBe('abc');
+});
+
+test('V14 an offline new voter is replaced before an offline known one', () => {
+  const gone = [voter('d', { ...known, liveness: vanished(99_000) }), voter('e', { liveness: left })];
+  expect(finalVoters([...team, voter('c', known), ...gone, member('f', known)], { minVoters: 5 })).toBe('abcdf');
+});
+
+test('V14 no sequence of changes lowers the number of known voters within `minVoters`', () => {
+  const lasting = (members: readonly MemberFacts[]): number =>
+    votersOf(members).filter(({ isKnown, isInMemory }) => isKnown && !isInMemory).length;
+  fc.assert(
+    fc.property(pages, withMinimum, (members, given) => {
+      expect(lasting(settled(members, given))).toBeGreaterThanOrEqual(Math.min(given.minVoters, lasting(members)));
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+test('V10 V15 a resignation leaves a majority online, with a successor if necessary', () => {
+  const resign = (...members: MemberFacts[]) => resignationChange(members);
+  const resigned = voter('b', { hasResigned: true });
+  const absent = voter('c', { liveness: left });
+  expect(resign(leader, resigned, voter('c'))).toEqual({ kind: 'demote', id: 'b', reason: 'resigned' });
+  expect(resign(leader, voter('b', { isGuest: true }))).toEqual({ kind: 'demote', id: 'b', reason: 'guest' });
+  expect(resign(leader, resigned, absent)).toBeNull();
+  expect(resign(leader, resigned, { ...absent, hasResigned: true })).toMatchObject({ kind: 'demote', id: 'c' });
+  const learners = [member('d', { isInMemory: true }), member('e')];
+  expect(resign(leader, resigned, absent, ...learners)).toMatchObject({ kind: 'replace', id: 'b', successor: 'e' });
+  expect(resign(leader, { ...resigned, liveness: left }, absent, ...learners)).toBeNull();
 });
