@@ -1,0 +1,108 @@
+/** The watermarks that `LastSeen` records for a peer, and which of them survive a crash. */
+import { expect, test } from 'vitest';
+import type { NodeId } from '../../src/core/types.ts';
+import type { AdmittedLink } from '../../src/host/group-links.ts';
+import { LastSeen, type LastSeenInit } from '../../src/host/last-seen.ts';
+import type { Point } from '../../src/identity/cloned-store.ts';
+import { anyVersion } from '../../src/machine/log-command.ts';
+import type { Sightings } from '../../src/storage/database.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
+
+const server = 'server' as NodeId;
+
+function start(stored: Sightings = {}, machineVersion = 1) {
+  const clock = new VirtualClock();
+  const links: AdmittedLink[] = [];
+  const saves: Sightings[] = [];
+  const members = [
+    { isSelf: true, machineVersion },
+    { id: server, machineVersion: anyVersion },
+  ];
+  const lastSeen = new LastSeen({
+    clock,
+    stored,
+    links,
+    isMember: () => true,
+    paceWith: () => 'every-command',
+    member: { lastCommand: 0, status: () => ({ members }) } as unknown as LastSeenInit['member'],
+    save: (seen) => saves.push(seen),
+  });
+  const connect = (point: Point | null, member = server): AdmittedLink => {
+    const link = { link: {}, admission: { member, machineVersion: anyVersion, point } } as AdmittedLink;
+    links.push(link);
+    lastSeen.connected(link);
+    return link;
+  };
+  const afterCrash = (): LastSeen => start(saves.at(-1)).lastSeen;
+  return { clock, lastSeen, saves, connect, afterCrash };
+}
+
+test('I2 a watermark never decreases within an incarnation, and a link without one does not change it', () => {
+  const { lastSeen, connect } = start();
+  const link = connect({ mark: 1, commit: 3 });
+  lastSeen.reported(link, 9);
+  lastSeen.reported(link, 5);
+  lastSeen.reported(connect(null), 20);
+  expect(lastSeen.watermarkOf(server)).toEqual({ mark: 1, commit: 9 });
+});
+
+test('I2 of two clones that connect at once, only the first to report is recorded', () => {
+  const { lastSeen, connect } = start();
+  const first = connect({ mark: 1, commit: 3 });
+  const second = connect({ mark: 2, commit: 3 });
+  lastSeen.reported(first, 4);
+  lastSeen.reported(second, 5);
+  expect(lastSeen.watermarkOf(server)).toEqual({ mark: 1, commit: 4 });
+});
+
+test('I2 persists a new incarnation at once, if it has checked the previous watermark', () => {
+  const { lastSeen, connect, afterCrash } = start();
+  lastSeen.reported(connect({ mark: 1, commit: 3 }), 4);
+  lastSeen.reported(connect({ mark: 2, commit: 6 }), 0);
+  expect(afterCrash().watermarkOf(server)).toEqual({ mark: 2, commit: 6 });
+});
+
+test("I9 persists a server's new term at once, and does not write for its other reports", () => {
+  const { lastSeen, saves, connect, afterCrash } = start();
+  const link = connect({ mark: 1, commit: 3 });
+  for (const term of [null, 7, 7, null]) lastSeen.reported(link, 4, term);
+  expect(afterCrash().termLedBy(server)).toBe(7);
+  expect(saves).toHaveLength(2);
+});
+
+test.each([
+  ['page', 1, 2],
+  ['server', anyVersion, 1],
+])('I2 a %s persists progress within a minute; only a page also writes while idle', (_, version, writes) => {
+  const { clock, lastSeen, saves, connect, afterCrash } = start({}, version);
+  clock.pass(61_000);
+  const link = connect({ mark: 1, commit: 3 });
+  for (const commit of [4, 9]) lastSeen.reported(link, commit);
+  clock.pass(60_000);
+  expect(afterCrash().watermarkOf(server)?.commit).toBe(9);
+  clock.pass(60_000);
+  expect(saves).toHaveLength(1 + writes);
+});
+
+test.each([
+  ['accepts a later term', { term: 8, mark: 3 }, { term: 8, mark: 3 }],
+  ['ignores the known term', { term: 7, mark: 3 }, { term: 7, mark: 2 }],
+  ['ignores an earlier incarnation', { term: 8, mark: 1 }, { term: 7, mark: 2 }],
+])("I12 %s in another page's report about the server", (_, reported, expected) => {
+  const known = { name: null, at: 0, isSameBrowser: false, point: { mark: 2, commit: 5 }, ledTerm: 7 };
+  const { lastSeen } = start({ [server]: known });
+  lastSeen.heardOfTerm(server, reported.term, reported.mark);
+  expect(lastSeen.termLedBy(server)).toBe(expected.term);
+  expect(lastSeen.watermarkOf(server)).toEqual({ mark: expected.mark, commit: 5 });
+});
+
+test.each([
+  [server, 3, null],
+  [server, 2, 8],
+  ['page' as NodeId, 3, 8],
+])('I12 with a link to the %s in incarnation %i, term 8 of incarnation 2 is stored as %s', (member, mark, term) => {
+  const { lastSeen, connect, afterCrash } = start();
+  connect({ mark, commit: 0 }, member);
+  lastSeen.heardOfTerm(server, 8, 2);
+  expect(afterCrash().termLedBy(server)).toBe(term);
+});
