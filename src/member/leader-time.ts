@@ -36,13 +36,21 @@ interface LeaderTimeInit {
   readonly followsWallClock: () => boolean;
 }
 
+/** The result of reading a leader's log up to `index`. That log only grows within `term`. */
+interface Scan {
+  readonly term: Term;
+  index: Index;
+  lastCommand: Index;
+  /** The group time of `lastCommand`. */
+  time: number | null;
+}
+
 /** About 136 years. It bounds the entries that one command can need. */
 const maxGapMs = 1000 * maxElapsedMs;
 
 export class LeaderTime {
   readonly #init: LeaderTimeInit;
-  /** The group time after the entry at `index`. A leader's log only grows within its term. */
-  #scanned: { readonly term: Term; index: Index; time: number | null } = { term: 0, index: 0, time: null };
+  #scanned: Scan = { term: 0, index: 0, lastCommand: 0, time: null };
   /** The last reading of an earlier leader, which may have been running for longer than this member. */
   inherited: LeaderReading | null = null;
   #carried: readonly CarriedTime[];
@@ -56,13 +64,16 @@ export class LeaderTime {
   get lastTime(): number | null {
     const { raft, machine, applier } = this.#init;
     if (this.#scanned.term !== raft.term || this.#scanned.index <= applier.appliedIndex) {
-      this.#scanned = { term: raft.term, index: applier.appliedIndex, time: machine.time };
+      const { appliedIndex: index, lastCommand } = applier;
+      this.#scanned = { term: raft.term, index, lastCommand, time: machine.time };
     }
     const scanned = this.#scanned;
     for (; scanned.index < raft.lastIndex; scanned.index++) {
       const entry = raft.entryAt(scanned.index + 1);
       if (entry === undefined) return null;
-      if (entry.kind === 'command') scanned.time = timeAfter(scanned.time, entry.data);
+      if (entry.kind !== 'command') continue;
+      scanned.lastCommand = entry.index;
+      scanned.time = timeAfter(scanned.time, entry.data);
     }
     return scanned.time;
   }
@@ -78,7 +89,7 @@ export class LeaderTime {
     // After a later command, the inherited interval would expire what that command has started.
     if (this.inherited !== null && !this.isCurrent(this.inherited, this.lastTime)) this.inherited = null;
     const inheritedMs = this.inherited === null ? 0 : elapsedAt(this.inherited, clock.now());
-    const carriedMs = this.#carried.length === 0 ? 0 : this.carriedSince(this.lastTime);
+    const carriedMs = this.#carried.length === 0 ? 0 : this.carriedSince(this.lastTime, this.#scanned.lastCommand);
     return Math.min(Math.max(countedMs, inheritedMs, carriedMs), maxElapsedMs);
   }
 
@@ -103,11 +114,15 @@ export class LeaderTime {
     this.#carried = [...this.#carried.filter(({ lastTime }) => lastTime !== time.lastTime), time];
   }
 
-  /** Returns the milliseconds since the command at `lastTime`, continuing the count of earlier replicas; else 0. */
-  carriedSince(lastTime: number | null): number {
+  /**
+   * Returns the milliseconds since the command at `lastTime`, continuing the count of earlier replicas; else 0.
+   * @param lastCommand its index, because an earlier command can have the same time
+   */
+  carriedSince(lastTime: number | null, lastCommand: Index = this.#init.applier.lastCommand): number {
     const { applier, clock } = this.#init;
     this.#carried = this.#carried.filter(({ index }) => index >= applier.lastCommand);
-    return Math.max(0, ...this.#carried.map((time) => (time.lastTime === lastTime ? elapsedAt(time, clock.now()) : 0)));
+    const current = this.#carried.filter((time) => time.lastTime === lastTime && time.index >= lastCommand);
+    return Math.max(0, ...current.map((time) => elapsedAt(time, clock.now())));
   }
 }
 

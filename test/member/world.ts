@@ -7,6 +7,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
+import type { MemberInit } from '../../src/member/member-components.ts';
 import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
 import type { AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
@@ -106,6 +107,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
       machine: this.codeOf(name),
       ...(accessControl && { accessControl }),
       options: this.#options,
+      ...this.storedTimesOf(name),
       page: () => ({ isHidden: this.hidden.has(name), isPhone: false }),
       transport: {
         send: (to, message, lane) => this.send(name, to, message, lane),
@@ -128,6 +130,11 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
   /** Returns the access-control dependencies of a member, or null for the defaults. */
   protected usersOf(_id: NodeId, _clock: VirtualClock): AccessPolicyInit | null {
     return null;
+  }
+
+  /** Returns what a host would have stored about the group time. Without `carriedTimes`, C18 does not apply. */
+  protected storedTimesOf(_name: string): Pick<MemberInit<State, Command, Result>, 'carriedTimes'> {
+    return {};
   }
 
   protected codeOf(name: string): MachineDefinition<State, Command, Result> {
