@@ -84,6 +84,58 @@ test('C15 neither a wall clock nor the reading of another follower changes the e
   expectEstimate(world, follower);
 });
 
+test('C15 a member whose clock stopped while it slept requests a new reading', () => {
+  const { world, follower } = afterReload();
+  const { clock } = world.process(follower);
+  const now = clock.now.bind(clock);
+  clock.now = () => now() - 500;
+  world.clock.pass(3000);
+  expectEstimate(world, follower);
+});
+
+describe("C16 on a server's clock", () => {
+  const hourMs = 3_600_000;
+
+  function startServer() {
+    const world: Times = new World(machine, ['a', 'b', 'c'], { serverTime: true });
+    const server = world.elect();
+    world.owner = server;
+    const [page = ''] = world.followers();
+    commit(world, page);
+    const first = commit(world, page);
+    const setClock = (offsetMs: number): void => {
+      world.wallOffsets.set(server, offsetMs);
+      world.clock.pass(500);
+    };
+    return { world, server, page, first, setClock, estimate: world.member(page).components.timeEstimate };
+  }
+
+  test.each([1, 3000])('the time and its estimate follow a jump of %i hours', (hours) => {
+    const { world, page, first, setClock } = startServer();
+    setClock(hours * hourMs);
+    expectEstimate(world, page);
+    expect(world.member(page).state - first).toBeCloseTo(hours * hourMs + 500, -3);
+  });
+
+  test('the time stands still after the clock was set back, and only a long pause is reported', () => {
+    const { world, page, first, setClock, estimate } = startServer();
+    setClock(-5000);
+    expect([estimate.time, estimate.pausedAt, commit(world, page)]).toEqual([first, first, first]);
+    world.clock.pass(2500);
+    expect([estimate.time, estimate.pausedAt]).toEqual([first, null]);
+    expect(estimate.pauseMs).toBeCloseTo(2000, -3);
+  });
+
+  test('a pause is reported although the clock was ahead for only one command', () => {
+    const { world, server, setClock, estimate } = startServer();
+    world.wallOffsets.set(server, hourMs);
+    world.propose(server, null);
+    world.clock.pass(0);
+    setClock(0);
+    expect(estimate.pausedAt).toBe(world.member(server).state);
+  });
+});
+
 describe('C18 after two commands with the same group time, the time counts from the second', () => {
   function stopClock(world: Times, name: string): void {
     const { clock } = world.process(name);
