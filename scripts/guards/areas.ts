@@ -91,18 +91,22 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/features', 'recovery/clone-detection.ts', 'server-client/server-watermark.ts'),
       'src/host/last-seen.ts',
     ],
-    tests: [...cloneTests, 'test/features/server-client/server-watermark', 'test/host/last-seen'],
+    tests: [
+      ...cloneTests,
+      ...within('test/features', 'recovery/clone-detection', 'server-client/server-watermark'),
+      ...within('test', 'host/last-seen', 'host/watermarks'),
+    ],
   },
   incarnations: {
     sources: ['src/identity/cloned-store.ts', 'src/host/stored-member.ts'],
-    tests: [...cloneTests, 'test/host/restored'],
+    tests: [...cloneTests, 'test/host/restored', 'test/host/stored-member'],
   },
   'group-time': {
     sources: [
       ...within('src/member', 'group-clock.ts', 'leader-time.ts', 'time-estimate.ts', 'time-exchange.ts'),
       ...within('src', 'host/open-time.ts', 'storage/group-times.ts', 'browser/unload-times.ts'),
     ],
-    tests: [...within('test/member', 'group-clock', 'time-', 'wall-clocks'), 'test/host/open-time'],
+    tests: [...within('test/member', 'group-clock', 'time-'), 'test/host/open-time', 'test/browser/unload-times'],
   },
   erasure: {
     sources: [
