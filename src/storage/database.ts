@@ -10,6 +10,7 @@ import type { GroupKeys } from '../identity/stored-keys.ts';
 import type { HostIdentity } from '../identity/host-keys.ts';
 import type { Openings, Point } from '../identity/cloned-store.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
+import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { RetainedLog } from './retained-log.ts';
@@ -41,6 +42,12 @@ export interface Sighting {
    * @internal
    */
   readonly ledTerm?: number;
+  /**
+   * The last term in which the member has reported that it leads. It has every committed entry up to that term. Unlike
+   * `ledTerm`, this promises nothing about uncommitted entries.
+   * @internal
+   */
+  readonly electedIn?: number;
 }
 
 /** The last sighting of each member, keyed by member id. */
@@ -114,6 +121,8 @@ export interface GroupRecord {
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */
   readonly seen?: Sightings;
+  /** The sign-outs of other members (V11). @internal */
+  readonly signOuts?: readonly SignOutNotice[];
   /** The local name set with `group.rename`. */
   readonly name?: string;
   /** When the group was last opened on this host, in milliseconds since the Unix epoch. */

@@ -27,6 +27,7 @@ const sighting: Required<Sighting> = {
   isSameBrowser: true,
   isServer: true,
   ledTerm: 77,
+  electedIn: 78,
   kept: 2,
   point: { mark: 3, commit: 4 },
 };
@@ -48,6 +49,7 @@ const full: Required<GroupRecord> = {
   timeOffset: -90_000_000_000,
   idleTime: { index: 23, lastTime: 1_800_000_000_000, elapsedMs: 45_000 },
   reportedRecoveries: 1,
+  signOuts: [{ member: record(group).member, incarnation: 2 ** 48, sequence: 2, phase: 'completed' }],
   formerAddresses: [0, 2 ** 32 - 1],
   room: otherGroup,
   rooms: [{ id: otherGroup, access: fullAccess(new Uint8Array(32)), changes: 1 }],

@@ -6,6 +6,7 @@ import { type GroupKeys, isGroupSecret, maxSecrets, isInviteKey, isInvite } from
 import { readRooms, roomFields } from '../../identity/group-room.ts';
 import { isAccessSecret } from '../../identity/derived-keys.ts';
 import { incarnationFields, readIncarnations } from '../../identity/cloned-store.ts';
+import { noticeFields, readNotices } from '../../identity/sign-out-notice.ts';
 import { isGroupId, isMemberId, type PersonId } from '../../ids.ts';
 import type { GroupRecord, Sighting } from '../database.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
@@ -45,6 +46,9 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(origin === undefined ? null : [origin.group, origin.serverKey]);
   fields.push(record.reportedRecoveries ?? null);
   fields.push(idleTime === undefined ? null : [idleTime.index, idleTime.lastTime, idleTime.elapsedMs]);
+  fields.push(record.signOuts === undefined ? null : noticeFields(record.signOuts));
+  const electedTerms = Object.values(seen).map(({ electedIn = null }) => electedIn);
+  fields.push(electedTerms.some((term) => term !== null) ? electedTerms : null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -95,13 +99,17 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const idleTime = isAbsent()
     ? undefined
     : fields.record((of) => ({ index: of.integer(), lastTime: of.integer(), elapsedMs: of.integer() }));
+  const signOuts = isAbsent() ? undefined : fields.record(readNotices);
+  const electedTerms = isAbsent() ? [] : fields.list((list) => list.integerOrNull());
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
       const isServer = areServers[place];
       const ledTerm = ledTerms[place] ?? null;
       const ofServer = { ...(isServer === true && { isServer }), ...(ledTerm !== null && { ledTerm }) };
-      return [id, { ...sighting, ...(kept !== undefined && { kept }), ...ofServer }];
+      const electedIn = electedTerms[place] ?? null;
+      const progress = { ...(kept !== undefined && { kept }), ...(electedIn !== null && { electedIn }) };
+      return [id, { ...sighting, ...progress, ...ofServer }];
     }),
   );
   return {
@@ -127,6 +135,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(origin && { origin }),
     ...(reportedRecoveries !== undefined && { reportedRecoveries }),
     ...(idleTime && { idleTime }),
+    ...(signOuts && { signOuts }),
   };
 }
 
