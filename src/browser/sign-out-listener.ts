@@ -3,7 +3,14 @@
  * knows whose answers to wait for. A page in the back-forward cache can do neither, and reads `localStorage` instead.
  */
 import type { Host } from '../host/host.ts';
-import { type Loss, lossesInMemory, resignVotes, type SignOutTarget, stopGroups } from '../host/signing-out.ts';
+import {
+  cancelSignOut,
+  type Loss,
+  lossesInMemory,
+  resignVotes,
+  type SignOutTarget,
+  stopGroups,
+} from '../host/signing-out.ts';
 import { StoredCopy } from '../host/stored-copy.ts';
 import type { Database } from '../storage/database.ts';
 
@@ -11,7 +18,8 @@ import type { Database } from '../storage/database.ts';
 export const signOutName = 'flotilla.sign-out';
 
 export interface SignOutRequest {
-  readonly kind: 'check' | 'stop';
+  /** A `cancel` has no answer. Tabs with a release before 0.6 ignore it. */
+  readonly kind: 'check' | 'stop' | 'cancel';
   readonly id: string;
   readonly target: SignOutTarget;
   readonly discard: boolean;
@@ -61,6 +69,7 @@ export class SignOutListener {
   #listen(): void {
     const channel = new BroadcastChannel(signOutName);
     channel.onmessage = ({ data }: MessageEvent<SignOutRequest | SignOutAnswer>) => {
+      if (data.kind === 'cancel') void this.#answering.then(() => cancelSignOut(this.#host, data.target));
       if (data.kind !== 'check' && data.kind !== 'stop') return;
       // If the page is suspended meanwhile, the release of its lock is the answer.
       this.#answering = this.#answering.then(() => this.#answer(channel, data)).catch(() => undefined);

@@ -104,8 +104,8 @@ function refuseIfAny(losses: readonly Loss[], outcome: Outcome): void {
   const { code, group, vote } = first;
   const details = { outcome, cause: [...new Set(losses.map((loss) => loss.group))] };
   if (vote !== undefined) {
-    const remedy = 'open it while another member with write access is online, or pass `discard: true`';
-    const userMessage = 'The others cannot continue without this device. Sign out while one of them is online.';
+    const remedy = 'open it while enough other members with write access are online, or pass `discard: true`';
+    const userMessage = 'The others cannot continue without this device. Sign out while they are online.';
     const message = `the group ${group} cannot write without this browser's vote: ${remedy}`;
     throw new RaftError(code, message, { ...details, userMessage });
   }
@@ -174,6 +174,19 @@ class SignOut {
     }
   }
 
+  /** Announces the sign-out to the peers and gives up this browser's votes. Cancels the announcement if it throws. */
+  async handOver(signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await this.check(true);
+      throwIfAborted(signal);
+    } catch (error) {
+      const channel = new BroadcastChannel(signOutName);
+      channel.postMessage(this.#request('cancel'));
+      channel.close();
+      throw error;
+    }
+  }
+
   /** Returns null if a tab may still have the group open. */
   async #lock({ lock, copy }: PlacedCopy, { silentLocks }: Answers): Promise<StoreLock | null> {
     if (this.#locks === null || (lock !== null && !silentLocks.includes(lock))) return unsharedLock;
@@ -228,8 +241,7 @@ export async function signOutOfTabs(init: SignOutInit): Promise<void> {
     const signOut = new SignOut(locks, places, { group, serverKey, rooms }, discard);
     if (!discard) await signOut.check(false);
     throwIfAborted(signal);
-    if (!discard && serverKey === null) await signOut.check(true);
-    throwIfAborted(signal);
+    if (!discard && serverKey === null) await signOut.handOver(signal);
     await signOut.stopAndDelete();
   } finally {
     await Promise.all(opened.map(({ database }) => database.close()));

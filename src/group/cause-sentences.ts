@@ -116,11 +116,12 @@ export function describeCause(cause: Cause, now: number): string {
 /**
  * Returns an end-user sentence that names the browsers the group is waiting for, for example "waiting for Ann's
  * browser, offline since 18:04: reopen this page there to continue".
- * @param absent the offline voters; at least one
+ * @param absent the offline voters that can return
  * @param needed how many of them must return for a quorum
  * @param now the current time, in milliseconds since the Unix epoch
  */
 export function describeMissingVoters(absent: readonly AbsentMember[], needed: number, now: number): string {
+  if (needed > absent.length) return 'changes cannot be saved, because too many people have signed out';
   const [only] = absent;
   if (only !== undefined && absent.length === 1) {
     const time = offlineSince(only, now);

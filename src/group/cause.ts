@@ -39,7 +39,10 @@ export type Cause =
   | { readonly kind: 'no-members-online'; readonly isLocalOnly: boolean; readonly needsQuorum?: true }
   /** This tab is receiving a snapshot or a long log. `progress` rises from 0 to 1 in steps of 0.01; null if unknown. */
   | { readonly kind: 'loading'; readonly progress: number | null }
-  /** Too few voters are online: `needed` of those in `missing` must return. */
+  /**
+   * Too few voters are online: `needed` of those in `missing` must return. Voters that have signed out are not listed.
+   * If `needed` exceeds `missing.length`, too few of the voters that this tab knows are left: see `group.recover`.
+   */
   | { readonly kind: 'no-quorum'; readonly missing: readonly AbsentMember[]; readonly needed: number }
   /** A majority of the voters is connected, and is electing a leader. */
   | { readonly kind: 'electing' }

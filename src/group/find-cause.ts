@@ -2,7 +2,9 @@
  * Determines why a tab cannot commit commands, or does not have the group's state yet. `status().cause` and the
  * `waiting` callback report the result, and `cause-sentences.ts` derives the end-user sentences from it.
  */
-import { quorumShortfall } from '../core/quorum.ts';
+import { isQuorum, quorumShortfall } from '../core/quorum.ts';
+import { isPair } from '../core/two-voters.ts';
+import type { NodeId } from '../core/types.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import { isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
@@ -111,6 +113,11 @@ function missingVoterCause(
     const needsQuorum = !isLocalOnly && record?.keys !== undefined;
     return { kind: 'no-members-online', isLocalOnly, ...(needsQuorum && { needsQuorum }) };
   }
-  const needed = quorumShortfall(configuration, (voter) => missing.every(({ id }) => id !== voter));
+  const isOnline = (voter: NodeId): boolean => member.members.some(({ id, connected }) => id === voter && connected);
+  // A voter that has signed out is neither online nor missing (V11).
+  const isPossible = isQuorum(configuration, (voter) => isOnline(voter) || missing.some(({ id }) => id === voter));
+  // The other of two voters may have led, and can then continue alone (W6).
+  if (!isPossible && isPair(configuration) && missing.length > 0) return { kind: 'no-quorum', missing, needed: 1 };
+  const needed = Math.max(quorumShortfall(configuration, isOnline), isPossible ? 0 : missing.length + 1);
   return { kind: 'no-quorum', missing, needed };
 }

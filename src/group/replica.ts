@@ -21,14 +21,14 @@ export interface AbsentMember {
 
 /** The fields of `GroupStatus` that describe offline members and replication. */
 export interface PeersReview {
-  /** The members that this tab is not connected to. */
+  /** The members that this tab is not connected to, except those that have signed out. */
   readonly absent: readonly AbsentMember[];
   /**
    * The estimated number of browsers and servers that have the latest command on disk. The estimate is optimistic: a
    * member counts if it has not reported its progress yet, has lagged for less than a second (6 s between a
    * learner and a member other than the leader, or with a server), or left gracefully after the command was committed.
    * If it is 1, clearing that browser's storage loses data, so offer the user a backup
-   * (`exportStore`). Members with `storage: 'memory'` do not count.
+   * (`exportStore`). Members with `storage: 'memory'` do not count, nor do those that have signed out.
    */
   readonly copies: number;
 }

@@ -31,7 +31,7 @@ export type WaitingListener = (why: Waiting, cause: Cause) => void;
 export interface LinkStatus {
   /** The other members that this tab is connected to. */
   readonly connected: readonly NodeId[];
-  /** The other members that this tab is not connected to. */
+  /** The other members that this tab is not connected to, except those that have signed out. */
   readonly missing: readonly NodeId[];
 }
 
@@ -41,7 +41,7 @@ export interface QuorumStatus {
   readonly reached: boolean;
   /** When `reached` last changed, in milliseconds since the Unix epoch. */
   readonly since: number;
-  /** The voters that this tab is not connected to. The group may still have a quorum without them. */
+  /** The voters in `link.missing`. The group may still have a quorum without them. */
   readonly missing: readonly NodeId[];
 }
 
@@ -145,7 +145,8 @@ export function groupStatus(
     needsServerLink,
   );
   const others = member.members.filter(({ isSelf }) => !isSelf);
-  const missing = others.filter(({ connected }) => !connected);
+  const absent = new Set(seen.absent.map(({ id }) => id));
+  const missing = others.filter(({ id }) => absent.has(id));
   const missingVoters = idsOf(missing.filter(({ kind }) => kind === 'voter'));
   const status: GroupStatus = {
     version,

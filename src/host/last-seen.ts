@@ -7,6 +7,7 @@ import type { Clock } from '../clock.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
 import type { AbsentMember, PeersReview } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
+import type { SignOutPhase } from '../identity/sign-out-notice.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
@@ -47,6 +48,9 @@ export interface LastSeenInit {
   readonly paceWith: (id: NodeId) => ReportPace;
   /** Returns the last index that a member has acknowledged; undefined unless this member leads. */
   readonly matchOf?: (id: NodeId) => Index | undefined;
+  /** Returns the term of an entry in this member's log. */
+  readonly termAt?: (index: Index) => Term | undefined;
+  readonly signOutOf?: (id: NodeId) => SignOutPhase | undefined;
   readonly save: (seen: Sightings) => void;
 }
 
@@ -67,6 +71,7 @@ export class LastSeen {
    */
   readonly #sentWatermarks = new WeakMap<PeerLink, Point | null>();
   readonly #ledTerms = new Map<NodeId, Term>();
+  readonly #electedTerms = new Map<NodeId, Term>();
   readonly #stopSaving: () => void;
   /** Whether a report has arrived since the last periodic save. */
   #hasNewReports = false;
@@ -139,6 +144,13 @@ export class LastSeen {
     this.#save([]);
   }
 
+  /** Records that a member leads `term`, which spares a follower from saving the progress after each command. */
+  reportedLeading(admitted: AdmittedLink, term: Term): void {
+    const { member } = admitted.admission;
+    this.#electedTerms.set(member, term);
+    if (this.#seen.get(member)?.electedIn !== term && this.#init.isMember(member)) this.#save([admitted]);
+  }
+
   /** Records that a member has no disk. Its first sighting precedes its first report. */
   reportedInMemory(member: NodeId): void {
     const sighting = this.#seen.get(member);
@@ -178,7 +190,7 @@ export class LastSeen {
     const { clock, member, isMember } = this.#init;
     const isOtherDisk = isMember(admission.member) && !link.isSameBrowser && !report.isInMemory;
     if (this.#nextSave?.index === member.lastCommand || !isOtherDisk || report.applied < member.lastCommand) return;
-    const sightings = [...this.#seen.values()];
+    const sightings = [...this.#seen].flatMap(([id, sighting]) => (this.#mayBeDeleted(id as NodeId) ? [] : sighting));
     if (sightings.some(({ isSameBrowser, kept = -1 }) => !isSameBrowser && kept >= member.lastCommand)) return;
     this.#nextSave?.cancel();
     const cancel = clock.after(saveSoonMs, () => {
@@ -188,30 +200,41 @@ export class LastSeen {
     this.#nextSave = { index: member.lastCommand, cancel };
   }
 
-  /** A leader has a member's acknowledgement before its report, and need not assume anything. */
-  #progressOf(id: NodeId, reported: Index | undefined): Index {
-    const { lastCommand } = this.#init.member;
-    const match = this.#init.matchOf?.(id);
-    if (match === undefined) return reported ?? lastCommand;
-    return Math.max(reported ?? this.#seen.get(id)?.kept ?? 0, Math.min(match, lastCommand));
+  /** Returns the last index that a connected member is believed to have stored. */
+  #progressOf(
+    { link, admission: { member: id } }: AdmittedLink,
+    report: MemberReport | null,
+    leader: NodeId | null,
+  ): Index {
+    const { member: ours, matchOf, termAt } = this.#init;
+    const known = report?.applied ?? this.#seen.get(id)?.kept ?? 0;
+    // A leader has a member's acknowledgement before its report, and need not assume anything.
+    const match = matchOf?.(id);
+    if (match !== undefined) return Math.max(known, Math.min(match, ours.lastCommand));
+    // A server that sends slow heartbeats commits nothing that it has not stored.
+    if (ours.hasSlowHeartbeats && id === leader) return ours.lastCommand;
+    if (report === null) return leader === null ? known : ours.lastCommand;
+    // Without a leader, a member receives no entries, and may not know that its last ones are committed.
+    if (report.leader === null) return termAt?.(report.lastIndex) === report.lastTerm ? report.lastIndex : known;
+    // A member that left gracefully is assumed to have every committed command, even if its last report is older.
+    return link.hasLeft ? ours.lastCommand : known;
   }
 
   #save(links: readonly AdmittedLink[]): void {
     const { clock, isMember, save, member: ours } = this.#init;
     const { members, leader } = ours.status();
     const reports = new Map(members.map(({ id, report }) => [id, report]));
-    for (const { link, admission } of links) {
+    for (const peer of links) {
+      const { link, admission } = peer;
       const { member } = admission;
       const at = Math.floor(clock.wallTime());
       const name = this.#names.get(member) ?? this.#seen.get(member)?.name ?? null;
-      const report = reports.get(member);
-      // A member that left gracefully is assumed to have every committed command, even if its last report is older.
-      // So is a server that sends slow heartbeats: it commits nothing that it has not stored.
-      const isCurrent = link.hasLeft || (ours.hasSlowHeartbeats && member === leader);
-      const applied = isCurrent ? ours.lastCommand : this.#progressOf(member, report?.applied);
-      const kept = report?.isInMemory === true ? -1 : applied;
+      const report = reports.get(member) ?? null;
+      const kept = report?.isInMemory === true ? -1 : this.#progressOf(peer, report, leader);
       const point = this.watermarkOf(member);
-      const sighting = { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) };
+      const electedIn = this.#electedTerms.get(member) ?? this.#seen.get(member)?.electedIn;
+      const progress = { kept, ...(point && { point }), ...(electedIn !== undefined && { electedIn }) };
+      const sighting = { name, at, isSameBrowser: link.isSameBrowser, ...progress };
       const ledTerm = this.termLedBy(member);
       const ofServer = { isServer: true, ...(ledTerm !== null && { ledTerm }) } as const;
       this.#seen.set(member, isLogOnly(admission.machineVersion) ? { ...sighting, ...ofServer } : sighting);
@@ -231,7 +254,7 @@ export class LastSeen {
     let copies = durability === 'memory' ? 0 : 1;
     for (const member of members) {
       const { id, isSelf, connected } = member;
-      if (isSelf) continue;
+      if (isSelf || this.#init.signOutOf?.(id) === 'completed') continue;
       const seen = this.#seen.get(id);
       if ((connectedLinks.get(id) ?? seen)?.isSameBrowser === false && this.#hasLastCommand(member, seen)) copies++;
       if (!connected) absent.push({ id, name: seen?.name ?? null, since: seen?.at ?? null });
@@ -245,7 +268,7 @@ export class LastSeen {
    */
   #hasLastCommand({ id, connected, report }: PeerStatus, seen: Sighting | undefined): boolean {
     const { clock, member } = this.#init;
-    if (!connected) return (seen?.kept ?? member.lastCommand) >= member.lastCommand;
+    if (!connected) return !this.#mayBeDeleted(id) && (seen?.kept ?? member.lastCommand) >= member.lastCommand;
     if (report?.isInMemory === true) return false;
     if (report === null || report.applied >= member.lastCommand) {
       this.#behind.delete(id);
@@ -257,6 +280,11 @@ export class LastSeen {
       this.#behind.set(id, (behind = { index: member.lastCommand, dueAt: clock.wallTime() + graceMs }));
     }
     return clock.wallTime() < behind.dueAt;
+  }
+
+  #mayBeDeleted(id: NodeId): boolean {
+    const phase = this.#init.signOutOf?.(id);
+    return phase === 'started' || phase === 'completed';
   }
 
   close(): void {

@@ -14,6 +14,7 @@ import type { GroupMessage, JoiningMessage, MemberMessage } from '../transport/m
 import type { Admission, ExclusionReason, RefusalNotice, AdmissionDenial } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { LastSeen } from './last-seen.ts';
+import type { SignOutNotices } from './sign-out-notices.ts';
 import { unknownBrowserError } from './unknown-browser.ts';
 
 function refusalReasonOf(exclusion: CommittedExclusion): ExclusionReason {
@@ -98,6 +99,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'StateDigest':
     case 'StateOrigin':
     case 'Resign':
+    case 'SignOuts':
     case 'OwnTiming':
     case 'Secrets':
     case 'LogPart':
@@ -169,6 +171,7 @@ export interface NetworkedReplica {
   >;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
+  readonly signOuts: SignOutNotices;
   readonly isLeadingPage: boolean;
   readonly isReadOnly: boolean;
   /** Whether our member is still waiting for the leader to add it to the configuration. */

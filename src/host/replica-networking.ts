@@ -4,9 +4,10 @@
  */
 import type { Clock } from '../clock.ts';
 import type { FrameSize } from '../group/metrics.ts';
+import { maxNotices } from '../identity/sign-out-notice.ts';
 import { haveSameHost } from '../ids.ts';
 import type { Database } from '../storage/database.ts';
-import type { GroupMessage, MemberMessage, Report } from '../transport/messages.ts';
+import type { GroupMessage, MemberMessage, Report, SignOuts } from '../transport/messages.ts';
 import type { PeerLink, RefusalNotice, Admission } from '../transport/transport.ts';
 import { supports } from '../transport/wire-minors.ts';
 import {
@@ -42,10 +43,11 @@ export class ReplicaNetworking {
   readonly #replica: NetworkedReplica;
   readonly #listener: NetworkingListener;
   /**
-   * The presence that has arrived on a link before its peer admitted us. A tab that takes over a member counts as
-   * connected first, and its value would otherwise disappear until the next renewal.
+   * The latest presence and all sign-out notices that have arrived on a link before its peer admitted us. A tab that
+   * takes over a member counts as connected first. Presence would otherwise disappear until the next renewal, and the
+   * notices are sent only once.
    */
-  readonly #earlyPresence = new WeakMap<PeerLink, GroupMessage>();
+  readonly #early = new WeakMap<PeerLink, { presence?: GroupMessage; signOuts?: SignOuts }>();
 
   constructor(replica: NetworkedReplica, isSecondary: boolean, listener: NetworkingListener, stores: Stores) {
     const { clock } = stores;
@@ -78,11 +80,20 @@ export class ReplicaNetworking {
     lastSeen.connected(peer);
     this.joining.peerConnected(link);
     ours.peerConnected(member, machineVersion, link.minor);
+    this.#replica.signOuts.connected(peer);
     this.access.reconcile();
     for (const feature of features) feature.onPeerConnected?.(peer);
-    const early = this.#earlyPresence.get(link);
-    this.#earlyPresence.delete(link);
-    if (early !== undefined) this.dispatch(link, early);
+    const early = this.#early.get(link) ?? {};
+    this.#early.delete(link);
+    for (const message of Object.values(early)) this.dispatch(link, message);
+  }
+
+  #retainEarly(link: PeerLink, message: GroupMessage): void {
+    const early = this.#early.get(link);
+    if (message.kind === 'Presence') this.#early.set(link, { ...early, presence: message });
+    if (message.kind !== 'SignOuts') return;
+    const notices = [...(early?.signOuts?.notices ?? []), ...message.notices].slice(-maxNotices);
+    this.#early.set(link, { ...early, signOuts: { ...message, notices } });
   }
 
   disconnected(link: PeerLink): void {
@@ -91,6 +102,7 @@ export class ReplicaNetworking {
     if (admitted === null) return;
     if (!admitted.isStillLinked) {
       lastSeen.disconnected(admitted);
+      this.#replica.signOuts.disconnected(admitted);
       ours.peerDisconnected(admitted.admission.member, link.hasLeft);
       this.#listener.changed();
     }
@@ -133,7 +145,7 @@ export class ReplicaNetworking {
     const admission = link.admissionTo(group);
     if (admission === null || !isSenderAuthenticated(message, admission)) return false;
     if (!this.links.get(link)) {
-      if (message.kind === 'Presence') this.#earlyPresence.set(link, message);
+      this.#retainEarly(link, message);
       return true;
     }
     if (message.kind !== 'Presence' && this.links.isOutdated(link, admission)) return true;
@@ -148,6 +160,7 @@ export class ReplicaNetworking {
     const { lastSeen, isLeadingPage } = this.#replica;
     // I2: applied entries are on disk (R21), but an earlier release vouches only for its persisted commit index.
     const vouchesForLog = supports(peer.link, 'pacedReports');
+    if (report.role === 'leader') lastSeen.reportedLeading(peer, report.term);
     lastSeen.reported(peer, Math.max(report.savedCommit, vouchesForLog ? report.applied : 0));
     if (report.isInMemory) lastSeen.reportedInMemory(peer.admission.member);
     if (isLeadingPage) lastSeen.saveSoon(peer, report);
@@ -174,10 +187,18 @@ export class ReplicaNetworking {
   }
 
   #deliver(link: PeerLink, admission: Admission, message: GroupMessage): boolean {
+    if (message.kind === 'Resign') this.#replica.signOuts.resigned({ link, admission });
     if (isJoiningMessage(message)) this.joining.received(link, admission, message);
+    else if (message.kind === 'SignOuts') this.#receiveSignOuts({ link, admission }, message);
     else if (isFeatureMessage(message)) return this.#toFeatures(message, { link, admission });
     else if (this.#isAccepted(message)) this.#replica.receive(message);
     return true;
+  }
+
+  #receiveSignOuts(peer: AdmittedLink, message: SignOuts): void {
+    const { member, signOuts } = this.#replica;
+    const isOwnTab = haveSameHost(peer.admission.member, member.id);
+    signOuts.receive(peer, message, !isOwnTab && this.access.kindOf(peer.admission) === 'read-only');
   }
 
   #isAccepted(message: MemberMessage): boolean {

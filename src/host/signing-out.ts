@@ -1,7 +1,11 @@
 /** A host's part in a sign-out, which `browser/sign-out.ts` coordinates between the tabs. */
 import { isVoter, votersOf } from '../core/configuration.ts';
+import { isQuorum } from '../core/quorum.ts';
+import { isPair } from '../core/two-voters.ts';
+import type { Configuration, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { serverKeyOf } from '../identity/invite.ts';
+import { mayBeDeleted } from '../identity/sign-out-notice.ts';
 import type { GroupId } from '../ids.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
@@ -21,7 +25,10 @@ export interface SignOutTarget {
 export interface Loss {
   readonly code: 'ONLY_COPY' | 'UNSENT_COMMANDS';
   readonly group: GroupId;
-  /** Set if no data would be lost, but a vote: one that the others need to write, or can spare. */
+  /**
+   * Set if no data would be lost. The others cannot write without a `needed` vote. `spare` is worth a wait but no
+   * refusal: a vote that they can spare, or a sign-out that a peer has yet to confirm.
+   */
   readonly vote?: 'needed' | 'spare';
 }
 
@@ -47,16 +54,22 @@ export function lossesInMemory(host: Host, target: SignOutTarget): Loss[] {
   return losses;
 }
 
-/** Starts or continues to give up this host's votes (V10), and returns those that it still has. */
+/** Returns whether the voters that remain can commit. The leader of two voters continues alone (W1). */
+export function canContinue(configuration: Configuration, remains: (voter: NodeId) => boolean): boolean {
+  return isPair(configuration) ? configuration.voters.some(remains) : isQuorum(configuration, remains);
+}
+
+/** Announces the sign-out (V11), starts or continues to give up this host's votes (V10), and returns what is left. */
 export function resignVotes(host: Host, target: SignOutTarget): Loss[] {
   return [...host.internals().groups.byId.values()].flatMap(({ record, replicas }) => {
-    const vote = covers(target, record) ? resign(replicas.networked) : null;
+    if (!covers(target, record) || serverKeyOf(record.signaling) !== null) return [];
+    const isConfirmed = replicas.networked.signOuts.start();
+    const vote = resign(replicas.networked) ?? (isConfirmed ? null : 'spare');
     return vote === null ? [] : { code: 'ONLY_COPY', group: record.group, vote };
   });
 }
 
 function resign(replica: GroupReplica): NonNullable<Loss['vote']> | null {
-  if (serverKeyOf(replica.record.signaling) !== null) return null;
   const { id, role, configuration, hasQuorum, isConfigurationDurable, components } = replica.member;
   const { driver, peers, peerServices } = components;
   const { resignations } = peerServices.autopilot;
@@ -70,9 +83,18 @@ function resign(replica: GroupReplica): NonNullable<Loss['vote']> | null {
   driver.react(() => resignations.resign());
   // An election needs both of two voters. Only their leader continues alone (W1).
   if (voters <= 2 && (role === 'leader' || !hasQuorum)) return 'needed';
+  if (!canContinue(configuration, (voter) => voter !== id && !mayBeDeleted(replica.signOuts.all, voter)))
+    return 'needed';
   // An autopilot without a minimum demotes a voter that has left (V5), so there is nothing to wait for.
   const wouldKeepVote = peers.voterPolicy === null || peers.voterPolicy.minVoters !== undefined;
   return hasQuorum && wouldKeepVote ? 'spare' : null;
+}
+
+/** Announces that a sign-out was refused or aborted, so that the peers rely on this host's stores again. */
+export function cancelSignOut(host: Host, target: SignOutTarget): void {
+  for (const { record, replicas } of host.internals().groups.byId.values()) {
+    if (covers(target, record)) replicas.networked.signOuts.cancel();
+  }
 }
 
 /** Stops the covered groups and the calls that open them. Resolves after their last writes. */
@@ -82,7 +104,10 @@ export async function stopGroups(host: Host, target: SignOutTarget): Promise<voi
   const reason = new RaftError('SIGNED_OUT', 'the user has signed out: open the group again after the next sign-in');
   const stop = (id: GroupId): void => {
     const open = groups.get(id);
-    if (open !== undefined && covers(target, open.record)) open.replicas.networked.stop(reason);
+    if (open === undefined || !covers(target, open.record)) return;
+    // The deletion can still fail, but its retry would have no links over which to announce it.
+    open.replicas.networked.signOuts.complete();
+    open.replicas.networked.stop(reason);
   };
   // With `discard` nobody has waited for this, but the remaining voters may still take the vote.
   resignVotes(host, target);

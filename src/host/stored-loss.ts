@@ -2,13 +2,14 @@
 import { configurationIn, isVoter, membersOf } from '../core/configuration.ts';
 import type { Entry, NodeId, PersistentState } from '../core/types.ts';
 import { serverKeyOf } from '../identity/invite.ts';
+import { mayBeDeleted } from '../identity/sign-out-notice.ts';
 import { decodeHeader } from '../machine/log-command.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
 import { RecordDatabase } from '../storage/record-storage.ts';
 import type { Placement } from '../storage/storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
-import type { Loss } from './signing-out.ts';
+import { canContinue, type Loss } from './signing-out.ts';
 
 /** Returns whether an entry is the last command that an outbox has sent. */
 function isLastSent(entry: Entry, { session, next }: Placement): boolean {
@@ -42,29 +43,38 @@ async function hasUnsent(database: Database, record: GroupRecord): Promise<boole
 
 /** @param log null if the store is empty, and undefined if the database cannot read it */
 function isOnlyCopy(record: GroupRecord, log: { readonly state: PersistentState } | null | undefined): boolean {
-  const seen = Object.values(record.seen ?? {});
-  const otherDisks = seen.filter(({ isSameBrowser, kept }) => !isSameBrowser && kept !== -1);
+  const { member, seen = {}, signOuts = [] } = record;
+  const sightings = Object.values(seen);
+  const remaining = Object.entries(seen).flatMap(([id, sighting]) => (mayBeDeleted(signOuts, id) ? [] : sighting));
+  const otherDisks = remaining.filter(({ isSameBrowser, kept }) => !isSameBrowser && kept !== -1);
   if (log === null) return false;
   if (log === undefined) return otherDisks.length === 0;
   const { hardState, start, entries } = log.state;
-  if (hardState.vote !== record.member) {
-    // Another member has led last, and a leader has every committed command.
-    if (seen.length > 0) return otherDisks.length === 0;
+  if (hardState.vote !== member) {
     // The member has yet to join, unless it was imported as a group of its own.
-    return start.configuration.voters.includes(record.member);
+    if (sightings.length === 0) return start.configuration.voters.includes(member);
+    // Another member has led last. Releases before 0.6 have not recorded which.
+    const isLeaderUnknown = sightings.every(({ electedIn }) => electedIn === undefined);
+    if (isLeaderUnknown && remaining.length === sightings.length) return otherDisks.length === 0;
   }
-  // A leader can commit alone, as the only voter or as one of two (W1).
-  const lastCommand = entries.filter(({ kind }) => kind === 'command').at(-1) ?? start;
-  return otherDisks.every(({ kept = -1 }) => kept < lastCommand.index);
+  // A leader has every command that is committed up to its term. No other member needs to have them (W1).
+  const lastCommand = entries.findLast(({ kind }) => kind === 'command') ?? start;
+  return otherDisks.every(({ kept = -1, electedIn = -1 }) => kept < lastCommand.index && electedIn < lastCommand.term);
 }
 
 /** Returns whether the members in other browsers cannot elect a leader without this one. */
-function hasNeededVote({ member, seen = {}, signaling, isCopy, keys }: GroupRecord, state: PersistentState): boolean {
+function hasNeededVote(record: GroupRecord, state: PersistentState): boolean {
+  const { member, seen = {}, signOuts = [], signaling, isCopy, keys } = record;
   if (serverKeyOf(signaling) !== null || isCopy === true || keys?.isOut === true) return false;
-  const configuration = configurationIn(state);
-  const isLocal = (id: NodeId): boolean => id === member || seen[id]?.isSameBrowser === true;
-  if (!isVoter(configuration, member) || membersOf(configuration).every(isLocal)) return false;
-  return configuration.voters.every(isLocal) || state.hardState.mayLeadAlone === true;
+  const remains = (id: NodeId): boolean =>
+    id !== member && seen[id]?.isSameBrowser !== true && !mayBeDeleted(signOuts, id);
+  const { commit, mayLeadAlone = false } = state.hardState;
+  const committed = { ...state, entries: state.entries.filter(({ index }) => index <= commit) };
+  // A change that is not known to be committed may or may not take effect.
+  return [configurationIn(committed), configurationIn(state)].some((configuration) => {
+    if (!isVoter(configuration, member) || !membersOf(configuration).some(remains)) return false;
+    return mayLeadAlone || !canContinue(configuration, remains);
+  });
 }
 
 /** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT */

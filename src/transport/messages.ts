@@ -6,6 +6,7 @@ import type { RoleName } from '../core/trace.ts';
 import type { Fetch, Index, Message, NodeId, Snapshot, Term } from '../core/types.ts';
 import type { GroupSecret } from '../identity/stored-keys.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
+import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import type { SessionId } from '../machine/log-command.ts';
 
 interface Route {
@@ -258,6 +259,12 @@ export interface Resign extends Route {
   readonly kind: 'Resign';
 }
 
+/** Announces the sender's sign-out, confirms the receiver's, or forwards those of other members (V11). */
+export interface SignOuts extends Route {
+  readonly kind: 'SignOuts';
+  readonly notices: readonly SignOutNotice[];
+}
+
 /** Tells a leader that the sender has its own `timing`, so that the leader does not rest while it votes (E25). */
 export interface OwnTiming extends Route {
   readonly kind: 'OwnTiming';
@@ -485,5 +492,6 @@ export type GroupMessage =
   | JoiningMessage
   | Rooms
   | Secrets
+  | SignOuts
   | Compression
   | RecoveryMessage;

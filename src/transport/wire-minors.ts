@@ -1,7 +1,7 @@
 /** What each minor version of the wire format has. No other file compares minor versions. */
 
 /** The minor wire version, incremented for new fields and kinds that older code can ignore. Sent in the handshake. */
-export const wireMinor = 8;
+export const wireMinor = 9;
 
 /** The first minor version of the wire format that has each capability. A peer sends its own in the handshake. */
 export const minorWith = {
@@ -52,6 +52,8 @@ export const minorWith = {
   pacedReports: 8,
   /** Sends and knows the `OwnTiming` message (E25). */
   ownTiming: 8,
+  /** Sends and knows the `SignOuts` message (V11). */
+  signOutNotices: 9,
 } as const;
 
 export type Capability = keyof typeof minorWith;

@@ -176,7 +176,7 @@ test('V10 stops no tab if a needed vote cannot be handed over', async () => {
   const refusal = signOut({ id: otherGroup });
   await expect(refusal).rejects.toMatchObject({ code: 'ONLY_COPY', outcome: 'not-done' });
   await expect(refusal).rejects.toThrow("cannot write without this browser's vote");
-  expect(requests.map(({ resigns }) => resigns)).toEqual([false, true]);
+  await expect.poll(() => requests).toMatchObject([{ resigns: false }, { resigns: true }, { kind: 'cancel' }]);
 });
 
 test('V10 signs out although a spare vote has not been handed over', async () => {

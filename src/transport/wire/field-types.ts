@@ -17,6 +17,7 @@ import { configurationFields, readConfiguration } from '../../encoding/configura
 import type { FieldReader } from '../../encoding/field-reader.ts';
 import { OverLimit } from '../../encoding/msgpack.ts';
 import { type Generation, generationFields, readGeneration } from '../../identity/group-generation.ts';
+import { noticeFields, readNotices, type SignOutNotice } from '../../identity/sign-out-notice.ts';
 import { isFullAccess } from '../../identity/derived-keys.ts';
 import { isInviteKey } from '../../identity/stored-keys.ts';
 import type { Point } from '../../identity/cloned-store.ts';
@@ -362,6 +363,11 @@ export const roomOffer: Form<RoomOffer | null> = nullOr(
 export const groupRooms: Form<readonly GroupRoom[]> = {
   write: (fields, rooms) => fields.push(roomFields(rooms)),
   read: (fields) => fields.record(readRooms),
+};
+
+export const signOutNotices: Form<readonly SignOutNotice[]> = {
+  write: (fields, notices) => fields.push(noticeFields(notices)),
+  read: (fields) => fields.record(readNotices),
 };
 
 export const generation: Form<Generation> = {

@@ -126,6 +126,12 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
   StateDigest: { kind: 'StateDigest', from, to, index: 1024, form: 2, digest: 0xdead_beef },
   StateOrigin: { kind: 'StateOrigin', from, to, earliest: 2, latest: 2, id: 'S'.repeat(22) },
   Resign: { kind: 'Resign', from, to },
+  SignOuts: {
+    kind: 'SignOuts',
+    from,
+    to,
+    notices: [{ member: from, incarnation: 1000, sequence: 2, phase: 'completed' }],
+  },
   OwnTiming: { kind: 'OwnTiming', from, to },
   GroupDigest: { kind: 'GroupDigest', from, to, index: 1024, form: 2, digest: 0xdead_beef },
   RunJobs: { kind: 'RunJobs', from, to, term: 7, turn: 2 },

@@ -1,0 +1,197 @@
+/**
+ * Tracks which members have deleted their stores (V11). The notices bypass the log, because the sign-outs that matter
+ * most happen in a group that has no quorum left. Each member persists them, and sends them over every new link.
+ *
+ * A sign-out has three phases:
+ * - `started`: the member has announced it, and waits for its peers to confirm. They do not rely on its store for their
+ *   own sign-outs, so two browsers never delete their stores on account of each other.
+ * - `completed`: the member has stopped in order to delete its store.
+ * - `cancelled`: the call was refused or abandoned, or the store has been opened again.
+ *
+ * A member that disconnects after `started` stays in that phase until it returns, because either end is possible.
+ */
+import type { Clock } from '../clock.ts';
+import { isMember, isVoter } from '../core/configuration.ts';
+import type { NodeId } from '../core/types.ts';
+import { maxNotices, type SignOutNotice, type SignOutPhase, supersedes } from '../identity/sign-out-notice.ts';
+import type { Member } from '../member/member.ts';
+import { resignationMs } from '../member/membership/resignations.ts';
+import type { SignOuts } from '../transport/messages.ts';
+import { supports } from '../transport/wire-minors.ts';
+import type { AdmittedLink, GroupLinks } from './group-links.ts';
+import type { LastSeen } from './last-seen.ts';
+
+/** A voter of release 0.5 resigns once more as it stops. Its link then closes within this many milliseconds. */
+const lastResignMs = 1000;
+
+export interface SignOutNoticesInit {
+  readonly clock: Pick<Clock, 'now' | 'after'>;
+  readonly member: Pick<Member<unknown, never, unknown>, 'id' | 'configuration' | 'components'>;
+  /** The current incarnation of this member's store; undefined in a secondary tab, which has no store. */
+  readonly incarnation: number | undefined;
+  readonly stored: readonly SignOutNotice[];
+  readonly links: GroupLinks;
+  readonly lastSeen: Pick<LastSeen, 'watermarkOf'>;
+  /** Persists the notices after a change. Never rejects. */
+  readonly save: (notices: readonly SignOutNotice[]) => Promise<void>;
+}
+
+export class SignOutNotices {
+  readonly #init: SignOutNoticesInit;
+  readonly #others = new Map<NodeId, SignOutNotice>();
+  #own: SignOutNotice | null = null;
+  /** The peers that have confirmed `#own`. */
+  readonly #confirmed = new Set<NodeId>();
+  /** The started sign-outs that this member cancels unless they are renewed: its own, and those of release 0.5. */
+  readonly #timeouts = new Map<NodeId, { readonly renewedAt: number; readonly stop: () => void }>();
+  #saved = Promise.resolve();
+
+  constructor(init: SignOutNoticesInit) {
+    this.#init = init;
+    for (const notice of init.stored) this.#remember(notice);
+  }
+
+  /** The latest notice about each other member. */
+  get all(): readonly SignOutNotice[] {
+    return [...this.#others.values()];
+  }
+
+  phaseOf(id: NodeId): SignOutPhase | undefined {
+    return this.#others.get(id)?.phase;
+  }
+
+  /** Starts or renews this member's sign-out. Returns whether all connected members have confirmed it. */
+  start(): boolean {
+    const { member, links } = this.#init;
+    if (this.#own?.phase !== 'started') this.#announce('started');
+    if (this.#own === null) return true;
+    this.#renew(member.id, () => this.cancel());
+    return [...links].every(
+      ({ link, admission: { member: peer } }) =>
+        this.#confirmed.has(peer) || !isMember(member.configuration, peer) || !supports(link, 'signOutNotices'),
+    );
+  }
+
+  cancel(): void {
+    if (this.#own?.phase === 'started') this.#announce('cancelled');
+  }
+
+  /** Announces the deletion of this member's store. Call it right before the replica stops. */
+  complete(): void {
+    this.#announce('completed');
+  }
+
+  #announce(phase: SignOutPhase): void {
+    const { member, incarnation, links } = this.#init;
+    if (incarnation === undefined) return;
+    this.#own = { member: member.id, incarnation, sequence: (this.#own?.sequence ?? 0) + 1, phase };
+    this.#confirmed.clear();
+    for (const peer of links) this.#send(peer, [this.#own]);
+  }
+
+  connected(peer: AdmittedLink): void {
+    const { member: id } = peer.admission;
+    const known = this.#others.get(id);
+    if (known !== undefined) this.#merge([known]);
+    if (known?.phase === 'started' && !supports(peer.link, 'signOutNotices')) this.#infer(peer, 'cancelled');
+    const { configuration } = this.#init.member;
+    const notices = this.all.filter(({ member }) => member !== id && isMember(configuration, member));
+    this.#send(peer, this.#own === null ? notices : [this.#own, ...notices]);
+  }
+
+  /** @param isReader whether the peer is read-only, so that only its notice about itself is accepted */
+  receive(peer: AdmittedLink, { from, notices }: SignOuts, isReader: boolean): void {
+    const { id } = this.#init.member;
+    this.#merge(notices.filter(({ member }) => (isReader ? member === from : member !== id)));
+    for (const notice of notices) {
+      if (notice.member === id && this.#own !== null && !supersedes(this.#own, notice)) this.#confirmed.add(from);
+      // Links keep their order, so a sign-out that this member has started is known before its confirmation arrives.
+      if (notice.member === from && notice.phase === 'started') void this.#saved.then(() => this.#send(peer, [notice]));
+    }
+  }
+
+  /** Handles a `Resign` message, which is all that release 0.5 sends of a sign-out. */
+  resigned(peer: AdmittedLink): void {
+    if (supports(peer.link, 'signOutNotices')) return;
+    this.#infer(peer, 'started');
+    this.#renew(peer.admission.member, () => this.#infer(peer, 'cancelled'));
+  }
+
+  /** Handles the end of a member's last link. */
+  disconnected(peer: AdmittedLink): void {
+    const timeout = this.#timeouts.get(peer.admission.member);
+    if (timeout === undefined) return;
+    timeout.stop();
+    this.#timeouts.delete(peer.admission.member);
+    if (peer.link.hasLeft && this.#init.clock.now() - timeout.renewedAt < lastResignMs) this.#infer(peer, 'completed');
+  }
+
+  /** Records a notice on behalf of a peer whose release sends none. */
+  #infer({ admission: { member, point } }: AdmittedLink, phase: SignOutPhase): void {
+    const known = this.#others.get(member);
+    if (!point || known?.phase === phase) return;
+    this.#merge([{ member, incarnation: point.mark, sequence: (known?.sequence ?? 0) + 1, phase }]);
+  }
+
+  #renew(id: NodeId, expired: () => void): void {
+    const { clock } = this.#init;
+    this.#timeouts.get(id)?.stop();
+    this.#timeouts.set(id, { renewedAt: clock.now(), stop: clock.after(resignationMs, expired) });
+  }
+
+  #merge(notices: readonly SignOutNotice[]): void {
+    const { member, links, save } = this.#init;
+    const news = notices.map((notice) => this.#unlessReopened(notice)).filter((notice) => this.#remember(notice));
+    if (news.length === 0) return;
+    this.#trim();
+    this.#saved = save(this.all);
+    // Not every pair of members has a link. Only voters forward to other browsers, to avoid quadratic traffic.
+    const forwardsToAll = isVoter(member.configuration, member.id);
+    for (const peer of links) {
+      const aboutOthers = news.filter((notice) => notice.member !== peer.admission.member);
+      if (forwardsToAll || peer.link.isSameBrowser) this.#send(peer, aboutOthers);
+    }
+  }
+
+  /** Returns `notice`, or its cancellation if this host has met a later incarnation of the store. */
+  #unlessReopened(notice: SignOutNotice): SignOutNotice {
+    const { links, lastSeen } = this.#init;
+    const { member, phase } = notice;
+    const incarnation = (links.newestTo(member)?.admission.point ?? lastSeen.watermarkOf(member))?.mark ?? 0;
+    if (phase === 'cancelled' || incarnation <= notice.incarnation) return notice;
+    return { member, incarnation, sequence: 0, phase: 'cancelled' };
+  }
+
+  /** Returns false if the notice is outdated or known. */
+  #remember(notice: SignOutNotice): boolean {
+    const { member, phase } = notice;
+    if (!supersedes(notice, this.#others.get(member))) return false;
+    this.#others.set(member, notice);
+    const { resignations } = this.#init.member.components.peerServices.autopilot;
+    if (phase === 'completed') resignations.makePermanent(member);
+    if (phase === 'cancelled') resignations.withdraw(member);
+    return true;
+  }
+
+  /** Drops the oldest notices, first those of non-members, and leaves room for `#own` in a message. */
+  #trim(): void {
+    const { configuration, components } = this.#init.member;
+    const ids = [...this.#others.keys()];
+    for (const id of [...ids.filter((each) => !isMember(configuration, each)), ...ids]) {
+      if (this.#others.size < maxNotices) return;
+      this.#others.delete(id);
+      components.peerServices.autopilot.resignations.withdraw(id);
+    }
+  }
+
+  #send({ link, admission }: AdmittedLink, notices: readonly SignOutNotice[]): void {
+    const { member, links } = this.#init;
+    if (notices.length === 0 || !supports(link, 'signOutNotices')) return;
+    links.sendOver(link, { kind: 'SignOuts', from: member.id, to: admission.member, notices }, 'control');
+  }
+
+  close(): void {
+    for (const { stop } of this.#timeouts.values()) stop();
+    this.#timeouts.clear();
+  }
+}
