@@ -75,3 +75,27 @@ test.describe('with options that do not apply', () => {
 test('a relative `url` without a `baseURL` is rejected', async ({ cluster }) => {
   await expect(cluster({ url: '/' })).rejects.toThrow('relative to a `baseURL`');
 });
+
+test('with one voter, the creator has a quorum while both phones are frozen @long', async ({ cluster }) => {
+  const group = await cluster({ voterPolicy: { voters: 1 }, phones: ['b', 'c'] });
+  const [a, b, c] = group.members;
+  await Promise.all([b.freeze(), c.freeze()]);
+  await a.read();
+  const { members } = (await a.status()).member;
+  expect(members.filter(({ kind }) => kind === 'voter').map(({ id }) => id)).toEqual([a.group?.memberId]);
+});
+
+test('a reopened phone gives its vote to a computer that joins @long', async ({ cluster }) => {
+  const group = await cluster({ phones: ['b'] });
+  const [, b] = group.members;
+  const untilPhoneIs = (wanted: string) =>
+    group.until(`b is a ${wanted}`, ({ member }) =>
+      member.members.some(({ id, kind }) => id === b.group?.memberId && kind === wanted),
+    );
+  await b.close();
+  await b.reopen();
+  await untilPhoneIs('voter');
+  await group.join();
+  await untilPhoneIs('learner');
+  expect(await b.page.evaluate(() => navigator.userAgent)).toContain('Mobile');
+});

@@ -1,7 +1,7 @@
 /** A test cluster in real tabs: the members' pages, and the servers and browsers that they need. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrowserContext, CDPSession, Frame, Page } from 'playwright';
-import { invalid } from '../../src/arguments.ts';
+import { invalid, object } from '../../src/arguments.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { HostId } from '../../src/ids.ts';
 import {
@@ -14,6 +14,7 @@ import {
   type Undo,
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
+import { voterOptionValidators } from '../testing/voter-options.ts';
 import type { BrowserProfile } from './browser.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
 import { TabMember } from './member.ts';
@@ -28,7 +29,7 @@ import {
   onSubdomain,
   type PageAddress,
 } from './options.ts';
-import { configureContext, configurePage, resolveUrlsAgainst } from './project-options.ts';
+import { configureContext, configurePage, emulatePhone, resolveUrlsAgainst } from './project-options.ts';
 import { reportedAs } from './reporting.ts';
 import { readServerOption } from './server-options.ts';
 import { ServerProcess } from './server-process.ts';
@@ -100,6 +101,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     surroundings: ClusterSurroundings,
   ): Promise<TabCluster<State, Command, Result>> {
     if (options.group !== undefined) validateSelector(options.group, 'group');
+    object(voterOptionValidators)({ voterPolicy: options.voterPolicy, phones: options.phones });
     const server = readServerOption(options.server);
     const servesPage = server !== null && ('command' in server || server.files !== undefined);
     if (options.server === 'external' && options.url === undefined) {
@@ -121,14 +123,14 @@ export class TabCluster<State, Command, Result> extends Cluster<
   /** Starts the server, opens the initial members, and resolves when they all follow one leader. */
   begin(): Promise<void> {
     return this.step('open the group', async () => {
-      const { members: count = 3, server } = this.#options;
+      const { members: count = 3, server, voterPolicy } = this.#options;
       await this.#process?.start(this.timeoutMs);
       const [first, ...others] = Array.from({ length: count }, () => this.addMember());
       if (first === undefined) return;
       await first.reopen();
       if (server !== undefined) checkServerOf(this.#invite ?? '', this.server.address);
       await Promise.all(others.map((member) => member.reopen()));
-      await this.untilFormed(server !== undefined);
+      await this.untilFormed(server !== undefined, voterPolicy);
     });
   }
 
@@ -189,11 +191,18 @@ export class TabCluster<State, Command, Result> extends Cluster<
   async #configure(member: Member<State, Command, Result>, page: Page, session: CDPSession): Promise<void> {
     const { contextOptions, pageOpened } = this.#surroundings;
     pageOpened?.(page);
-    if (contextOptions === undefined) return;
-    await reportedAs(page, null, () => configurePage(page, session, contextOptions));
-    if (contextOptions.baseURL === undefined) return;
+    await reportedAs(page, null, async () => {
+      if (contextOptions !== undefined) await configurePage(page, session, contextOptions);
+      if (this.#isPhone(member)) await emulatePhone(session, contextOptions);
+    });
+    if (contextOptions?.baseURL === undefined) return;
     const base = new URL(contextOptions.baseURL);
     resolveUrlsAgainst(page, (isLocalhost(base) ? this.#urlOf(member, base) : base).href);
+  }
+
+  #isPhone({ name }: Member<State, Command, Result>): boolean {
+    const { phones = [], isolation } = this.#options;
+    return isolation === 'none' ? phones.length > 0 : phones.includes(name);
   }
 
   /** Applies the project's `storageState` to a member's blank page, if the test has asked for that. */

@@ -2,12 +2,13 @@
 import type { BrowserContextOptions, Page } from 'playwright';
 import { invalid } from '../../src/arguments.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
+import type { VoterOptions } from '../testing/voter-options.ts';
 import type { BrowserPool } from './browser.ts';
 import type { GroupSelector } from './page-groups.ts';
 import type { ServerOption } from './server-options.ts';
 
 /** Options of the `cluster` fixture. */
-export interface ClusterOptions<State, Command, Result, Count extends number = number> {
+export interface ClusterOptions<State, Command, Result, Count extends number = number> extends VoterOptions {
   /**
    * The initial number of members, named `a`, `b` and so on. Default: 3. Pass 0 to add every member with `join`, for
    * example concurrently or with different invites.
@@ -97,7 +98,7 @@ export interface ClusterSurroundings {
  * @throws RaftError INVALID_ARGUMENT if the URL is relative and there is no `baseUrl`
  */
 export function applicationUrl(
-  { url, outbox = false, snapshotEntries }: ClusterOptions<never, never, never>,
+  { url, outbox = false, snapshotEntries, voterPolicy }: ClusterOptions<never, never, never>,
   builtIn: string,
   baseUrl: string | undefined,
   to: PageAddress,
@@ -109,6 +110,7 @@ export function applicationUrl(
   if (url === undefined) {
     address.searchParams.set('signaling', to.signaling);
     if (to.server !== undefined) address.searchParams.set('server', to.server);
+    if (voterPolicy !== undefined) address.searchParams.set('autopilot', JSON.stringify(voterPolicy));
     if (outbox) address.searchParams.set('outbox', '');
     if (snapshotEntries !== undefined) address.searchParams.set('snapshotEntries', String(snapshotEntries));
   }

@@ -107,6 +107,16 @@ async function emulateScreen(page: Page, session: CDPSession, options: BrowserCo
   });
 }
 
+/** Gives a page the user agent and client hints of a phone. A project's mobile user agent and its locale are kept. */
+export async function emulatePhone(session: CDPSession, options: BrowserContextOptions = {}): Promise<void> {
+  const userAgent = options.userAgent ?? (await session.send('Browser.getVersion')).userAgent;
+  await session.send('Emulation.setUserAgentOverride', {
+    userAgent: userAgent.includes('Mobi') ? userAgent : `${userAgent} Mobile`,
+    userAgentMetadata: { mobile: true, platform: 'Android', platformVersion: '', architecture: '', model: '' },
+    ...(options.locale && { acceptLanguage: options.locale }),
+  });
+}
+
 /** Pages that share a renderer process also share its locale and time zone, which only the first one can set. */
 function unlessOverridden(error: unknown): void {
   if (!String(error).includes('already in effect')) throw error;

@@ -136,10 +136,13 @@ export interface AppliedState<State> {
   readonly state: State;
 }
 
+/** Returns the name of the member with this index: `a`, `b` and so on. */
+export const memberName = (index: number): string => String.fromCharCode('a'.charCodeAt(0) + index);
+
 /** Returns the number of voters that a policy settles on for `members` members in separate browsers. */
 export function votersAmong(members: number, policy: Partial<VoterPolicy> = {}): number {
-  const { voters, votersOfTwo } = { ...defaultVoterPolicy, ...policy };
-  return members <= 2 ? Math.min(members, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
+  const { voters = defaultVoterPolicy.voters, votersOfTwo = defaultVoterPolicy.votersOfTwo } = policy;
+  return members <= 2 ? Math.min(members, voters, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
 }
 
 /** Returns the members that only store the log: servers and always-on members. */
@@ -156,7 +159,8 @@ function hasTargetVoters(status: GroupStatus, needsServer: boolean, policy?: Par
   const mayBeHosted = status.server?.problem === null && status.signalingProblem === undefined;
   // oxlint-disable-next-line typescript/no-deprecated -- the group may be of an earlier release
   if (status.server?.isKept === false && (needsServer || mayBeHosted)) return false;
-  const withServers = Math.min(members.length, defaultVoterPolicy.voters, Math.max(2, 2 * servers - 1));
+  const most = members.length <= 2 ? votersAmong(members.length, policy) : policy?.voters;
+  const withServers = Math.min(members.length, most ?? defaultVoterPolicy.voters, Math.max(2, 2 * servers - 1));
   const voters = members.filter(({ kind }) => kind === 'voter').length;
   return voters === (servers === 0 ? votersAmong(members.length, policy) : withServers);
 }
@@ -216,7 +220,7 @@ export abstract class Cluster<
 
   /** Creates the next member and adds it to `members`, without opening it. */
   protected addMember(): Member {
-    const member = this.newMember(String.fromCharCode('a'.charCodeAt(0) + this.members.length));
+    const member = this.newMember(memberName(this.members.length));
     (this.members as Member[]).push(member);
     return member;
   }

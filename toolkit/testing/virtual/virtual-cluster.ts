@@ -29,13 +29,20 @@ import type { VoterPolicy } from '../../../src/member/member-options.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { validateMachine, type MachineDefinition } from '../../../src/machine/machine.ts';
-import { type AppliedState, Cluster, type Undo } from '../cluster.ts';
+import { type AppliedState, Cluster, memberName, type Undo } from '../cluster.ts';
+import { type VoterOptions, voterOptionValidators } from '../voter-options.ts';
 import { serverHost, VirtualNetwork } from './network.ts';
 import { PassingTime } from './passing-time.ts';
 import { VirtualClock } from '../../world/virtual-clock.ts';
 import { VirtualStores } from './virtual-database.ts';
 import { VirtualLocks } from './virtual-locks.ts';
-import { readMemberOptions, validateUser, VirtualMember, type VirtualMemberOptions } from './virtual-member.ts';
+import {
+  type Device,
+  readMemberOptions,
+  validateUser,
+  VirtualMember,
+  type VirtualMemberOptions,
+} from './virtual-member.ts';
 import { SeededIdentities, type SeededIdentity } from './seeded-identities.ts';
 import type { VirtualServerOptions } from './server/server-options.ts';
 import { VirtualServer } from './server/virtual-server.ts';
@@ -46,13 +53,11 @@ const notForClusters = ['presence', 'autopilot'] as const;
 const openingOptions = openingOptionsExcept(notForClusters);
 
 /** Options of `openCluster`. */
-export interface VirtualClusterOptions<State, Command, Result> extends Omit<
-  OpeningOptions<unknown>,
-  (typeof notForClusters)[number]
-> {
+export interface VirtualClusterOptions<State, Command, Result>
+  extends VoterOptions, Omit<OpeningOptions<unknown>, (typeof notForClusters)[number]> {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The autopilot's policy. It applies only if it has `minVoters`; any other value is ignored, with a warning. */
+  /** Applies only if it has `minVoters`, and is otherwise ignored with a warning. `voterPolicy` takes any policy. */
   readonly autopilot?: AutopilotOption | undefined;
   /** The machine version of each member, in order. Further members have `machine`. */
   readonly machines?: readonly Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>[];
@@ -108,6 +113,7 @@ const validators: Validators<VirtualClusterOptions<unknown, unknown, unknown>> =
   server: (given) => (isServerOption(given) ? given : false) as typeof given,
   users: listOf(validateUser),
   ...openingOptions.validators,
+  ...voterOptionValidators,
   // Released tests may pass the policy of their page, and rely on the default one.
   autopilot: (given, name) => (hasMinVoters(given) ? openOptionValidators.autopilot(given, name) : given),
   trace: validateFunction,
@@ -122,7 +128,7 @@ function readOptions<State, Command, Result>(given: VirtualClusterOptions<State,
   const read = object(validators, 'machine')(given);
   supportedOptions(given, (name, value) => {
     if (name === 'server') return isServerOption(value);
-    if (name === 'autopilot') return hasMinVoters(value);
+    if (name === 'autopilot') return hasMinVoters(value) && read.voterPolicy === undefined;
     return name === 'users' ? Boolean(read.server) : name in validators;
   });
   return read;
@@ -282,8 +288,18 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   get #autopilot(): Partial<VoterPolicy> | undefined {
-    const { autopilot } = this.#options;
-    return hasMinVoters(autopilot) ? autopilot : undefined;
+    const { voterPolicy, autopilot } = this.#options;
+    return voterPolicy ?? (hasMinVoters(autopilot) ? autopilot : undefined);
+  }
+
+  /** Returns the device of the member with this index; undefined if members do not report their visibility. */
+  #deviceOf(index: number): Device | undefined {
+    const { phones, voterPolicy } = this.#options;
+    // Released tests rely on a hidden member keeping its vote.
+    if (phones === undefined && voterPolicy === undefined) return undefined;
+    const firstTab = index - (index % this.#tabs);
+    const tabs = Array.from({ length: this.#tabs }, (_, i) => memberName(firstTab + i));
+    return tabs.some((name) => phones?.includes(name)) ? 'phone' : 'computer';
   }
 
   get #tabs(): number {
@@ -316,6 +332,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     const tab = this.#newTab();
     return new VirtualMember<State, Command, Result>({
       name,
+      device: this.#deviceOf(index),
       clock: this.#clock,
       time: this.#time,
       connector: (host) => this.#network.connector(host),

@@ -43,8 +43,12 @@ export function readMemberOptions(given: VirtualMemberOptions, hasServer: boolea
   return validateOptions(supportedOptions(given, (name) => name === 'machine' || (name === 'user' && hasServer)));
 }
 
+export type Device = 'phone' | 'computer';
+
 export interface VirtualMemberInit<State, Command, Result> {
   readonly name: string;
+  /** What the page runs on. If omitted, the member always reports a visible page on a computer. */
+  readonly device?: Device | undefined;
   readonly clock: VirtualClock;
   readonly time: Pick<PassingTime, 'during' | 'stopped'>;
   readonly connector: (host: MemoryHost) => ConnectorFactory;
@@ -76,6 +80,8 @@ export interface VirtualMemberInit<State, Command, Result> {
 interface Run<State, Command, Result> {
   readonly clock: ProcessClock;
   readonly host: Host;
+  /** The number of active `hide` faults. */
+  readonly hiding: { count: number };
   readonly group: Group<State, Command, Result>;
   /** Rejects when the member has crashed. */
   readonly crashed: Promise<never>;
@@ -225,7 +231,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     this.#init.configure(options);
     if (this.#run !== null) return;
     this.#remains?.close();
-    const { clock: world, time, connector, fillRandom, enter, tab, trace } = this.#init;
+    const { clock: world, time, connector, fillRandom, enter, tab, trace, device } = this.#init;
     const run = `${this.name}${++this.#runs}`;
     const clock = new ProcessClock(world.queue);
     clock.wallOffset += this.#wallOffsetMs;
@@ -234,11 +240,13 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     database.clock = clock;
     const server = this.#init.serverAccess(this.host, clock);
     const connect = connector({ identity: tab?.links ?? this.#owner, owner: this.#owner, clock, dial: server?.dial });
+    const hiding = { count: 0 };
     const host = new Host({
       database,
       ...(tab && { shared: { database, durability: 'strict', locks: tab.locks.of(clock) } }),
       clock,
       features,
+      ...(device && { page: () => ({ isHidden: hiding.count > 0, isPhone: device === 'phone' }) }),
       fetch: server?.fetch,
       connector: (received) => (this.#remains = connect(received)),
       fillRandom,
@@ -264,7 +272,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     try {
       // A secondary tab waits for the primary tab, and an account for the server, so virtual time must advance.
       const group = await (tab || server ? time.during(enter(host)) : time.stopped(enter(host)));
-      this.#run = { clock, host, group, crashed, crash };
+      this.#run = { clock, host, hiding, group, crashed, crash };
     } catch (error) {
       host.close();
       this.#clock = null;
@@ -300,10 +308,12 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   }
 
   hide(): Promise<Fault> {
-    const { clock } = this.#opened;
+    const { clock, hiding } = this.#opened;
     return this.#inflict('hide', () => {
+      hiding.count++;
       clock.clampTimers(hiddenPauseMs);
       return () => {
+        hiding.count--;
         clock.clampTimers(0);
       };
     });
