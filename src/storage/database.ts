@@ -123,6 +123,8 @@ export interface GroupRecord {
   readonly seen?: Sightings;
   /** The sign-outs of other members (V11). @internal */
   readonly signOuts?: readonly SignOutNotice[];
+  /** When this store first had each browser as a member, by host id, in Unix milliseconds (V14). @internal */
+  readonly memberSince?: Readonly<Record<string, number>>;
   /** The local name set with `group.rename`. */
   readonly name?: string;
   /** When the group was last opened on this host, in milliseconds since the Unix epoch. */

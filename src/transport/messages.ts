@@ -112,8 +112,9 @@ export interface VoterPolicy {
   readonly voters: number;
   /**
    * The number of voters below which the autopilot demotes nobody: an odd number from 3 to `voters`. An offline voter
-   * then keeps its vote until an online member can replace it. After everybody has left, any majority of the voters can
-   * continue, and a minority cannot write. A group with a server ignores it, and reports omit it. Default: no minimum.
+   * then keeps its vote until an online member can replace it, and a browser on its first visit replaces none that has
+   * visited before. After everybody has left, any majority of the voters can continue, and a minority cannot write. A
+   * group with a server ignores it, and reports omit it. Default: no minimum.
    */
   readonly minVoters?: number | undefined;
   /**
@@ -133,7 +134,8 @@ export interface VoterPolicy {
   readonly vanishedMs: number;
   /**
    * How long a voter's page can be in the background before a visible member may replace it, in milliseconds. The
-   * leader is not replaced by this rule.
+   * leader is not replaced by this rule. Default: 60,000, except that a hidden phone gives up its vote and the
+   * leadership at once. With an explicit value, phones are treated like other pages.
    */
   readonly hiddenMs: number;
 }

@@ -48,6 +48,7 @@ const full: Required<GroupRecord> = {
   origin: { group: otherGroup, serverKey: 'K'.repeat(43) },
   timeOffset: -90_000_000_000,
   idleTime: { index: 23, lastTime: 1_800_000_000_000, elapsedMs: 45_000 },
+  memberSince: { ['H'.repeat(22)]: 1_800_000_000_000 },
   reportedRecoveries: 1,
   signOuts: [{ member: record(group).member, incarnation: 2 ** 48, sequence: 2, phase: 'completed' }],
   formerAddresses: [0, 2 ** 32 - 1],

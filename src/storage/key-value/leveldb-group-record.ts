@@ -49,6 +49,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(record.signOuts === undefined ? null : noticeFields(record.signOuts));
   const electedTerms = Object.values(seen).map(({ electedIn = null }) => electedIn);
   fields.push(electedTerms.some((term) => term !== null) ? electedTerms : null);
+  fields.push(record.memberSince === undefined ? null : Object.entries(record.memberSince));
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -101,6 +102,9 @@ export function readGroup(fields: FieldReader): GroupRecord {
     : fields.record((of) => ({ index: of.integer(), lastTime: of.integer(), elapsedMs: of.integer() }));
   const signOuts = isAbsent() ? undefined : fields.record(readNotices);
   const electedTerms = isAbsent() ? [] : fields.list((list) => list.integerOrNull());
+  const memberSince = isAbsent()
+    ? undefined
+    : fields.list((list) => list.record((of) => [of.text(isText), of.integer()] as const));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -135,6 +139,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(origin && { origin }),
     ...(reportedRecoveries !== undefined && { reportedRecoveries }),
     ...(idleTime && { idleTime }),
+    ...(memberSince && { memberSince: Object.fromEntries(memberSince) }),
     ...(signOuts && { signOuts }),
   };
 }
