@@ -344,6 +344,27 @@ test('signOut keeps the only vote until another browser can take it @long', asyn
   expect(await friend.evaluate(() => group.state)).toHaveLength(4);
 });
 
+test('signOut does not count a browser that has signed out, with two tabs in each and after a reload @long', async ({
+  browser,
+  context,
+  harness,
+  signaling,
+}) => {
+  await using elsewhere = await browser.newContext();
+  const page = await visit(context, harness);
+  const { id, invite } = await open(page, null, { signaling: signaling.url });
+  const caller = await visit(context, harness);
+  const friend = await visit(elsewhere, harness);
+  const secondary = await visit(elsewhere, harness);
+  for (const tab of [caller, friend, secondary]) await open(tab, invite);
+  expect(await signOut(caller, { id })).toBe('done');
+  for (const tab of [friend, secondary]) {
+    await expect.poll(() => tab.evaluate(() => group.status())).toMatchObject({ copies: 1, absent: [] });
+  }
+  for (const tab of [friend, secondary]) await tab.reload();
+  expect(await signOut(friend, { id })).toBe('ONLY_COPY');
+});
+
 test('a saved session without usable keys gets new ones, and deletes nothing unasked @long', async ({
   browser,
   context,

@@ -76,11 +76,24 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts'),
       ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts'),
     ],
-    tests: within('test', 'host/stored-loss', 'host/signing-out', 'host/resigning', 'calls/sign-out'),
+    tests: within(
+      'test',
+      'host/stored-loss',
+      'host/signing-out',
+      'host/resigning',
+      'host/sign-out-notices',
+      'host/deleted-stores',
+      'calls/sign-out',
+    ),
   },
   resignations: {
-    sources: ['src/member/membership/resignations.ts'],
-    tests: within('test/host', 'resigning', 'signing-out'),
+    sources: within(
+      'src',
+      'member/membership/resignations.ts',
+      'host/sign-out-notices.ts',
+      'identity/sign-out-notice.ts',
+    ),
+    tests: ['sign-out-notice', ...within('test', 'host/resigning', 'host/deleted-stores', 'released/sign-outs')],
   },
   'voter-policy': {
     sources: within('src/member/membership', 'voter-policy.ts', 'autopilot.ts'),

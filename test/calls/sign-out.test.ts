@@ -202,6 +202,22 @@ test('V10 a tab hands over its vote before it stops', async () => {
   expect(await tabs.outcome(other.propose('later'))).toBe(1);
 });
 
+test('V11 a tab cancels its announcement if the sign-out is refused', async () => {
+  const tabs = Object.assign(new Tabs(), { durability: 'strict' });
+  const { hosts, groups } = await tabs.gather(2, { autopilot: false });
+  const listener = new SignOutListener(hosts[1] ?? expect.unreachable(), navigator.locks, null);
+  onTestFinished(() => listener.close());
+  const [{ id }] = groups as [List];
+  await addTab(() => [{ code: 'ONLY_COPY', group: id, vote: 'needed' }]);
+  skipHandOver();
+  await expect(signOut({ id })).rejects.toMatchObject({ code: 'ONLY_COPY' });
+  tabs.clock.pass(10);
+  // From here on virtual time stands still, so the announcement cannot expire instead.
+  tabs.delayMs = 0;
+  const phase = async () => (await tabs.databases[0]?.group(id))?.signOuts?.[0]?.phase;
+  await tabs.until(async () => (await phase()) === 'cancelled', 'the cancellation', 0);
+});
+
 test('stops a group in memory in a page without IndexedDB', async () => {
   const group = await create('memory');
   vi.stubGlobal('indexedDB', undefined);

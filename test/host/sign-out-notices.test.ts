@@ -1,0 +1,111 @@
+/** V11: how sign-out notices are confirmed, trusted and corrected. `deleted-stores.long.test.ts` has whole meetings. */
+import { expect, test } from 'vitest';
+import { resignVotes } from '../../src/host/signing-out.ts';
+import { maxNotices, type SignOutNotice } from '../../src/identity/sign-out-notice.ts';
+import type { NodeId } from '../../src/ids.ts';
+import { TestBrowser } from './browser.ts';
+import { hostId, list } from './tabs.ts';
+import { Team } from './team.ts';
+
+const replicaOf = (team: Team, number: number) =>
+  team.page(number).host.internals().groups.get(team.page(number).group.id)?.replicas.networked ?? expect.fail();
+
+/** Sends notices from a browser to the leader. */
+async function send(team: Team, number: number, notices: readonly SignOutNotice[]): Promise<void> {
+  const { member, connections } = replicaOf(team, number);
+  const to = team.page(0).group.memberId;
+  const { link } = connections.links.newestTo(to) ?? expect.fail();
+  connections.links.sendOver(link, { kind: 'SignOuts', from: member.id, to, notices }, 'control');
+  await team.pass(20);
+}
+
+test('V11 a learner waits until its peer has stored the notice of this attempt', async () => {
+  const team = await Team.meet(2, false);
+  const resign = () => resignVotes(team.page(1).host, team.target);
+  team.delayMs = 100;
+  resign();
+  await team.pass(150);
+  replicaOf(team, 1).signOuts.cancel();
+  resign();
+  await team.pass(100);
+  expect(resign()).toMatchObject([{ vote: 'spare' }]);
+  await team.pass(150);
+  expect(resign()).toEqual([]);
+  expect(await team.databases[0]?.groups()).toMatchObject([{ signOuts: [{ phase: 'started', sequence: 3 }] }]);
+});
+
+test('V11 a peer that connects during a sign-out learns of it', async () => {
+  const team = await Team.meet(2, false);
+  await team.leave(0);
+  resignVotes(team.page(1).host, team.target);
+  await team.visit(0);
+  expect(await team.losses(0)).toEqual([{ code: 'ONLY_COPY', group: team.target.group }]);
+});
+
+test('V11 a store whose deletion has failed counts and votes again once it is opened', async () => {
+  const team = await Team.meet(2, true);
+  const { group } = team.page(0);
+  replicaOf(team, 1).signOuts.complete();
+  await team.leave(1);
+  expect(group.status().copies).toBe(1);
+  await team.visit(1);
+  expect(group.status().copies).toBe(2);
+  expect(group.members.list).toMatchObject([{ kind: 'voter' }, { kind: 'voter' }]);
+});
+
+test('V11 a reader can announce only its own sign-out', async () => {
+  const team = await Team.meet(2, false);
+  const { group } = team.page(0);
+  await team.visit(2, group.readOnlyInvite);
+  await send(team, 2, [{ member: team.page(1).group.memberId, incarnation: 2 ** 52, sequence: 1, phase: 'completed' }]);
+  expect(group.status().copies).toBe(3);
+  expect(await team.signOut(2)).toEqual(['done']);
+  expect(group.status().copies).toBe(2);
+});
+
+test('V11 notices about non-members displace none about a member', async () => {
+  const team = await Team.meet(3, false);
+  await team.discard(2);
+  const strangers = Array.from(
+    { length: maxNotices },
+    (_, i) => `${hostId(9)}.${String(i).padStart(11, 'A')}` as NodeId,
+  );
+  await send(
+    team,
+    1,
+    strangers.map((member) => ({ member, incarnation: 1, sequence: 1, phase: 'completed' })),
+  );
+  expect(replicaOf(team, 0).signOuts.all).toHaveLength(maxNotices - 1);
+  expect(team.page(0).group.status().copies).toBe(2);
+});
+
+test('V11 a secondary tab learns of a sign-out, announces none, and retains the notice when it takes over', async () => {
+  const team = await Team.meet(2, false);
+  const { group } = team.page(0);
+  const browser = new TestBrowser(team, 5);
+  const primary = await team.outcome(browser.open(0).join(list, group.invite));
+  await team.pass(300);
+  const host = browser.open(1);
+  const secondary = await team.outcome(host.join(list, group.invite));
+  await team.pass(300);
+  expect(resignVotes(host, team.target)).toEqual([]);
+  expect(await team.signOut(1)).toEqual(['done']);
+  await team.leave(0);
+  expect(secondary.status().link.missing).toEqual([group.memberId]);
+  primary.close();
+  await team.pass(500);
+  expect(secondary.memberId).toBe(primary.memberId);
+  expect(secondary.status().link.missing).toEqual([group.memberId]);
+});
+
+test('V10 a resignation expires, unless its voter is offline', async () => {
+  const team = await Team.meet(4, { voters: 3, minVoters: 3 });
+  const { resignations } = replicaOf(team, 1).member.components.peerServices.autopilot;
+  const ids = [0, 2, 3].map((number) => team.page(number).group.memberId);
+  await team.leave(3, 2);
+  for (const id of ids) resignations.receive(id);
+  await team.pass(9000);
+  expect(ids.map((id) => resignations.has(id))).toEqual([true, true, true]);
+  await team.pass(3000);
+  expect(ids.map((id) => resignations.has(id))).toEqual([false, true, false]);
+});
