@@ -96,8 +96,12 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: ['sign-out-notice', ...within('test', 'host/resigning', 'host/deleted-stores', 'released/sign-outs')],
   },
   'voter-policy': {
-    sources: within('src/member/membership', 'voter-policy.ts', 'autopilot.ts'),
-    tests: within('test', 'member/membership/voter-', 'member/membership/autopilot', 'host/resigning'),
+    sources: within('src/member/membership', 'voter-policy.ts', 'seats.ts', 'member-facts.ts'),
+    tests: within('test', 'member/membership/voter-'),
+  },
+  autopilot: {
+    sources: within('src/member/membership', 'autopilot.ts', 'majority-check.ts', 'member-sampler.ts'),
+    tests: within('test', 'member/membership/', 'host/resigning'),
   },
   watermarks: {
     sources: [
