@@ -67,6 +67,8 @@ test.each<[string, string, Meeting]>([
 test.each<[string, string, Meeting]>([
   ['yields to', 'has committed more', { point: at(4, 11), hasPeers: true }],
   ['rejects', 'has committed less', { point: at(6, 9) }],
+  ['accepts', 'has no watermark', {}],
+  ['accepts', 'has the only store', { point: at(6, 11), incarnations: [] }],
   ['yields to', 'ties and was opened later', { point: at(6, 10) }],
   ['rejects', 'ties and was opened earlier', { point: at(4, 10) }],
   ['yields to', 'is a later tab of its browser', { point: at(6, 10), hasPeers: true, isSameBrowser: true }],
