@@ -123,7 +123,11 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/member', 'group-clock.ts', 'leader-time.ts', 'time-estimate.ts', 'time-exchange.ts'),
       ...within('src', 'host/open-time.ts', 'storage/group-times.ts', 'browser/unload-times.ts'),
     ],
-    tests: [...within('test/member', 'group-clock', 'time-'), 'test/host/open-time', 'test/browser/unload-times'],
+    tests: [
+      ...within('test/member', 'group-clock', 'leader-time', 'time-'),
+      'test/host/open-time',
+      'test/browser/unload-times',
+    ],
   },
   erasure: {
     sources: [

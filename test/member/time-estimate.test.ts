@@ -75,6 +75,13 @@ test('C15 the estimate follows a new leader that has counted less', () => {
   expectEstimate(world, other);
 });
 
+test('C15 without a reading of a new leader that has counted less, the estimate follows its commands', () => {
+  const { world, leader, follower, other } = afterReload(({ kind }) => kind === 'GroupTime');
+  transfer(world, leader, follower);
+  commit(world, other);
+  expectEstimate(world, other);
+});
+
 test('C15 neither a wall clock nor the reading of another follower changes the estimate', () => {
   const { world, follower, other, first } = afterReload();
   const route = { from: other as NodeId, to: follower as NodeId };
@@ -141,6 +148,8 @@ describe("C16 on a server's clock", () => {
     expect([estimate.time, estimate.pausedAt, commit(world, page)]).toEqual([first, first, first]);
     world.clock.pass(2500);
     expect([estimate.time, estimate.pausedAt]).toEqual([first, null]);
+    // The wire format has no negative intervals.
+    expect(world.sent.filter((message) => message.kind === 'GroupTime' && message.elapsedMs < 0)).toEqual([]);
     expect(estimate.pauseMs).toBeCloseTo(2000, -3);
   });
 

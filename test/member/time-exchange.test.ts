@@ -1,5 +1,5 @@
 /** C18: which measurements of the time since the last command a member sends, and which it continues. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { MeasuredTime } from '../../src/transport/messages.ts';
@@ -95,6 +95,15 @@ test('C18 only a follower sends its measurement, once over a new link to a voter
   world.replaceLink(leader, follower);
   world.clock.pass(100);
   expect(world.takeMeasurements()).toEqual([[follower, leader]]);
+});
+
+test('C18 ignores the measurement of a member that access control does not allow to vote', () => {
+  const { world, leader, follower, first } = start();
+  const { membership } = world.member(leader).components.policy;
+  const mayVote = vi.spyOn(membership, 'mayVote').mockImplementation((id) => id !== follower);
+  onTestFinished(() => mayVote.mockRestore());
+  world.deliverMeasurement(world.measurement(follower, leader));
+  expect(world.commit(leader) - first).toBeLessThan(1000);
 });
 
 test('C18 sends no measurement to an earlier release', () => {

@@ -1,5 +1,6 @@
 /** Which watermarks make `CloneDetection` reject a peer or suspect its own store. `copies.test.ts` runs whole groups. */
 import { expect, test, vi } from 'vitest';
+import type { NodeId } from '../../../src/core/types.ts';
 import { CloneDetection } from '../../../src/features/recovery/clone-detection.ts';
 import { LossReports } from '../../../src/features/recovery/loss-reports.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
@@ -28,13 +29,16 @@ function meet(meeting: Meeting) {
   const { incarnations, version, hasPeers, isSameBrowser, ...admission } = { ...usual, ...meeting };
   const clock = new VirtualClock();
   const status = () => ({ commit: 10, lastIndex: 12 });
-  const member = { id: 'ours', savedCommit: 6, appliedIndex: 10, status, checkStore: vi.fn() };
-  const lastSeen = { watermarkOf: (id: string) => (id === 'peer' ? at(3, 8) : null) };
+  const configuration = { voters: ['ours', 'peer'], outgoing: [] };
+  const raft = { configuration, startIndex: 0, appliedIndex: 10, ...status(), entryAt: () => ({ term: 2 }) };
+  const member = { id: 'ours', savedCommit: 6, appliedIndex: 10, status, components: { raft }, checkStore: vi.fn() };
+  const lastSeen = { watermarkOf: (id: string) => (id === 'peer' ? at(3, 8) : null), termLedBy: vi.fn() };
+  const replica = { member, lastSeen, incarnations };
   const context = {
     platform: { clock },
     record: {},
     machine: { version },
-    replicas: { networked: { member, lastSeen, incarnations } },
+    replicas: { networked: replica, visible: replica },
     attachment: { connections: { links: hasPeers ? [{}] : [] } },
   } as unknown as FeatureContext;
   const detection = new CloneDetection(context, new LossReports(context));
@@ -43,7 +47,7 @@ function meet(meeting: Meeting) {
     if (detection.acceptPeer({ link, admission } as unknown as AdmittedLink)) return 'accepts';
     return member.checkStore.mock.calls.length > 0 ? 'yields to' : 'rejects';
   };
-  return { clock, member, admission, link, compare };
+  return { clock, member, admission, link, lastSeen, detection, compare };
 }
 
 test.each<[string, string, Meeting]>([
@@ -74,6 +78,15 @@ test.each<[string, string, Meeting]>([
   ['yields to', 'is a later tab of its browser', { point: at(6, 10), hasPeers: true, isSameBrowser: true }],
 ])('I5 a member %s a copy of itself that %s', (verdict, _, meeting) => {
   expect(meet({ member: 'ours', ...meeting }).compare()).toBe(verdict);
+});
+
+test.each([
+  ['a page is what it has reported', null, 8],
+  ['a server also covers the uncommitted entries of its term', 2, 12],
+])('I2 I9 the watermark that is sent to %s', (_, ledTerm, commit) => {
+  const { lastSeen, detection } = meet({});
+  lastSeen.termLedBy.mockReturnValue(ledTerm);
+  expect(detection.admission().watermarkOf?.('peer' as NodeId)).toEqual(at(3, commit));
 });
 
 test('I5 a copy with peers wins the first tie, reconnects, and loses the second', () => {
