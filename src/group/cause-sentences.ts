@@ -75,6 +75,7 @@ export function describeCause(cause: Cause, now: number): string {
         cause.mayNeedPermission ? 'if this browser asks for access to your local network, allow it. Otherwise ' : ''
       }try another network, or ask the site to add a relay (TURN) server`;
     case 'no-members-online':
+      if (cause.noSuchRoom) return 'no room with this name has been found yet: check the name, or wait for the host';
       if (cause.needsQuorum)
         return 'joining: waiting until enough of the people who have access are online to let you in';
       return cause.isLocalOnly

@@ -34,9 +34,15 @@ export type Cause =
   /**
    * This tab is joining, and no member is online to supply the state. If `isLocalOnly` is true, the group has no
    * signaling server, so only another tab of this browser can supply it. With `needsQuorum`, members may be online, but
-   * too few: under access control, they ignore a newcomer until they can commit its admission.
+   * too few: under access control, they ignore a newcomer until they can commit its admission. With `noSuchRoom`,
+   * `openRoom` with `create: false` has found no group yet: the name or password is wrong, or no member is online.
    */
-  | { readonly kind: 'no-members-online'; readonly isLocalOnly: boolean; readonly needsQuorum?: true }
+  | {
+      readonly kind: 'no-members-online';
+      readonly isLocalOnly: boolean;
+      readonly needsQuorum?: true;
+      readonly noSuchRoom?: true;
+    }
   /** This tab is receiving a snapshot or a long log. `progress` rises from 0 to 1 in steps of 0.01; null if unknown. */
   | { readonly kind: 'loading'; readonly progress: number | null }
   /**

@@ -311,8 +311,11 @@ export interface GroupEntry {
    * @returns true if the remote generation supersedes ours but this host does not adopt it; the refusal then says so
    */
   readonly onOtherGeneration?: (theirs: Generation, kind: AccessKind, host: HostId) => Promise<boolean>;
-  /** Returns whether this host wants the topic's bootstrap token. Absent if there is no group to bootstrap. */
-  readonly founding?: () => FoundingWish;
+  /**
+   * Returns whether this host wants the topic's bootstrap token, or undefined if it only waits for another host's
+   * group. Absent if there is no group to bootstrap.
+   */
+  readonly founding?: () => FoundingWish | undefined;
   /**
    * Returns whether this host needs only a bounded number of links to the hosts that say the same (N8). Polled twice a
    * second. @internal

@@ -6,7 +6,7 @@ import type { WaitingListener } from '../../group/status.ts';
 import { originOf, writeEvent } from '../../host/log-events.ts';
 import type { Logger } from '../../host/logger.ts';
 import type { NamedRoomOpener } from '../../host/named-room.ts';
-import { invalid, type Validators } from '../../arguments.ts';
+import { flag, invalid, type Validators } from '../../arguments.ts';
 import {
   type GroupOptions,
   groupValidators,
@@ -38,6 +38,11 @@ export interface NamedRoomOptions<State, Command, Result, Value>
   readonly signaling?: string;
   /** Selects the group to open if two groups were created under the same room name. */
   readonly id?: GroupId;
+  /**
+   * Whether to create the group if the room has none. With false, the call waits until a member is online, and
+   * `waiting` meanwhile receives the cause `no-members-online` with `noSuchRoom`. Default: true.
+   */
+  readonly create?: boolean | undefined;
 }
 
 export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unknown, unknown>> = {
@@ -45,6 +50,7 @@ export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unkno
   name: validateRoomText,
   password: validateRoomText,
   id: validateGroupId,
+  create: flag,
 };
 
 /**
@@ -58,7 +64,7 @@ export async function enterRoom<State, Command, Result, Value>(
   loadAccounts?: () => Promise<NamedRoomOpener>,
 ): Promise<Group<State, Command, Result, Value>> {
   const serverName = /\/g\/([\w-]+)\/?[?#]/.exec(options.server ?? '')?.[1];
-  const { machine, name = serverName, password, id = null, signal } = options;
+  const { machine, name = serverName, password, id = null, create = true, signal } = options;
   if (name === undefined) throw invalid('name is required, unless `server` is the address of a name (/g/NAME)');
   const signaling = signalingIn(options);
   const { logger } = options;
@@ -68,7 +74,7 @@ export async function enterRoom<State, Command, Result, Value>(
   const plain = normalizeRoomName(name);
   const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
-  const request = { signaling, wanted: id, ...progress, ...(meant && { meant }) };
+  const request = { signaling, wanted: id, isJoinOnly: !create, ...progress, ...(meant && { meant }) };
   const enter = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(async (host) => {
       const search = async (hooks?: object): Promise<Group<State, Command, Result, Value>> =>

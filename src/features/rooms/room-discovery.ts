@@ -6,6 +6,7 @@
  * Anyone who knows the name can connect and send anything, so a room excludes no host and ignores refusals. A banned
  * host also receives the offer, and learns of its ban from the group's authenticated members.
  */
+import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { Clock } from '../../clock.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
@@ -36,6 +37,8 @@ export interface RoomVisitor {
   readonly options?: TokenOptions | undefined;
   /** Returns the current offer for the group that this visitor advertises. Null for a visitor that is searching. */
   readonly offer: (() => RoomOffer) | null;
+  /** Whether this search never creates a group. It must not hold the bootstrap token, which would delay the creator. */
+  readonly isJoinOnly?: boolean;
   readonly changed: () => void;
 }
 
@@ -57,6 +60,9 @@ export function roomOf(init: RoomDiscoveryInit): RoomDiscovery {
  * just restarted knows of no group until its clients reconnect.
  */
 const holdTokenMs = 1000;
+
+/** How long a room must seem to have no group before that is reported. An offer arrives shortly after its link. */
+const vacancyMs = 1000;
 
 /**
  * How long a host without the bootstrap token waits for an offer before it creates a group, in case the token holder is
@@ -94,6 +100,9 @@ export class RoomDiscovery {
   #isHosted = false;
   /** The time that counts toward `offerTimeoutMs`, since `#isInRoom` became true. */
   #waitedMs = 0;
+  /** Whether this host has been connected to everyone in the room for `vacancyMs`, without an offer. */
+  isVacant = false;
+  #stopVacancyTimer: (() => void) | null = null;
   #stopHolding: () => void = () => undefined;
   #stopWaiting: () => void = () => undefined;
 
@@ -109,6 +118,7 @@ export class RoomDiscovery {
 
   /** Adds a visitor and subscribes to the room if necessary. Returns a function that removes the visitor. */
   visit(visitor: RoomVisitor): () => void {
+    const before = this.#wish;
     this.#visitors.add(visitor);
     if (this.#server === null && visitor.signaling !== null) {
       // This is the first visitor with a signaling server, so resubscribe through that server.
@@ -116,12 +126,19 @@ export class RoomDiscovery {
       this.#server = visitor.signaling;
       this.#options = visitor.options;
     }
+    // The token is requested with the subscription, and released with it.
+    if (before === undefined && this.#wish === 'ask') this.#exit();
     this.#enter();
     if (visitor.offer !== null) this.#announceOffer();
+    if (this.#visitors.size > 1) this.#init.clock.defer(this.#changed);
     return () => {
       if (!this.#visitors.delete(visitor)) return;
       if (this.#visitors.size > 0) {
         if (visitor.offer !== null) this.#announceOffer();
+        if (visitor.isJoinOnly !== true && this.#wish === undefined) {
+          this.#exit();
+          this.#enter();
+        }
       } else {
         this.#exit();
         this.#unused();
@@ -135,7 +152,32 @@ export class RoomDiscovery {
     return null;
   }
 
+  /** Whether a group that is open on this host is advertised in the room. */
+  get isAdvertising(): boolean {
+    return [...this.#visitors].some(({ offer }) => offer !== null);
+  }
+
+  get #wish(): FoundingWish | undefined {
+    if (this.isAdvertising) return 'done';
+    return [...this.#visitors].every(({ isJoinOnly }) => isJoinOnly) ? undefined : 'ask';
+  }
+
+  #updateVacancy(): void {
+    const hasGroup = this.#isHosted || this.isAdvertising || this.offers.length > 0;
+    if (this.#isInRoom && this.problem === undefined && !hasGroup) {
+      this.#stopVacancyTimer ??= this.#init.clock.after(vacancyMs, () => {
+        this.isVacant = true;
+        this.#changed();
+      });
+      return;
+    }
+    this.#stopVacancyTimer?.();
+    this.#stopVacancyTimer = null;
+    this.isVacant = false;
+  }
+
   readonly #changed = (): void => {
+    this.#updateVacancy();
     for (const { changed } of [...this.#visitors]) changed();
   };
 
@@ -153,7 +195,7 @@ export class RoomDiscovery {
         findExclusion: () => null,
         // The members of a large group on a server would otherwise all link through its room.
         limitsLinks: () => serverKeyOf(this.#server) !== null,
-        founding: () => ([...this.#visitors].some(({ offer }) => offer !== null) ? 'done' : 'ask'),
+        founding: () => this.#wish,
       },
       {
         peerConnected: (link) => {
@@ -266,5 +308,6 @@ export class RoomDiscovery {
     this.#token = 'none';
     this.#isHosted = false;
     this.#waitedMs = 0;
+    this.#updateVacancy();
   }
 }

@@ -6,7 +6,7 @@ import { RaftError, type RoomGroup } from '../../errors.ts';
 import { aborted } from '../../group/calls.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import { describeCause } from '../../group/cause-sentences.ts';
-import type { Connectivity } from '../../group/cause.ts';
+import type { Cause, Connectivity } from '../../group/cause.ts';
 import { connectionCause } from '../../group/find-cause.ts';
 import { type GroupStatus, signalingStatus, type WaitingListener } from '../../group/status.ts';
 import type { DecodedInvite } from '../../identity/invite.ts';
@@ -20,14 +20,19 @@ import { describeGroup } from './describe-group.ts';
 /**
  * Returns the arguments of the `waiting` callback during a room search.
  * @param joining the status of the room's group, once it has been found
+ * @param isVacant whether to report that the room has no group
  */
 export function roomProgress(
   connectivity: Connectivity,
   present: number,
   joining?: GroupStatus,
+  isVacant = false,
 ): Parameters<WaitingListener> {
   const cause = joining?.cause ?? connectionCause(connectivity);
-  const shown = cause ?? { kind: 'connecting', to: 'room' };
+  const searching: Cause = isVacant
+    ? { kind: 'no-members-online', isLocalOnly: connectivity.signaling === 'none', noSuchRoom: true }
+    : { kind: 'connecting', to: 'room' };
+  const shown = cause ?? searching;
   return [{ present, ...signalingStatus(connectivity), reason: joining?.noLeader ?? describeCause(shown, 0) }, shown];
 }
 
@@ -36,6 +41,8 @@ export interface RoomRequest {
   readonly signaling: string | null;
   /** The id of the group to open if the room has several, or null to accept any. */
   readonly wanted: GroupId | null;
+  /** Whether to wait for another host's group instead of creating one. */
+  readonly isJoinOnly?: boolean;
   /**
    * Returns the key for the normalized room name, which undoes a phone keyboard's automatic changes. Omitted if the
    * name is already normalized. The search continues in that room only if no group exists under the exact name.
@@ -84,6 +91,8 @@ export class Room {
   #hasUpdate = false;
   #cancelRivalTimeout: (() => void) | null = null;
   #ignoresRival = false;
+  /** Whether a join-only search has continued under the normalized name, whose search reports the progress. */
+  #isDelegated = false;
 
   constructor(init: RoomInit) {
     this.#init = init;
@@ -142,13 +151,14 @@ export class Room {
 
   resume(): void {
     if (this.isOver || this.#discovery !== null) return;
-    const { signaling, options } = this.#init;
+    const { signaling, options, isJoinOnly = false } = this.#init;
     const discovery = roomOf(this.#init);
     this.#discovery = discovery;
     this.#leave = discovery.visit({
       signaling,
       options,
       offer: null,
+      isJoinOnly,
       changed: () => this.#changed(),
     });
   }
@@ -199,11 +209,12 @@ export class Room {
   }
 
   #reportProgress(): void {
-    const { waiting, clock, connector } = this.#init;
-    if (waiting === undefined || this.isOver || this.#discovery === null) return;
+    const { waiting, clock, connector, isJoinOnly = false, meant } = this.#init;
+    if (waiting === undefined || this.isOver || this.#isDelegated || this.#discovery === null) return;
     const { others, signaling, problem } = this.#discovery;
     const connectivity = { signaling, problem, isOffline: connector.reach.isOffline?.() };
-    const progress = roomProgress(connectivity, others + 1, this.#group?.status());
+    const isVacant = isJoinOnly && meant === undefined && this.#group === null && this.#discovery.isVacant;
+    const progress = roomProgress(connectivity, others + 1, this.#group?.status(), isVacant);
     // Defer the application's callback, so that an exception in it cannot interrupt the search.
     clock.defer(() => waiting(...progress));
   }
@@ -228,9 +239,23 @@ export class Room {
     return !this.isOver && this.#entering !== null;
   }
 
+  /** Whether the search may stop waiting for an offer, to create a group or to try the normalized name. */
+  get #mayBootstrap(): boolean {
+    const { isJoinOnly = false, meant } = this.#init;
+    const discovery = this.#discovery;
+    if (discovery === null) return false;
+    if (!isJoinOnly) return discovery.mayBootstrap;
+    // Two visitors that cannot reach each other must not keep each other under the exact name.
+    return meant !== undefined && (discovery.isVacant || discovery.problem === 'peers-unreachable');
+  }
+
   async #step(): Promise<void> {
     const { create, join, wanted, meant } = this.#init;
-    const { offers = [], mayBootstrap = false } = this.#discovery ?? {};
+    // Another call on this host may have created the group, and no peer need offer it.
+    if (this.#group === null && this.#discovery?.isAdvertising === true) await this.#openStored();
+    if (!this.#isWaiting()) return;
+    const offers = this.#discovery?.offers ?? [];
+    const mayBootstrap = this.#mayBootstrap;
     const isElsewhere = meant !== undefined;
     const joining = this.#group?.id ?? null;
     const ignoresRival = this.#ignoresRival;
@@ -245,6 +270,7 @@ export class Room {
     }
     if (choice.kind === 'conflict') throw conflict(choice.groups, this.#described(offers));
     const { offer } = choice.kind === 'join' ? choice : { offer: null };
+    this.#isDelegated = offer === null && this.#init.isJoinOnly === true;
     this.#watchGroup(offer === null ? await create() : await join(offer));
   }
 

@@ -41,7 +41,7 @@ export const requestErrors: Readonly<Record<MembershipRequestRefusal, RequestErr
   outdated: transient('MEMBERS_CHANGED', 'the membership has changed since the request was made: check the members'),
   'not-caught-up': transient('NOT_CAUGHT_UP', 'the member has not caught up with the log: retry later'),
   'not-a-member': final('NOT_A_MEMBER', 'there is no such member in the group'),
-  reader: final('READ_ONLY', 'the member has a read-only invite and cannot vote: it needs an invite with write access'),
+  reader: final('READ_ONLY', 'the member has read-only access and cannot vote: give it write access first'),
   'cannot-lead': final('CANNOT_LEAD', 'only a voter can lead: promote the member first'),
   'last-voter': final(
     'LAST_VOTER',

@@ -61,7 +61,7 @@ export interface PeerDiscoveryInit {
   /** Returns the next message sequence number of this instance. See `messageCounter`. */
   readonly nextMessage: () => number;
   /** Returns whether this host wants the bootstrap token. Null if there is no group to bootstrap. */
-  readonly founding: (() => FoundingWish) | null;
+  readonly founding: (() => FoundingWish | undefined) | null;
 }
 
 /**

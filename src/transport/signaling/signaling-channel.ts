@@ -42,7 +42,7 @@ export interface SignalingChannelListener {
    * Returns whether this host wants the bootstrap token. Called on every join. Absent if there is no group to
    * bootstrap.
    */
-  readonly founding?: () => FoundingWish;
+  readonly founding?: () => FoundingWish | undefined;
   /**
    * Called when this host gains or loses the bootstrap token. Initially the host does not hold it.
    * @param isHosted true if the server hosts the topic's group, so no host may create one

@@ -46,7 +46,8 @@ export class SignalingTopics {
   /** Whether the server has accepted all joins, and no topic is waiting for its group to be found or created. */
   get isSettled(): boolean {
     return [...this.#topics.values()].every(
-      ({ joinState, listener }) => joinState === 'in' && listener.founding?.() !== 'ask',
+      ({ joinState, listener }) =>
+        joinState === 'in' && (listener.founding === undefined || listener.founding() === 'done'),
     );
   }
 
