@@ -20,6 +20,7 @@ interface Room {
   readonly name?: string;
   readonly password?: string;
   readonly signaling?: string;
+  readonly create?: boolean;
 }
 
 /** Globals in which a page records events for the test. */
@@ -75,6 +76,34 @@ test('tabs and a Node process that open the same room name form one group, which
   // No other member can be reached, so all of this comes from its own disk.
   const log = await first.evaluate((of) => of.log(10).map(({ command }) => command));
   expect(log).toEqual(expect.arrayContaining(['tab', 'node']));
+});
+
+test('a page that may not create waits for the server and for the host, and reloads after a new name @long', async ({ cluster, lists }) => {
+  const group = await cluster({ members: 0, ...lists() });
+  const room = { signaling: group.signaling.url };
+  const joinOnly = inRoom({ ...room, create: false });
+  await group.signaling.down();
+  let reason = (): Promise<string | undefined> => Promise.resolve(undefined);
+  const entering = group.join({
+    enter: async (page, ...rest) => {
+      reason = () => page.evaluate(() => notes.waiting?.reason);
+      await joinOnly.enter?.(page, ...rest);
+    },
+  });
+  await expect.poll(() => reason()).toContain('the server cannot be reached');
+  await group.signaling.up();
+  await expect.poll(() => reason()).toContain('no room with this name');
+  const host = await openRoom({ machine: list, name, storage: 'memory', ...room });
+  try {
+    const player = await entering;
+    await host.setRoomName('K9MF28');
+    await player.reload();
+    const newcomer = await group.join(inRoom({ ...room, name: 'K9MF28', create: false }));
+    expect(await player.propose('back')).toBe(1);
+    expect(await newcomer.propose('new')).toBe(2);
+  } finally {
+    host.close();
+  }
 });
 
 test('without a signaling server, tabs share a room only if they use the same password', async ({ cluster, lists }) => {

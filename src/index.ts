@@ -62,6 +62,7 @@ export type { CallOptions } from './group/calls.ts';
 export type { CommandsOptions } from './group/committed-commands.ts';
 export type { GroupEvents } from './group/group-events.ts';
 export type { Group, RecoverOptions, SelectOptions } from './group/group.ts';
+export type { RoomNameOptions } from './group/group-init.ts';
 export type { OneTabContext, OneTabJob } from './group/one-tab-jobs.ts';
 export type { ReadableStore } from './observable.ts';
 export type { Cause } from './group/cause.ts';
@@ -319,7 +320,8 @@ export async function openFromUrl<State, Command, Result, Value = unknown>(
  * Opens a group by room name instead of by invite. If this browser already stores the room's group, it opens from
  * storage, even offline. Otherwise the tab joins the group that peers in the room offer, or creates the group if the
  * room is empty. Resolves when this tab has the group's state. There is no timeout, so the call keeps waiting while
- * there is no connection or all members are offline; use `signal` to cancel.
+ * there is no connection or all members are offline; use `signal` to cancel. With `create: false`, it also waits in an
+ * empty room, and reports that to `waiting`.
  *
  * At a server's named address, a user whom `authorize` identifies joins the backend's group as that account. The call
  * then also fails with NOT_ALLOWED if the user is refused, and with NO_SUCH_GROUP until the backend creates the group.

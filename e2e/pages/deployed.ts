@@ -62,6 +62,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   setMinDurableCopies: (group) => group.setMinDurableCopies(1),
   snapshot: (group) => group.snapshot(),
   rename: (group) => group.rename('renamed'),
+  setRoomName: (group) => group.setRoomName(group.id),
   setFindable: (group) => group.setFindable(true),
   recover: (group) => group.recover({ acceptDataLoss: true }),
   presence: (group) => group.presence.set({ name: group.memberId }),

@@ -45,6 +45,7 @@ export function ofGroup(group: List): Subject[] {
         rename: { right: ['Groceries'], isAsync: true },
         runInOneTab: { right: [listener] },
         snapshot: { right: [later], isAsync: true },
+        setRoomName: { right: ['K9MF28', { ...later, password: 'secret' }], isAsync: true },
         setFindable: { right: [true], isAsync: true },
         select: { right: [(state: readonly string[]) => state.length, { isEqual: Object.is, optimistic: true }] },
         setMinDurableCopies: { right: [0, later], isAsync: true },

@@ -1,5 +1,6 @@
 /** Provides the invite of each room of an access-controlled group. Anyone who knows the room's name can derive it. */
-import type { GroupRoom } from '../../identity/group-room.ts';
+import { RaftError } from '../../errors.ts';
+import { editionOf, firstVersionOf, type GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, InviteId } from '../../ids.ts';
 import type { InviteKey } from '../../identity/stored-keys.ts';
 import { openTo, roomInvite } from './invite-links.ts';
@@ -9,6 +10,9 @@ import type { ReplicaView } from './replica-view.ts';
 /** The delay before an owner proposes a room's invite again. */
 const retryMs = 1000;
 
+/** How many of a room's latest versions are searched for invites. Any editor can raise the version. */
+const searchedVersions = 32;
+
 export class RoomInvites {
   /** Returns whether the group admits visitors by invite only. */
   readonly isRequired: () => boolean;
@@ -16,6 +20,8 @@ export class RoomInvites {
   readonly #group: GroupId;
   /** The id of each room's invite, by room id. */
   readonly #ids = new Map<GroupId, InviteId>();
+  /** The latest pending call of `whenApplied` for each waiter. */
+  readonly #waits = new Map<string, symbol>();
 
   constructor(replica: ReplicaView, group: GroupId, isRequired: () => boolean) {
     this.isRequired = isRequired;
@@ -47,6 +53,50 @@ export class RoomInvites {
       await changes.until(isDone, retryMs);
     }
     return key;
+  }
+
+  /** Returns the ids that a room's invites can have in its edition: each listing has its own invite. */
+  #idsOf(room: GroupRoom): Promise<readonly InviteId[]> {
+    const first = firstVersionOf(editionOf(room));
+    const latest = Array.from({ length: searchedVersions }, (_, age) => room.changes - age);
+    const versions = [first, ...latest.filter((version) => version > first)];
+    return Promise.all(versions.map(async (changes) => (await roomInvite(this.#group, { ...room, changes })).id));
+  }
+
+  /**
+   * Resolves to true when this member has applied an invite of each room, even a revoked one. Resolves to false if the
+   * group closes, or after a later call with the same `waiter`, which bounds the waits that a peer can cause.
+   */
+  async whenApplied(rooms: readonly GroupRoom[], waiter: string): Promise<boolean> {
+    const replica = this.#replica;
+    const wait = Symbol();
+    this.#waits.set(waiter, wait);
+    const isReplaced = (): boolean => this.#waits.get(waiter) !== wait;
+    const isKnown = (id: InviteId): boolean => (replica.table?.invite(id) ?? null) !== null;
+    const candidates = await Promise.all(rooms.map((room) => this.#idsOf(room)));
+    await replica.changes.until(() => isReplaced() || candidates.every((ids) => ids.some(isKnown)));
+    if (isReplaced()) return false;
+    this.#waits.delete(waiter);
+    return !replica.changes.isClosed;
+  }
+
+  /** Throws unless this browser may create and revoke invites. The apply loop checks that again. */
+  checkMayManage(): void {
+    const { table, role } = this.#replica;
+    if (table?.isEnabled !== true)
+      throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
+    if (!table.rules.hasRight({ role, right: 'manage' }))
+      throw new RaftError('NOT_ALLOWED', 'only an owner can change the name of the room');
+  }
+
+  /** Creates the invite of `next`, and then revokes those of `previous`. */
+  async replace(previous: readonly GroupRoom[], next: GroupRoom): Promise<void> {
+    const replica = this.#replica;
+    const { id } = await roomInvite(this.#group, next);
+    const former = await Promise.all(previous.map((room) => this.#idsOf(room)));
+    await replica.act({ kind: 'invite', invite: openTo(id, 'editor') });
+    const valid = former.flat().filter((invite) => replica.table?.invite(invite)?.endedBy === null);
+    await Promise.all(valid.map((invite) => replica.act({ kind: 'revoke', invite })));
   }
 
   /**

@@ -17,9 +17,10 @@ import {
   waitForState,
   type WaitOptions,
 } from '../../host/public-api.ts';
+import { validateRoomText } from '../../identity/group-room.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { resolveRoom } from './resolve-room.ts';
-import { deriveRoomKey, normalizeRoomName, validateRoomText } from './room-key.ts';
+import { deriveRoomKey, normalizeRoomName } from './room-key.ts';
 import { roomProgress } from './room.ts';
 
 export interface NamedRoomOptions<State, Command, Result, Value>

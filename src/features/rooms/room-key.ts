@@ -5,22 +5,18 @@
  *
  * A name is easier to guess than 32 random bytes, so the derivation is deliberately slow (PBKDF2).
  */
-import { text, type Validator } from '../../arguments.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
 import { subtle } from '../../identity/subtle.ts';
 import { fullAccess } from '../../identity/derived-keys.ts';
-import type { RoomKey } from '../../identity/group-room.ts';
+import { type RoomKey, validateRoomText } from '../../identity/group-room.ts';
 import { type GroupId, groupIdBytes } from '../../ids.ts';
 
 /** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */
 const iterations = 600_000;
 
 const keyBytes = 32;
-
-/** Validates a room name or password: 1 to 256 characters. */
-export const validateRoomText: Validator = text(256);
 
 /**
  * Normalizes a room name by undoing what phone keyboards add: extra spaces, an initial capital and typographic quotes.

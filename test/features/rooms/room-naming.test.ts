@@ -1,0 +1,147 @@
+/** `group.setRoomName`, in virtual time. */
+import { expect, test } from 'vitest';
+import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
+import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
+import { mergeRooms } from '../../../src/features/rooms/room-list.ts';
+import type { RoomRequest } from '../../../src/features/rooms/room.ts';
+import {
+  firstVersionOf,
+  type GroupRoom,
+  isOpenRoom,
+  maxRooms,
+  type RoomKey,
+} from '../../../src/identity/group-room.ts';
+import type { GroupId } from '../../../src/ids.ts';
+import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
+import { Browsers, sayings, type Sayings } from '../access-control/browsers.ts';
+
+const [oldKey, newKey] = await Promise.all([deriveRoomKey('OLD1'), deriveRoomKey('NEW2')]);
+const joining = { signaling: signalingUrl, wanted: null, isJoinOnly: true };
+
+class Party extends Browsers {
+  async enter(number: number, key: RoomKey, more: Partial<RoomRequest> = {}): Promise<Sayings> {
+    const host = await this.browser(number, { idle: () => host.close() });
+    return this.outcome(resolveRoom(host, sayings, key, { ...joining, ...more }));
+  }
+
+  start(): Promise<Sayings> {
+    return this.enter(0, oldKey, { isJoinOnly: false });
+  }
+
+  async listedIn(number: number): Promise<readonly GroupId[]> {
+    const [record] = (await this.databases[number]?.groups()) ?? [];
+    return (record?.rooms ?? []).filter(isOpenRoom).map(({ id }) => id);
+  }
+}
+
+test('after a removal, the new name admits newcomers, and members reopen the group by the old name', async () => {
+  const party = new Party();
+  const owner = await party.start();
+  const player = await party.enter(1, oldKey);
+  await party.enter(2, oldKey);
+  await party.outcome(owner.users.remove(party.user(2)));
+  await party.outcome(owner.setRoomName('NEW2'));
+  await party.outcome(owner.setFindable(true));
+  expect(await party.listedIn(1)).toEqual([newKey.id]);
+  expect(await party.listedIn(2)).toEqual([oldKey.id]);
+
+  player.close();
+  await party.pass(100);
+  const reloaded = await party.enter(1, oldKey);
+  expect(await party.outcome(reloaded.propose('back'))).toBe(1);
+  const newcomer = await party.enter(3, newKey);
+  expect(await party.outcome(newcomer.propose('new'))).toBe(2);
+  await party.until(async () => (await party.listedIn(3)).includes(newKey.id), 'the newcomer to store the room');
+
+  const cancel = new AbortController();
+  const stranger = party.enter(4, oldKey, {
+    signal: cancel.signal,
+    waiting: (_why, cause) => {
+      if ('noSuchRoom' in cause) cancel.abort();
+    },
+  });
+  await expect(stranger).rejects.toMatchObject({ code: 'ABORTED' });
+});
+
+test('a new name revokes the invite of the old one, and only an owner can set it', async () => {
+  const party = new Party();
+  const owner = await party.start();
+  const editor = await party.enter(1, oldKey);
+  await expect(party.outcome(editor.setRoomName('NEW2'))).rejects.toMatchObject({
+    code: 'NOT_ALLOWED',
+    outcome: 'not-done',
+  });
+  await party.outcome(owner.setRoomName('NEW2'));
+  const revoked = owner.invites.list.filter(({ endedBy }) => endedBy !== null);
+  expect(revoked.map(({ id }) => id)).toEqual([owner.users.list[1]?.cameBy]);
+});
+
+test('a member neither stores nor forwards a new name whose invite it has not applied', async () => {
+  const party = new Party();
+  await party.start();
+  await party.enter(1, oldKey);
+  const { links } = party.replicaOf(1).connections;
+  const rooms = [{ ...newKey, changes: firstVersionOf(50) }];
+  expect([...links].map(({ link }) => links.sendOver(link, { kind: 'Rooms', rooms }, 'control'))).toEqual([true]);
+  await party.pass(500);
+  expect(await party.listedIn(0)).toEqual([oldKey.id]);
+  expect(await party.listedIn(1)).toEqual([oldKey.id]);
+});
+
+test('a member that reopens with a stored name ahead of its log does not send that name', async () => {
+  const party = new Party();
+  const owner = await party.start();
+  (await party.enter(1, oldKey)).close();
+  await party.pass(100);
+  await party.databases[1]?.updateGroup(owner.id, { rooms: [{ ...newKey, changes: firstVersionOf(50) }] });
+  const frames: Buffer[] = [];
+  party.onFrame = (_at, _receiver, frame) => frames.push(Buffer.from(frame));
+  await party.outcome((await party.enter(1, newKey)).propose('connected'));
+  expect(frames.some((frame) => frame.includes(oldKey.access))).toBe(true);
+  expect(frames.some((frame) => frame.includes(newKey.access))).toBe(false);
+});
+
+test('a newcomer never reports a new name as an original one, which members would forward unchecked', async () => {
+  const party = new Party();
+  await party.outcome((await party.start()).setRoomName('NEW2'));
+  const frames: Uint8Array[] = [];
+  party.onFrame = (_at, receiver, frame) => receiver === 0 && frames.push(frame);
+  await party.outcome((await party.enter(1, newKey)).propose('connected'));
+  const [peer] = party.replicaOf(0).connections.links;
+  const messages = frames.map((frame) => peer?.link.decode(frame)?.message);
+  const sent = messages.flatMap((message) => (message?.kind === 'Rooms' ? message.rooms : []));
+  expect(sent).toContainEqual(expect.objectContaining(newKey));
+  expect(sent).not.toContainEqual({ ...newKey, changes: 0 });
+});
+
+test('without a quorum, the call times out and changes nothing', async () => {
+  const party = new Party();
+  const [, editor = expect.fail()] = await party.users(2);
+  party.divertMessages(1);
+  await expect(party.outcome(editor.setRoomName('NEW2', { timeoutMs: 300 }))).rejects.toMatchObject({
+    code: 'TIMEOUT',
+    outcome: 'not-done',
+  });
+  expect(await party.listedIn(1)).toEqual([]);
+});
+
+test('a group without access control or a room takes the last of two names, normalized, with its password', async () => {
+  const tabs = new Tabs();
+  const group = await tabs.opened(tabs.open(0).create(list, signalingUrl));
+  await tabs.outcome(Promise.all([group.setRoomName('first'), group.setRoomName('Quiz ', { password: 'p' })]));
+  const found = await tabs.outcome(resolveRoom(tabs.open(1), list, await deriveRoomKey('quiz', 'p'), joining));
+  expect(found.id).toBe(group.id);
+});
+
+test('a full room list drops the oldest name, and a former name cannot be listed again', () => {
+  const named = (edition: number): GroupRoom => ({
+    ...newKey,
+    id: `${edition}` as GroupId,
+    changes: firstVersionOf(edition),
+  });
+  let rooms: readonly GroupRoom[] = [];
+  for (let edition = 0; edition <= 40; edition++) rooms = mergeRooms(rooms, [named(edition)]);
+  rooms = mergeRooms(rooms, [named(0), { ...named(39), changes: firstVersionOf(39) + 2 }]);
+  expect(rooms).toHaveLength(maxRooms);
+  expect(rooms.filter(isOpenRoom)).toEqual([named(40)]);
+});
