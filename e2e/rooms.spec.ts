@@ -78,11 +78,14 @@ test('tabs and a Node process that open the same room name form one group, which
   expect(log).toEqual(expect.arrayContaining(['tab', 'node']));
 });
 
-test('a page that may not create waits for the server and for the host, and reloads after a new name @long', async ({ cluster, lists }) => {
+test('a page that may not create waits for the server and for the host, and reloads after a new name @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 0, ...lists() });
   const room = { signaling: group.signaling.url };
   const joinOnly = inRoom({ ...room, create: false });
-  await group.signaling.down();
+  const outage = await group.signaling.down();
   let reason = (): Promise<string | undefined> => Promise.resolve(undefined);
   const entering = group.join({
     enter: async (page, ...rest) => {
@@ -91,7 +94,7 @@ test('a page that may not create waits for the server and for the host, and relo
     },
   });
   await expect.poll(() => reason()).toContain('the server cannot be reached');
-  await group.signaling.up();
+  await outage.undo();
   await expect.poll(() => reason()).toContain('no room with this name');
   const host = await openRoom({ machine: list, name, storage: 'memory', ...room });
   try {

@@ -105,7 +105,7 @@ export class QuorumWatch {
 export function checkMayPropose({ member, isReadOnly }: SomeReplica<'stopped'>): void {
   if (member.stopped !== null) throw member.stopped;
   if (isReadOnly)
-    throw new RaftError('READ_ONLY', 'this tab joined with a read-only invite: join with a full invite to write');
+    throw new RaftError('READ_ONLY', 'this tab has read-only access: ask an owner of the group for write access');
 }
 
 /**

@@ -199,7 +199,8 @@ export class GroupRooms implements GroupFeature {
         // The peer may have been removed or demoted during the wait, and `sendOver` filters only admitted links.
         const { links } = attachment.connections;
         const admitted = [...links].find(({ link }) => link === peer.link);
-        if (admitted !== undefined && hasFullAccess(admitted)) links.sendOver(peer.link, { kind: 'Rooms', rooms }, 'control');
+        if (admitted !== undefined && hasFullAccess(admitted))
+          links.sendOver(peer.link, { kind: 'Rooms', rooms }, 'control');
       });
     }
     return recipients.length > 0;

@@ -76,6 +76,7 @@ test('without `may`, a reader gets read-only access', async () => {
   const reader = await signIn(server, 'reader:ben', { machine });
   expect([reader.state, reader.invite]).toEqual([['a'], reader.readOnlyInvite]);
   await expect(reader.propose('b')).rejects.toMatchObject({ code: 'READ_ONLY' });
+  await expect(reader.propose('b')).rejects.toThrow('read-only access: ask an owner');
 });
 
 test('refuses a request that is signed for another namespace, and the registration of a reader', async () => {
