@@ -203,6 +203,8 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     limitEvents(clock, (event) => connector.recheck?.(event)),
     watching.signal,
   );
+  const { document } = globalThis as Partial<typeof globalThis>;
+  document?.addEventListener('visibilitychange', () => host.pageChanged(), { signal: watching.signal });
   page.whenCached(
     () => {
       stopServing();

@@ -233,6 +233,11 @@ export class Host extends Closable {
     for (const task of this.#tasks) task.resume();
   }
 
+  /** Notifies the members that the page has become hidden or visible. @internal */
+  pageChanged(): void {
+    for (const { replicas } of this.#groups.byId.values()) replicas.networked.member.pageChanged();
+  }
+
   /** Sends the final messages that let other hosts fail over quickly while the page unloads. See `Member.leave`. */
   leave(): void {
     this.#groups.leave();

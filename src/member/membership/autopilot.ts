@@ -103,6 +103,11 @@ export class Autopilot {
     if (!isDecided || hasNewPolicy || this.#decidedFor?.departures !== peers.departures) this.#changeVoters();
   }
 
+  /** Makes the next call of `changeVotersIfDue` decide again. */
+  reconsider(): void {
+    this.#decidedFor = null;
+  }
+
   /** Proposes the next change of voters, if any. The core rejects a change while another is in progress (M1). */
   #changeVoters(): void {
     if (this.#init.policy.membership.reconcile(() => this.#sampler.sample())) return;

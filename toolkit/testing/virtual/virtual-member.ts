@@ -308,12 +308,17 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   }
 
   hide(): Promise<Fault> {
-    const { clock, hiding } = this.#opened;
+    const { clock, host, hiding } = this.#opened;
+    const changeBy = (count: number): void => {
+      hiding.count += count;
+      // A frozen page receives the event when it resumes, and a crashed one never does.
+      if (this.#init.device !== undefined) clock.later(() => host.pageChanged());
+    };
     return this.#inflict('hide', () => {
-      hiding.count++;
+      changeBy(1);
       clock.clampTimers(hiddenPauseMs);
       return () => {
-        hiding.count--;
+        changeBy(-1);
         clock.clampTimers(0);
       };
     });
