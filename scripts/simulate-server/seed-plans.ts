@@ -6,10 +6,19 @@ import {
   firstHibernationSeed,
   firstMixedSeed,
   firstNodeHibernationSeed,
+  firstPeopleSeed,
 } from '../../test/server-simulation/plan.ts';
 import { maxSeed } from '../shared/command-line.ts';
 
-export type PlanName = 'serve' | 'backend' | 'accounts' | 'cluster' | 'hibernation' | 'node-hibernation' | 'mixed';
+export type PlanName =
+  | 'serve'
+  | 'backend'
+  | 'accounts'
+  | 'cluster'
+  | 'hibernation'
+  | 'node-hibernation'
+  | 'mixed'
+  | 'people';
 
 /** Each range includes `first` and excludes `end`. */
 const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: number }>> = {
@@ -19,7 +28,8 @@ const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: 
   cluster: { first: firstClusterSeed, end: firstHibernationSeed },
   hibernation: { first: firstHibernationSeed, end: firstNodeHibernationSeed },
   'node-hibernation': { first: firstNodeHibernationSeed, end: firstMixedSeed },
-  mixed: { first: firstMixedSeed, end: maxSeed + 1 },
+  mixed: { first: firstMixedSeed, end: firstPeopleSeed },
+  people: { first: firstPeopleSeed, end: maxSeed + 1 },
 };
 
 export const planNames = Object.keys(ranges) as readonly PlanName[];

@@ -10,11 +10,12 @@ test('each plan starts at the first seed of its range', () => {
     hibernation: 4_250_000_000,
     'node-hibernation': 4_270_000_000,
     mixed: 4_280_000_000,
+    people: 4_290_000_000,
   });
 });
 
 test('a batch may skip seeds, but not leave its plan', () => {
   expect(firstSeedOf('node-hibernation', 9_999_990, 10)).toBe(4_279_999_990);
   expect(firstSeedOf('node-hibernation', 9_999_990, 11)).toBeNull();
-  expect(firstSeedOf('mixed', 2 ** 32 - 4_280_000_000, 1)).toBeNull();
+  expect(firstSeedOf('people', 2 ** 32 - 4_290_000_000, 1)).toBeNull();
 });

@@ -2,7 +2,7 @@
 import { WebLocks } from '../../src/browser/web-locks.ts';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { features } from '../../src/features/index.ts';
-import { Host } from '../../src/host/host.ts';
+import { Host, type HostDeps } from '../../src/host/host.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupId } from '../../src/ids.ts';
@@ -104,7 +104,7 @@ export class Browser {
       socket.once('close', () => sockets.delete(socket));
       return socket as unknown as WebSocket;
     };
-    return new Host({
+    const deps: HostDeps = {
       database,
       shared: { database, durability: 'strict', locks: new WebLocks(tabLocks, tab) },
       clock: tab,
@@ -124,6 +124,11 @@ export class Browser {
       fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),
       idle: () => undefined,
       release: () => undefined,
-    });
+    };
+    return this.createHost(deps, tabLocks);
+  }
+
+  protected createHost(deps: HostDeps, _locks: LockManager): Host {
+    return new Host(deps);
   }
 }

@@ -1,5 +1,6 @@
 /** Checks that a batch of runs has exercised what it claims to. */
 import { excuses } from './model/losses.ts';
+import { habits } from './people/habits.ts';
 import {
   firstAccountSeed,
   firstBackendSeed,
@@ -7,6 +8,7 @@ import {
   firstHibernationSeed,
   firstMixedSeed,
   firstNodeHibernationSeed,
+  firstPeopleSeed,
 } from './plan.ts';
 import type { RunResult } from './report.ts';
 import { accountSteps } from './steps/account-steps.ts';
@@ -115,6 +117,19 @@ const inEveryMixedBatch = [
   'table complete',
 ];
 
+const inEveryPeopleBatch = [
+  ...habits.map(({ name }) => name),
+  'resting leader crashes',
+  'resting leader freezes',
+  'resting leader loses the network',
+  'resting leader reloads',
+  'failover checked',
+  'reload beside a silent voter checked',
+  'sign-out checked',
+  'sign-out refused with ONLY_COPY',
+  'write after a reunion',
+];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered'];
 
@@ -150,7 +165,8 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
     ...(count(0, firstAccountSeed) >= seedsForRareOutcomes ? rareOutcomes : []),
     ...(count(firstHibernationSeed, firstNodeHibernationSeed) >= 14 ? inEveryHibernationBatch : []),
     ...(count(firstNodeHibernationSeed, firstMixedSeed) >= 14 ? ['write seen after hibernation'] : []),
-    ...(count(firstMixedSeed, Infinity) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
+    ...(count(firstMixedSeed, firstPeopleSeed) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
+    ...(count(firstPeopleSeed, Infinity) >= seedsForCoverage ? inEveryPeopleBatch : []),
   ];
   return [
     ...passed.flatMap(({ seed, counts }) =>

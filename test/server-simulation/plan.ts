@@ -95,6 +95,9 @@ export const firstNodeHibernationSeed = 4_270_000_000;
 /** Seeds from here on have a random subset of all features and faults. */
 export const firstMixedSeed = 4_280_000_000;
 
+/** Seeds from here on have people and only a signaling server. They have no `Plan`: see `people/party.ts`. */
+export const firstPeopleSeed = 4_290_000_000;
+
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
 

@@ -7,6 +7,9 @@ import { untilSilent } from './cluster/scenarios.ts';
 import { watchDiagnoses } from './diagnosis.ts';
 import { hostMutants } from './mutants/host-mutants.ts';
 import { installOnOpen } from './on-open.ts';
+import { playMeetings } from './people/meetings.ts';
+import { Party } from './people/party.ts';
+import { firstPeopleSeed } from './plan.ts';
 import type { Report, RunResult } from './report.ts';
 import type { Scenario } from './scenarios/scenarios.ts';
 import type { Site } from './site.ts';
@@ -110,9 +113,16 @@ async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
 }
 
 export function runSeed(seed: number, scenario: Scenario | null = null): Promise<RunResult> {
+  if (seed >= firstPeopleSeed) return runParty(seed);
   const stage = new Stage(seed);
   const { scheduler, report } = stage;
   return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => play(stage, scenario));
+}
+
+function runParty(seed: number): Promise<RunResult> {
+  const party = new Party(seed);
+  const { scheduler, report } = party;
+  return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => playMeetings(party));
 }
 
 /** Runs weeks in the life of a group that no server hosts. */

@@ -44,10 +44,26 @@ function replace(owner: object, values: Readonly<Record<string, unknown>>): void
   }
 }
 
+const pageGlobals = new WeakMap<SimProcess, { readonly document: object; readonly navigator: object }>();
+
+/** Gives the current tab a `document` and `navigator.locks`, which `signOut` requires. */
+export function exposePageGlobals(locks: LockManager): void {
+  pageGlobals.set(current(), { document: new EventTarget(), navigator: { locks } });
+}
+
+function installPageGlobals(): void {
+  for (const name of ['document', 'navigator'] as const) {
+    const original: unknown = globalThis[name];
+    const get = (): unknown => pageGlobals.get(current())?.[name] ?? original;
+    Object.defineProperty(globalThis, name, { configurable: true, get });
+  }
+}
+
 function install(): void {
   const randomBytes = (length: number): Uint8Array<ArrayBuffer> => running().dice.bytes(length);
   const randomUUID = (): string => Buffer.from(randomBytes(16)).toString('hex');
   installCrypto(randomBytes);
+  installPageGlobals();
   replace(nodeCrypto, { randomUUID });
   syncBuiltinESMExports();
   replace(crypto, {
