@@ -1,4 +1,4 @@
-/** Which watermarks make `CloneDetection` reject a peer or suspect its own store. `copies.test.ts` runs whole groups. */
+/** Which watermarks make `CloneDetection` reject a peer or suspect its own store. */
 import { expect, test, vi } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import { CloneDetection } from '../../../src/features/recovery/clone-detection.ts';
