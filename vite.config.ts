@@ -27,6 +27,9 @@ const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'examp
 /** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
 const experimental = { fsModuleCache: true };
 
+/** Makes a project use the root's number of workers. An inherited number would override `--maxWorkers`. */
+const rootWorkers = { maxWorkers: 0 };
+
 const shuffleSeed = process.env.SHUFFLE_SEED;
 
 const config: ViteUserConfig = defineConfig({
@@ -84,6 +87,7 @@ const config: ViteUserConfig = defineConfig({
       {
         extends: true,
         test: {
+          ...rootWorkers,
           name: 'unit',
           include: ['test/!(calls)/**/*.test.ts', 'test/*.test.ts'],
           exclude: ['**/*.{long,real}.test.ts'],
@@ -91,13 +95,19 @@ const config: ViteUserConfig = defineConfig({
           experimental,
         },
       },
-      { extends: true, test: { name: 'page', include: ['test/calls/**/*.test.ts'], experimental } },
+      { extends: true, test: { ...rootWorkers, name: 'page', include: ['test/calls/**/*.test.ts'], experimental } },
       // Slow tests that do not depend on real time, and are therefore never retried.
-      { extends: true, test: { name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
+      { extends: true, test: { ...rootWorkers, name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
       // Slow tests on real processes, sockets and services.
       {
         extends: true,
-        test: { name: 'real', include: ['test/**/*.real.test.ts'], isolate: false, retry: realTimeRetries },
+        test: {
+          ...rootWorkers,
+          name: 'real',
+          include: ['test/**/*.real.test.ts'],
+          isolate: false,
+          retry: realTimeRetries,
+        },
       },
     ],
     // For what hangs, not for what is slow: no test is about how fast a machine is.
