@@ -16,4 +16,7 @@ afterAll(releaseCrypto);
 afterAll(() => {
   vi.unstubAllGlobals();
   vi.unstubAllEnvs();
+  vi.useRealTimers();
+  // `developmentMode` would take a machine of the next file for an edit of one with the same name.
+  Reflect.deleteProperty(globalThis, Symbol.for('flotilla.development'));
 });
