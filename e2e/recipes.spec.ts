@@ -12,6 +12,7 @@ import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
 import { PokerTeam } from './planning-poker.ts';
+import { playQuiz } from './quiz.ts';
 
 const recipes = ['game', 'seats', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
 
@@ -42,7 +43,7 @@ function run(command: string, ...args: readonly string[]): void {
 test.beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-recipes-'));
   run('npm', 'pack', '--silent', at(''));
-  const versions = [...recipes, ...adapters, 'planning-poker'].flatMap((recipe) => {
+  const versions = [...recipes, ...adapters, 'planning-poker', 'quiz'].flatMap((recipe) => {
     cpSync(at(`examples/${recipe}`), join(folder, recipe), { recursive: true });
     writeFileSync(join(folder, recipe, 'sign-out.js'), signOutModule);
     const manifest = JSON.parse(readFileSync(join(folder, recipe, 'package.json'), 'utf8')) as {
@@ -244,6 +245,20 @@ test('planning poker outlasts a reload and its host, and three of five continue 
     await team.laterMeeting([0, 1, 4]);
   } finally {
     await team.close();
+    await server.close();
+  }
+});
+
+test("the quiz survives a typo, a frozen player with another's reload, and a kick @long", async ({
+  cluster,
+  signaling,
+}) => {
+  test.setTimeout(600_000);
+  const server = await start('quiz', signaling.url);
+  await server.listen();
+  try {
+    await playQuiz(cluster, server.resolvedUrls?.local[0] ?? '');
+  } finally {
     await server.close();
   }
 });
