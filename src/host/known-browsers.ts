@@ -9,7 +9,7 @@ import { hostOf } from '../ids.ts';
 import type { GroupRecord } from '../storage/database.ts';
 
 /** Longer than a usual meeting, and shorter than the time to the next one. */
-export const knownAfterMs = 4 * 3_600_000;
+export const knownAfterMs: number = 4 * 3_600_000;
 
 /** A replica that catches up passes through old configurations, so an absent browser is not forgotten at once. */
 const maxFormerMembers = 64;
