@@ -56,6 +56,7 @@ export class GroupAttachment implements GroupListener {
       member: replicas.networked.member.id,
       tab,
       machineVersion: machine.version,
+      ...(options.guest && { isGuest: true }),
       findExclusion: (_host, member) => this.connections.access.findExclusion(member),
       checkPeer: (link, device) => this.#features.find((feature) => feature.checkPeer)?.checkPeer?.(link, device),
     };

@@ -47,6 +47,11 @@ export interface OpeningOptions<Value> {
    */
   readonly autopilot?: AutopilotOption | undefined;
   /**
+   * Whether this page is a one-time visitor. A guest reads and writes, but gets no vote, so the group never waits for
+   * it, and its own commands wait once the voters have left. A leader before 0.6.0 ignores this. Default: false.
+   */
+  readonly guest?: boolean | undefined;
+  /**
    * The minimum durability of a group that this call creates: the number of disks, from 0 to 9, that must store a
    * command before it is acknowledged. Default: 0, no minimum. Use `group.setMinDurableCopies` for an existing group.
    * A server counts as one disk.
@@ -106,7 +111,7 @@ const restAfterMs = 60_000;
 
 /** Builds the `Member` options from the opening options, including the autopilot's voter policy. */
 export function memberOptions(
-  { settings, autopilot = true, timing, snapshots }: OpeningOptions<unknown>,
+  { settings, autopilot = true, guest, timing, snapshots }: OpeningOptions<unknown>,
   access: AccessKind,
   hasServer = false,
 ): Partial<MemberOptions> {
@@ -121,6 +126,7 @@ export function memberOptions(
   const options = {
     autopilot: autopilot === false ? null : policy,
     keepsHiddenPhones: hasServer || (typeof autopilot === 'object' && autopilot.hiddenMs !== undefined),
+    isGuest: guest,
     snapshots: snapshotOptionsOf(snapshots),
     restAfterTicks: restAfterMs / defaultMemberOptions.tickMs,
     ...settings,
@@ -194,6 +200,7 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   outbox: validateOutbox,
   settings: validateSettings,
   autopilot: validateAutopilot,
+  guest: flag,
   minDurableCopies: validateMinimum,
   logger: validateLogger,
   timing: validateTiming,

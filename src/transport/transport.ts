@@ -40,6 +40,8 @@ export interface Admission {
   readonly kind: AccessKind;
   /** The machine version of the remote member's code; 0 for room discovery, which has no machine. */
   readonly machineVersion: number;
+  /** Whether the remote page has opened the group with `guest: true`. @internal */
+  readonly isGuest?: true | undefined;
   /**
    * The incarnation id and commit index of the remote member's store at admission, used to detect cloned stores; null
    * if unknown.
@@ -271,6 +273,8 @@ export interface GroupEntry {
   readonly tab?: NodeId;
   /** The machine version of the local code. Absent for a room, which has no state machine. */
   readonly machineVersion?: number;
+  /** Whether this page has opened the group with `guest: true`. @internal */
+  readonly isGuest?: true | undefined;
   /**
    * Returns why `host` must not be admitted as `member`, or null if it may be. Called for each admission request, after
    * its keys and secrets have been verified.

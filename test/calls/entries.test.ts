@@ -28,6 +28,7 @@ const opening = {
   timing: { heartbeatIntervalMs: 100, electionTimeoutMs: 500 },
   snapshots: { threshold: 100, intervalMs: 1000, trailingEntries: 10, retain: 3 },
   compression: true,
+  guest: false,
 };
 const id = 'G'.repeat(22);
 /** Returns a signal that aborts after 100 ms, because these calls wait for groups that do not exist. */

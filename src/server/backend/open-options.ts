@@ -12,6 +12,7 @@ const notForBackends = [
   'presence',
   'outbox',
   'autopilot',
+  'guest',
   'logger',
   'timing',
   'snapshots',

@@ -337,6 +337,7 @@ export const linkFrames: FrameFormats<LinkMessage> = {
       ownerSignature: exactBytes(signatureBytes),
       tab: textOf(isMemberId),
       point,
+      isGuest: trueOrNothing,
     },
   },
   Entered: { number: 5, properties: { group, point } },

@@ -48,8 +48,8 @@ import type { VirtualServerOptions } from './server/server-options.ts';
 import { VirtualServer } from './server/virtual-server.ts';
 import { supportedOptions } from './unsupported-options.ts';
 
-/** A cluster has no type for presence values, and has its own rule for `autopilot`. */
-const notForClusters = ['presence', 'autopilot'] as const;
+/** A cluster has no type for presence values, has its own rule for `autopilot`, and sets `guest` for each member. */
+const notForClusters = ['presence', 'autopilot', 'guest'] as const;
 const openingOptions = openingOptionsExcept(notForClusters);
 
 /** Options of `openCluster`. */
@@ -188,6 +188,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   /** By the index of the browser. */
   readonly #users: string[];
   #invite: string | null = null;
+  readonly #areGuests: boolean[] = [];
   readonly #browsers: VirtualBrowser[] = [];
 
   constructor(options: VirtualClusterOptions<State, Command, Result>, identities: SeededIdentities) {
@@ -261,7 +262,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   #configure(index: number, options: VirtualMemberOptions): void {
-    const { machine, user } = readMemberOptions(options, this.#server !== null);
+    const { machine, user, guest } = readMemberOptions(options, this.#server !== null);
+    if (guest !== undefined) this.#areGuests[index] = guest;
     if (machine !== undefined) this.#machines[index] = machine;
     if (user !== undefined) this.#users[Math.floor(index / this.#tabs)] = user;
   }
@@ -269,7 +271,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   /** Opens the group in the page of the member with this index and name. */
   async #enter(host: Host, index: number, name: string): Promise<Group<State, Command, Result>> {
     const machine = (this.#machines[index] ?? this.#options.machine) as MachineDefinition<State, Command, Result>;
-    const options = { ...openingOptions.pick(this.#options), autopilot: this.#autopilot };
+    const guest = this.#areGuests[index];
+    const options = { ...openingOptions.pick(this.#options), guest, autopilot: this.#autopilot };
     if (this.#room !== null) {
       const token = (): string => (this.#users[Math.floor(index / this.#tabs)] ??= name);
       const call = { ...options, ...this.#room, machine, token };

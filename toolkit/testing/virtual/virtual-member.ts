@@ -1,5 +1,5 @@
 /** One member of a virtual cluster: a real `Host` that can be opened, frozen, crashed and reopened. */
-import { object, text, type Validator } from '../../../src/arguments.ts';
+import { flag, object, text, type Validator } from '../../../src/arguments.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { errorFactoryFor, RaftError } from '../../../src/errors.ts';
@@ -34,13 +34,16 @@ export interface VirtualMemberOptions {
   readonly machine?: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'> | undefined;
   /** With a server: the user who is signed in on this browser. `authorize` receives it as the bearer token. */
   readonly user?: string | undefined;
+  /** Whether the page opens the group with `guest: true`, and so gets no vote. */
+  readonly guest?: boolean | undefined;
 }
 
 export const validateUser: Validator = text(4096);
-const validateOptions = object<VirtualMemberOptions>({ machine: validateMachine, user: validateUser });
+const validateOptions = object<VirtualMemberOptions>({ machine: validateMachine, user: validateUser, guest: flag });
 
 export function readMemberOptions(given: VirtualMemberOptions, hasServer: boolean): VirtualMemberOptions {
-  return validateOptions(supportedOptions(given, (name) => name === 'machine' || (name === 'user' && hasServer)));
+  const supported = ['machine', 'guest', ...(hasServer ? ['user'] : [])];
+  return validateOptions(supportedOptions(given, (name) => supported.includes(name)));
 }
 
 export type Device = 'phone' | 'computer';
