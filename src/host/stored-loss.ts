@@ -68,12 +68,14 @@ function hasNeededVote(record: GroupRecord, state: PersistentState): boolean {
   if (serverKeyOf(signaling) !== null || isCopy === true || keys?.isOut === true) return false;
   const remains = (id: NodeId): boolean =>
     id !== member && seen[id]?.isSameBrowser !== true && !mayBeDeleted(signOuts, id);
+  // A page in memory loses its store when it closes, without a notice.
+  const canReturn = (id: NodeId): boolean => remains(id) && seen[id]?.kept !== -1;
   const { commit, mayLeadAlone = false } = state.hardState;
   const committed = { ...state, entries: state.entries.filter(({ index }) => index <= commit) };
   // A change that is not known to be committed may or may not take effect.
   return [configurationIn(committed), configurationIn(state)].some((configuration) => {
     if (!isVoter(configuration, member) || !membersOf(configuration).some(remains)) return false;
-    return mayLeadAlone || !canContinue(configuration, remains);
+    return mayLeadAlone || !canContinue(configuration, canReturn);
   });
 }
 

@@ -1,6 +1,8 @@
 /** V11: a deleted store is neither a copy nor a voter. */
 import { describe, expect, test } from 'vitest';
 import { cancelSignOut, resignVotes } from '../../src/host/signing-out.ts';
+import { makeIdentity } from '../../src/identity/host-keys.ts';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { sayings } from '../features/access-control/browsers.ts';
 import { list } from './tabs.ts';
 import { Team } from './team.ts';
@@ -149,4 +151,17 @@ test("V11 a closed follower relies on its leader's copy, although another browse
   await team.write(0);
   await team.leave(2);
   expect(await team.signOut(2)).toEqual(['done']);
+});
+
+test.each([
+  ['has closed', 'vote'],
+  ['is open', 'done'],
+])('V10 a sign-out leaves a group that can write if its third voter is in memory and %s', async (page, result) => {
+  const team = await Team.meet(2, { minVoters: 3 });
+  team.databases[2] = new MemoryDatabase(await makeIdentity());
+  await team.visit(2);
+  await team.until(() => votersAt(team, 1).length === 3);
+  if (page === 'has closed') await team.leave(2);
+  expect(await team.signOut(1)).toEqual([result]);
+  expect(await team.write(0)).toBe(2);
 });
