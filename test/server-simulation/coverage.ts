@@ -119,6 +119,7 @@ const inEveryMixedBatch = [
 
 const inEveryPeopleBatch = [
   ...habits.map(({ name }) => name),
+  'visit as a guest',
   'resting leader crashes',
   'resting leader freezes',
   'resting leader loses the network',

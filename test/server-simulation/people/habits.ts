@@ -25,7 +25,11 @@ async function leavePermanently({ report }: Party, person: Person): Promise<void
   person.isGone = true;
 }
 
-const visit = (party: Party, store: StoreKind): Promise<Person> => party.arrive({ store, isVisitor: true });
+function visit(party: Party, store: StoreKind): Promise<Person> {
+  const isGuest = party.dice.chance(0.5);
+  if (isGuest) party.report.count('visit as a guest');
+  return party.arrive({ store, isVisitor: true, isGuest });
+}
 
 export const habits: readonly Habit[] = [
   { name: 'write', weight: 10, act: (party, person) => void party.write(person, patienceMs) },

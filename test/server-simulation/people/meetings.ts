@@ -6,7 +6,7 @@ import type { Party } from './party.ts';
 import type { Person } from './person.ts';
 import { failAsStopped, recoveryMs, reloadBesideSilentVoter } from './voter-faults.ts';
 
-/** Adds each change of the leader or its voters to the story. */
+/** Adds each change of the leader or its voters to the story, and checks that no guest votes. */
 function watchVoters(party: Party): void {
   let told = '';
   party.scheduler.director.every(50, () => {
@@ -14,11 +14,13 @@ function watchVoters(party: Party): void {
     const line = leader === undefined ? 'no leader is reachable' : party.describe(leader);
     if (line !== told) party.report.tell(line);
     told = line;
+    const guest = party.people.find((person) => person.traits.isGuest && leader?.hasVoter(person) === true);
+    if (guest !== undefined) party.report.fail('rights', `the guest ${guest.name} votes`);
   });
 }
 
 async function found(party: Party): Promise<void> {
-  const traits = { store: 'disk', isVisitor: false } as const;
+  const traits = { store: 'disk', isVisitor: false, isGuest: false } as const;
   const founder = await party.arrive(traits);
   const size = party.dice.pick([2, 3, 3, 3, 4, 5, 5, 5, 6]);
   while (party.people.length < size) {

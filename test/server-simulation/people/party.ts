@@ -88,9 +88,9 @@ export class Party implements PersonContext {
     return 2 * 1.5 * (first + second);
   }
 
-  async openGroup(host: Host, _traits: Traits): Promise<ListGroup> {
+  async openGroup(host: Host, { isGuest }: Traits): Promise<ListGroup> {
     const machine = this.hasAccessControl ? guardedMachine : openMachine;
-    const options = { autopilot: this.autopilot };
+    const options = { autopilot: this.autopilot, ...(isGuest && { guest: true }) };
     if (this.#group !== null) return host.join(machine, this.#group.invite, options);
     const group = await host.create(machine, this.signaling.address, options);
     this.#group = { id: group.id, invite: group.invite };

@@ -25,6 +25,8 @@ export interface Traits {
   readonly store: StoreKind;
   /** Whether the person attends only one meeting. */
   readonly isVisitor: boolean;
+  /** Whether the page opens the group with `guest: true`. */
+  readonly isGuest: boolean;
 }
 
 /** The `Party`. */
