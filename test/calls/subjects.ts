@@ -137,6 +137,6 @@ export function ofHost(host: Host, { id, invite }: List): Subject {
       waiting: { right: [{ group: id, member: `${'H'.repeat(22)}.IIIIIIIIIII` }], isAsync: true },
     },
     ends: ['close', asyncDispose],
-    internal: ['internals', 'leave', 'pause', 'replicaOf', 'restore', 'resume'],
+    internal: ['internals', 'leave', 'pageChanged', 'pause', 'replicaOf', 'restore', 'resume'],
   };
 }
