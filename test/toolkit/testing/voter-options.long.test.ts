@@ -28,6 +28,13 @@ test.each([2, 3])('with one voter among %d members, commands wait while the crea
   expect(await waiting).toBe(1);
 });
 
+test('the only voter keeps its vote on a hidden phone', async () => {
+  const cluster = await openCluster({ machine, voterPolicy: { voters: 1 }, phones: ['a'] });
+  await cluster.members[0]?.hide();
+  await cluster.advance(70_000);
+  expect(await votersOf(cluster)).toEqual(['a']);
+});
+
 test('a phone gives its vote to a computer that joins, and not to another phone', async () => {
   const cluster = await openCluster({ machine, voterPolicy: { voters: 3 }, phones: ['b', 'd'] });
   await cluster.members[1]?.reload();
