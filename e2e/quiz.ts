@@ -71,8 +71,11 @@ export async function playQuiz(cluster: OpenCluster, url: string): Promise<void>
     await test.step(`${frozen.name} freezes, and ${reloading.name} reloads`, async () => {
       const question = `Which capitals start with ${frozen.name.toUpperCase()}?`;
       await party.until('all vote', ({ member }) => member.members.filter(({ kind }) => kind === 'voter').length === 3);
-      const freeze = await frozen.freeze();
       await ask(host, question);
+      const freeze = await frozen.freeze();
+      // The reload follows after two round trips, before the frozen voter has timed out.
+      await host.read();
+      await host.read();
       await reloading.page.reload();
       await buzz(reloading, question);
       await expect(buzzes(host)).toHaveText(order.slice(0, 1));
@@ -114,5 +117,7 @@ export async function playQuiz(cluster: OpenCluster, url: string): Promise<void>
     await expect(button(cem.page, 'Buzz')).toBeDisabled();
     await host.page.setViewportSize({ width: 390, height: 844 });
     await checkAppearance(host.page, 'host-on-a-phone');
+    await ask(host, 'Which desert is the largest?');
+    await expect(cem.page.locator('#error')).toBeEmpty();
   });
 }

@@ -10,6 +10,7 @@ const create = (tag: string, textContent: string) => Object.assign(document.crea
 
 export function showRoom(group: Group<Quiz, Command, null>): void {
   let isBusy = false;
+  let shownRound = 0;
 
   /** Runs a user's action with the controls disabled, and shows its failure. */
   async function act(action: () => Promise<unknown>) {
@@ -64,7 +65,9 @@ export function showRoom(group: Group<Quiz, Command, null>): void {
     show('status', stopped?.userMessage ?? noLeader ?? (isBusy ? 'Sending…' : 'Connected'));
     element('room').hidden = stopped !== null || me === null;
     if (stopped !== null || me === null) return;
-    const { question, endsAt, buzzes } = group.state;
+    const { round, question, endsAt, buzzes } = group.state;
+    if (round !== shownRound) show('error', '');
+    shownRound = round;
     const isHost = me.role === 'owner';
     const buzzers = buzzes.flatMap((id) => users.list.filter((user) => user.id === id));
     input('room').disabled = isBusy;
