@@ -138,13 +138,6 @@ test('V11 a browser that disconnects during its sign-out is no copy, but may ret
   expect(await team.signOut(2)).toEqual(['data']);
 });
 
-test('V11 a voter forwards a sign-out to a member that has no link to its browser', async () => {
-  const team = await Team.meet(3, { voters: 1 });
-  cut(team, 1, 2);
-  await team.signOut(1);
-  expect(statusOf(team, 2)).toMatchObject({ copies: 2, absent: [] });
-});
-
 test("V11 a closed follower relies on its leader's copy, although another browser has signed out", async () => {
   const team = await Team.meet(3, { voters: 1 });
   await team.signOut(1);
@@ -160,7 +153,7 @@ test.each([
   const team = await Team.meet(2, { minVoters: 3 });
   team.databases[2] = new MemoryDatabase(await makeIdentity());
   await team.visit(2);
-  await team.until(() => votersAt(team, 1).length === 3);
+  await team.until(() => votersAt(team, 1).length === 3, 'three voters');
   if (page === 'has closed') await team.leave(2);
   expect(await team.signOut(1)).toEqual([result]);
   expect(await team.write(0)).toBe(2);

@@ -19,6 +19,51 @@ async function send(team: Team, number: number, notices: readonly SignOutNotice[
   await team.pass(20);
 }
 
+const hostsOf = (team: Team, one: number, other: number) =>
+  [team.databases[one]?.host ?? expect.fail(), team.databases[other]?.host ?? expect.fail()] as const;
+
+test('V11 a voter forwards a sign-out to a member without a link to it, which is no confirmation', async () => {
+  const team = await Team.meet(3, false);
+  team.network.disconnect(...hostsOf(team, 1, 2));
+  await team.pass(100);
+  team.delayMs = 100;
+  replicaOf(team, 1).signOuts.complete();
+  await team.pass(150);
+  const { signOuts } = replicaOf(team, 2);
+  signOuts.start();
+  await team.pass(100);
+  expect(signOuts.phaseOf(team.page(1).group.memberId)).toBe('completed');
+  expect(signOuts.start()).toBe(false);
+});
+
+test('V11 a notice about another member confirms no sign-out', async () => {
+  const team = await Team.meet(3, false);
+  team.delayMs = 100;
+  await team.leave(2);
+  await send(team, 1, [{ member: team.page(2).group.memberId, incarnation: 2 ** 52, sequence: 1, phase: 'started' }]);
+  const { signOuts } = replicaOf(team, 0);
+  signOuts.start();
+  await team.pass(150);
+  expect(signOuts.start()).toBe(false);
+});
+
+test('V11 a sign-out stays started when its browser reconnects, and when it closes right after resigning', async () => {
+  const team = await Team.meet(2, true);
+  const { host, group } = team.page(1);
+  const { signOuts, member } = replicaOf(team, 0);
+  replicaOf(team, 1).signOuts.start();
+  await team.pass(20);
+  team.network.disconnect(...hostsOf(team, 0, 1));
+  await team.pass(20);
+  team.network.connect(...hostsOf(team, 0, 1));
+  await team.pass(1000);
+  expect(signOuts.phaseOf(group.memberId)).toBe('started');
+  resignVotes(host, team.target);
+  await team.leave(1);
+  expect(member.components.peerServices.autopilot.resignations.has(group.memberId)).toBe(true);
+  expect(signOuts.phaseOf(group.memberId)).toBe('started');
+});
+
 test('V11 a learner waits until its peer has stored the notice of this attempt', async () => {
   const team = await Team.meet(2, false);
   const resign = () => resignVotes(team.page(1).host, team.target);

@@ -48,6 +48,15 @@ async function meet() {
   return { team, old, resign };
 }
 
+test('V11 a 0.5.0 voter whose link breaks right after it resigns may return', async () => {
+  const { team, old, resign } = await meet();
+  resign();
+  await team.pass(100);
+  team.network.disconnect(team.databases[0]?.host ?? expect.fail(), team.databases[1]?.host ?? expect.fail());
+  await team.pass(100);
+  expect(team.page(0).group.status().quorum.missing).toContain(old.memberId);
+});
+
 test.each([
   [0, { copies: 1, absent: 1, losses: ['data'] }],
   [3000, { copies: 1, absent: 2, losses: ['data'] }],
