@@ -151,3 +151,6 @@ export function callOptions<Options>(
     throw invalid(`unknown option ${formatValue(path)}; valid options are ${Object.keys(validators).join(', ')}`);
   };
 }
+
+/** Validates a room name or password: 1 to 256 characters. */
+export const validateRoomText: Validator = text(256);

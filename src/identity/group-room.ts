@@ -1,11 +1,7 @@
 /** The rooms of a group, as they are stored and sent. `features/rooms/room-key.ts` derives their keys. */
-import { text, type Validator } from '../arguments.ts';
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { type AccessSecret, isFullAccess } from './derived-keys.ts';
-
-/** Validates a room name or password: 1 to 256 characters. */
-export const validateRoomText: Validator = text(256);
 
 /** The id and secret of a room, derived from its name and password. */
 export interface RoomKey {

@@ -30,6 +30,8 @@ export interface Transport {
   progress?(to: NodeId): LinkProgress | null;
 }
 
+export type { FoundingWish };
+
 /** The identity and access rights with which a remote host was admitted to a group. */
 export interface Admission {
   /** The id of the remote member. */

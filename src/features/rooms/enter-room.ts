@@ -6,7 +6,7 @@ import type { WaitingListener } from '../../group/status.ts';
 import { originOf, writeEvent } from '../../host/log-events.ts';
 import type { Logger } from '../../host/logger.ts';
 import type { NamedRoomOpener } from '../../host/named-room.ts';
-import { flag, invalid, type Validators } from '../../arguments.ts';
+import { flag, invalid, validateRoomText, type Validators } from '../../arguments.ts';
 import {
   type GroupOptions,
   groupValidators,
@@ -17,7 +17,6 @@ import {
   waitForState,
   type WaitOptions,
 } from '../../host/public-api.ts';
-import { validateRoomText } from '../../identity/group-room.ts';
 import { type GroupId, validateGroupId } from '../../ids.ts';
 import { resolveRoom } from './resolve-room.ts';
 import { deriveRoomKey, normalizeRoomName } from './room-key.ts';

@@ -6,7 +6,6 @@
  * Anyone who knows the name can connect and send anything, so a room excludes no host and ignores refusals. A banned
  * host also receives the offer, and learns of its ban from the group's authenticated members.
  */
-import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { Clock } from '../../clock.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
@@ -15,6 +14,7 @@ import type { GroupId, NodeId } from '../../ids.ts';
 import type {
   ConnectionProblem,
   Connector,
+  FoundingWish,
   PeerLink,
   RoomOffer,
   SignalingState,

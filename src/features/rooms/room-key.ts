@@ -5,12 +5,13 @@
  *
  * A name is easier to guess than 32 random bytes, so the derivation is deliberately slow (PBKDF2).
  */
+import { validateRoomText } from '../../arguments.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
 import { subtle } from '../../identity/subtle.ts';
 import { fullAccess } from '../../identity/derived-keys.ts';
-import { type RoomKey, validateRoomText } from '../../identity/group-room.ts';
+import type { RoomKey } from '../../identity/group-room.ts';
 import { type GroupId, groupIdBytes } from '../../ids.ts';
 
 /** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */
