@@ -148,6 +148,58 @@ for (const [first, second, long] of [
   });
 }
 
+for (const [first, second] of [
+  ['b5a8a54a', 'today'],
+  ['today', 'b5a8a54a'],
+] as const) {
+  test(`a leader on build ${first} demotes a voter on build ${second} that signs out @long`, async ({
+    cluster,
+    lists,
+  }) => {
+    let build: Build = first;
+    // Under `minVoters`, a voter that only closes keeps its vote.
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
+    const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build) });
+    const [leader] = group.members;
+    build = second;
+    const leaver = await group.join();
+    const countVoters = (): Promise<number> =>
+      leader.evaluate(({ members }) => members.list.filter(({ kind }) => kind === 'voter').length);
+    await expect.poll(countVoters).toBe(2);
+    await leaver.propose('word 1');
+    await leaver.evaluate(({ id }) => flotilla.signOut({ id }));
+    expect(await leader.propose('word 2')).toBe(2);
+    expect(await countVoters()).toBe(1);
+  });
+}
+
+test('the current build continues the group time that release b5a8a54a saved at an unload @long', async ({
+  browserContext,
+  harness,
+}) => {
+  const page = await browserContext.newPage();
+  /** Opens the group, and proposes a command that returns the group time since the previous one. */
+  const lap = async (build: Build, known: GroupId | null) => {
+    await page.goto(withBuild(`${harness}library.html?{}`, build));
+    return page.evaluate(async (id) => {
+      const machine = flotilla.defineMachine({
+        name: 'stopwatch',
+        initial: 0,
+        apply: (last: number, _: null, { time }) => ({ state: time, result: time - last }),
+      });
+      const group = await (id === null ? flotilla.createGroup({ machine }) : flotilla.openGroup({ machine, id }));
+      return { id: group.id, elapsedMs: await group.propose(null) };
+    }, known);
+  };
+  const { id } = await lap('b5a8a54a', null);
+  // Ten minutes pass just before the unload, so only `localStorage` can have them.
+  await page.evaluate(() => {
+    const now = performance.now.bind(performance);
+    addEventListener('beforeunload', () => void (performance.now = () => now() + 600_000));
+  });
+  expect((await lap('today', id)).elapsedMs).toBeGreaterThan(590_000);
+});
+
 test('the current build opens IndexedDB data written by release 9e36701', async ({ browserContext, harness }) => {
   const file = new TextDecoder().decode(decompress('9e36701', 'indexeddb.br'));
   const { databases, groups } = JSON.parse(file) as {

@@ -1,6 +1,6 @@
 /**
  * Today's code opens what release 0.4.0 has stored about scheduled commands, erasure, merged recoveries and former
- * groups, and shares those groups with that release. README.md in this folder describes them.
+ * groups, and shares those groups with 0.4.0 and 0.5.0. README.md in this folder describes them.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ interface Made {
 }
 
 const made = madeBy('e52f9690') as Readonly<Record<StoreKind, Made>>;
-const builds = { today, e52f9690: await importPackage('e52f9690') };
+const builds = { today, e52f9690: await importPackage('e52f9690'), b5a8a54a: await importPackage('b5a8a54a') };
 const postgres = usePostgres();
 
 const rungTimers = ['in the snapshot rang', 'in the log rang', 'pending rang'];
@@ -88,6 +88,8 @@ function signIn(flotilla: FlotillaServer, pages: Package, name: string, user: st
 describe.each([
   ['directory', 'today', 'e52f9690'],
   ['directory', 'e52f9690', 'today'],
+  ['directory', 'today', 'b5a8a54a'],
+  ['directory', 'b5a8a54a', 'today'],
   ['postgres', 'today', 'today'],
 ] as const)('the %s store of e52f9690, with a server of %s and pages of %s', (kind, ofServer, ofPages) => {
   const build = builds[ofServer];
@@ -167,6 +169,8 @@ test.for(['directory', 'postgres'] as const)(
 test.skipIf(!hasPostgres).each([
   ['today', 'e52f9690'],
   ['e52f9690', 'today'],
+  ['today', 'b5a8a54a'],
+  ['b5a8a54a', 'today'],
 ] as const)('a process of %s writes through a process of %s, and then takes over', async (second, first) => {
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {
