@@ -4,6 +4,7 @@ import { clusterMutants } from '../cluster/mutants.ts';
 import { dueMutants } from './due-mutants.ts';
 import { hibernationMutants } from './hibernation-mutants.ts';
 import { lossMutants } from './loss-mutants.ts';
+import { peopleMutants } from './people-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import type { ServerMutant } from './server-mutant.ts';
 
@@ -336,5 +337,6 @@ hosted.leadSoon();`,
   ...dueMutants,
   ...hibernationMutants,
   ...lossMutants,
+  ...peopleMutants,
   ...routingMutants,
 ];

@@ -1,7 +1,9 @@
 /** Tests that the server simulation detects each mutant, at a pinned seed that passes without the mutant. */
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { seedsFrom } from '../../../scripts/simulate-server/pool.ts';
 import { seedsWith } from '../focus.ts';
 import { serverMutants } from '../mutants/mutants.ts';
+import { firstPeopleSeed } from '../plan.ts';
 import { mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { startSimulationWorker } from './simulation-worker.ts';
 
@@ -21,7 +23,7 @@ test.each(serverMutants)('the server simulation detects the injected bug $name',
       return violation !== null && mutant.breaks.includes(violation.invariant);
     },
     passes,
-    candidates: seedsWith(mutant.focus, 100),
+    candidates: mutant.focus === 'people' ? seedsFrom(firstPeopleSeed, 100) : seedsWith(mutant.focus, 100),
   });
 });
 
