@@ -509,3 +509,44 @@ test('V10 V15 a resignation leaves a majority online, with a successor if necess
   expect(resign(leader, resigned, absent, ...learners)).toMatchObject({ kind: 'replace', id: 'b', successor: 'e' });
   expect(resign(leader, { ...resigned, liveness: left }, absent, ...learners)).toBeNull();
 });
+
+test('V9 above the minimum, a lost voter is replaced only if its seat is wanted or lasting', () => {
+  const four = [...team, voter('c', known), voter('d', { ...known, liveness: vanished(10_000) })];
+  expect(decide([...four, member('e', known)], { minVoters: 3 })).toBe('demote d: vanished');
+  expect(decide([...four, member('e', known), member('f', known)], { minVoters: 3 })).toBe('replace d: vanished');
+  const withNew = [...four.with(2, voter('c')), member('e', known)];
+  expect(decide(withNew, { minVoters: 3 })).toBe('replace d: vanished');
+});
+
+test('V13 a hidden leader keeps its vote until it has a successor, and an offline non-phone lowers no floor', () => {
+  const hidden = [{ ...leader, ...hiddenPhone }, voter('b', hiddenPhone), voter('c', hiddenPhone)];
+  expect(decide([...hidden, member('d')])).toBe('replace b: hidden');
+  const absent = voter('c', { liveness: vanished(0) });
+  expect(decide([{ ...leader, ...phone }, voter('b', hiddenPhone), absent])).toBe('awaiting-return');
+});
+
+test('V2 offline voters are demoted first, the longest offline before the others', () => {
+  const online = [leader, voter('b'), voter('c', phone)];
+  expect(decide([...online, voter('d', { liveness: vanished(0) })])).toBe('demote d: surplus');
+  const lost = [voter('d', { liveness: left }), voter('e', { liveness: vanished(20_000) })];
+  expect(decide([...online, ...lost])).toBe('demote e: vanished');
+});
+
+test('V2 an even number of voters grows while one is offline, and otherwise waits for it', () => {
+  const pair = [leader, voter('b', { liveness: vanished(0) })];
+  expect(decide([...pair, member('c'), member('d')])).toBe('promote c: free-seat');
+  expect(decide(pair)).toBe('awaiting-return');
+});
+
+test('V3 the member that has been online longest is promoted, and a briefly hidden voter stays', () => {
+  const older = member('d', { liveness: { kind: 'here', forMs: 90_000 } });
+  expect(decide([leader, voter('b'), member('c'), older])).toBe('promote d: free-seat');
+  expect(decide([leader, voter('b'), voter('c', { hiddenMs: 5000 }), older])).toBe('settled');
+  expect(decide([leader, voter('b'), member('c', { mayVote: false })])).toBe('settled');
+});
+
+test('V8 an always-on member does not wait for a long `stableMs`, and is not awaited while it is offline', () => {
+  expect(decide([leader, voter('b'), member('s', { isAlwaysOn: true })], { stableMs: 1e9 })).toBe('promote s: better');
+  const offline = voter('s', { isAlwaysOn: true, liveness: vanished(0) });
+  expect(decide([leader, offline], { voters: 1 })).toBe('demote s: surplus');
+});
