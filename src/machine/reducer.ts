@@ -6,7 +6,7 @@
  * every member writes the same snapshot. The state is migrated when an upgrade entry is applied.
  */
 import { validateFunction, anything, callOptions, invalid, orInvalid, validator } from '../arguments.ts';
-import { recognizeAcrossCopies } from '../copies.ts';
+import { recognizeAcrossCopies, registerClass } from '../copies.ts';
 import { encode } from '../encoding/msgpack.ts';
 import type { RaftError } from '../errors.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
@@ -423,6 +423,10 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   #view: { readonly of: unknown; readonly state: State; readonly error: RaftError | null };
   #missing: MissingVersion | null = null;
   failure: RaftError | null = null;
+
+  static {
+    registerClass(this, 'ReducerInstance');
+  }
 
   constructor(newest: Reducer<State, Command, Result>, running: Reducer<unknown, unknown, unknown>, state: unknown) {
     this.#newest = newest;

@@ -5,9 +5,13 @@
  * Node compares only an object's prototype, its enumerable properties and its `Symbol.toStringTag`. A reducer can
  * observe each of them: through a spread, `String` or lodash, for example. The tag is therefore a getter that returns
  * the rows only when Node's comparison calls it outside a reducer, and otherwise undefined, as in production.
+ *
+ * Only the call stack identifies that caller. Vitest and Playwright compare tags too, so a getter that is merely off
+ * during reducers would fail their assertions with `expect.any` in a row.
  */
 import { inspect, type InspectOptions } from 'node:util';
-import { isTable, Table } from '../../src/encoding/immutable-sorted-map.ts';
+import { type CopiedClass, onClassRegistered, registeredClasses } from '../../src/copies.ts';
+import { isTable } from '../../src/encoding/immutable-sorted-map.ts';
 
 const comparisons = 'node:internal/util/comparisons';
 const assertionMessages = 'node:internal/assert/assertion_error';
@@ -25,22 +29,33 @@ const complete: InspectOptions = {
   customInspect: true,
 };
 
-/** Installs the getter, except in a page that runs the acceptance suites. Calling it again has no effect. */
+/** Installs the getter in every copy of Flotilla, now or when it loads, except in a page. */
 export function compareTablesByRows(): void {
   if (typeof process === 'undefined' || !('captureStackTrace' in Error)) return;
-  Object.defineProperty(Table.prototype, Symbol.toStringTag, { get: rowsForNode, configurable: true });
+  installGetters();
+  onClassRegistered(installGetters);
+}
+
+function installGetters(): void {
+  for (const { prototype } of registeredClasses('Table')) {
+    Object.defineProperty(prototype, Symbol.toStringTag, { get: rowsForNode, configurable: true });
+  }
 }
 
 function rowsForNode(this: unknown): string | undefined {
   if (!isTable(this)) return undefined;
   const callers = callersOfGetter();
-  if (callers.some((caller) => caller.getTypeName() === 'Reducer' || caller.getTypeName() === 'ReducerInstance')) {
-    return undefined;
-  }
+  const reducers = registeredClasses('Reducer', 'ReducerInstance');
+  if (callers.some((caller) => reducers.some((kind) => isMethodOf(kind, caller)))) return undefined;
   // Built-in functions, such as `Object.prototype.toString`, have no file.
   const files = callers.flatMap((caller) => caller.getFileName() ?? []);
   const caller = files.find((file) => file !== 'node:internal/util/inspect');
   return caller === comparisons || caller === assertionMessages ? inspect(new Map(this), complete).slice(3) : undefined;
+}
+
+/** Also checks the method, because a minifier gives many classes the same name. */
+function isMethodOf({ name, prototype }: CopiedClass, caller: NodeJS.CallSite): boolean {
+  return caller.getTypeName() === name && Object.hasOwn(prototype, caller.getMethodName() ?? '');
 }
 
 function callersOfGetter(): readonly NodeJS.CallSite[] {

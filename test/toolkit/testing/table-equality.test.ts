@@ -1,6 +1,8 @@
 /** Tests that assertions and logs see the rows of a `Table`, and that reducers see nothing new. */
 import assert from 'node:assert';
 import { inspect, isDeepStrictEqual } from 'node:util';
+import { runInThisContext } from 'node:vm';
+import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 import { defineMachine, Table } from '../../../src/index.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
@@ -67,3 +69,40 @@ test('a reducer sees a table as released code does', async () => {
     isEqual: true,
   });
 });
+
+test('only Node compares the tag, so asymmetric matchers and undefined properties work in rows', () => {
+  expect(seats('ann')).toEqual(seats(expect.any(String)));
+  expect(seats({ name: undefined })).toEqual(seats({}));
+  expect(Object.prototype.toString.call(seats('ann'))).toBe('[object Object]');
+});
+
+test('Node compares the tables of a minified copy, except in its `apply` and `may`', async () => {
+  const copy = await minifiedCopy();
+  const rows = (owner: string) => new copy.Table([['A1', owner]]);
+  const seesRows = (): boolean => !isDeepStrictEqual(rows('ann'), rows('bob'));
+  expect(seesRows()).toBe(true);
+  assert.deepStrictEqual(rows('ann'), rows('ann'));
+
+  const machine = copy.defineMachine({
+    name: 'observer',
+    initial: rows('ann'),
+    apply: (state, _: null) => ({ state, result: seesRows() }),
+    may: () => !seesRows(),
+  });
+  const [a] = threeOf(await openCluster({ machine }));
+  expect(await a.propose(null)).toBe(false);
+});
+
+/** Loads another copy of the tables and reducers, with renamed classes as in the single-file build. */
+async function minifiedCopy(): Promise<{ Table: typeof Table; defineMachine: typeof defineMachine }> {
+  const contents = `export { Table } from './src/encoding/immutable-sorted-map.ts';
+    export { defineMachine } from './src/machine/reducer.ts';`;
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: process.cwd() },
+    bundle: true,
+    minify: true,
+    write: false,
+    globalName: 'copy',
+  });
+  return runInThisContext(`(() => { ${outputFiles[0]?.text}; return copy; })()`) as ReturnType<typeof minifiedCopy>;
+}
