@@ -99,3 +99,12 @@ test('a reopened phone gives its vote to a computer that joins @long', async ({ 
   await untilPhoneIs('learner');
   expect(await b.page.evaluate(() => navigator.userAgent)).toContain('Mobile');
 });
+
+test.describe('with an empty `baseURL`', () => {
+  test.use({ baseURL: '' });
+
+  test('only a relative `url` is refused', async ({ cluster }) => {
+    await expect(await cluster({ members: 1 })).toHaveOneLeader();
+    await expect(cluster({ members: 1, url: '/board' })).rejects.toThrow('relative to a `baseURL`');
+  });
+});

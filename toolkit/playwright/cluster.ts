@@ -173,11 +173,16 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return member;
   }
 
+  /** The project's `baseURL`. Like Playwright, the cluster ignores one that is not a URL, such as an empty string. */
+  get #baseUrl(): string | undefined {
+    const given = this.#surroundings.contextOptions?.baseURL;
+    return given !== undefined && URL.canParse(given) ? given : undefined;
+  }
+
   #applicationUrl(to: PageAddress): URL {
     const served = this.#pages === null && { url: `http://localhost:${this.#process?.port}/` };
     const options = { ...this.#options, ...(this.#options.url === undefined && served) };
-    const baseUrl = this.#surroundings.contextOptions?.baseURL;
-    return applicationUrl(options as ClusterOptions<never, never, never>, this.#pages?.url ?? '', baseUrl, to);
+    return applicationUrl(options as ClusterOptions<never, never, never>, this.#pages?.url ?? '', this.#baseUrl, to);
   }
 
   /** Moves a URL of the application to the origin of a member. */
@@ -195,8 +200,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
       if (contextOptions !== undefined) await configurePage(page, session, contextOptions);
       if (this.#isPhone(member)) await emulatePhone(session, contextOptions);
     });
-    if (contextOptions?.baseURL === undefined) return;
-    const base = new URL(contextOptions.baseURL);
+    if (this.#baseUrl === undefined) return;
+    const base = new URL(this.#baseUrl);
     resolveUrlsAgainst(page, (isLocalhost(base) ? this.#urlOf(member, base) : base).href);
   }
 
@@ -366,11 +371,14 @@ export class TabCluster<State, Command, Result> extends Cluster<
     const { browsers } = this.#surroundings;
     const origins = [...new Set(this.members.flatMap(({ usedOrigins }) => [...usedOrigins]))];
     for (const member of this.members) member.end();
-    await Promise.all(
-      this.#profiles.map((profile) => (this.#isReusing ? browsers.giveBack(profile, origins) : profile.remove())),
-    );
-    this.#pages?.close();
-    await Promise.all([this.#signaling.close(), this.#process?.remove()]);
+    try {
+      await Promise.all(
+        this.#profiles.map((profile) => (this.#isReusing ? browsers.giveBack(profile, origins) : profile.remove())),
+      );
+    } finally {
+      this.#pages?.close();
+      await Promise.all([this.#signaling.close(), this.#process?.remove()]);
+    }
   }
 }
 

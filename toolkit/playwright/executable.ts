@@ -17,7 +17,7 @@ export interface ExecutableOptions {
 /** @throws Error from Playwright, with the install command, if the browser is missing */
 export async function findExecutable({ executablePath, channel, headless = true }: ExecutableOptions): Promise<string> {
   const given = executablePath ?? process.env.CHROMIUM_PATH;
-  if (given !== undefined) return given;
+  if (given !== undefined && given !== '') return given;
   if (channel === undefined && existsSync(chromium.executablePath())) return chromium.executablePath();
   // Playwright reveals the path of a channel, or of the headless shell, only by launching it.
   const launched = await chromium.launchServer({ headless, host: '127.0.0.1', ...(channel && { channel }) });
