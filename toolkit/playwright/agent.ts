@@ -56,6 +56,14 @@ export async function setPageFaults(frame: Frame, faults: PageFaults): Promise<v
   ).catch(unlessGone);
 }
 
+/** Returns whether a frame still runs its tasks. DevTools can evaluate a synchronous function in a frozen one. */
+export async function isRunning(frame: Frame): Promise<boolean> {
+  const isFrozen = await reportedAs(frame.page(), null, () =>
+    frame.evaluate(() => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.isFrozen()),
+  ).catch(unlessGone);
+  return isFrozen !== true && !frame.isDetached();
+}
+
 /**
  * Reads a frame's trace events so far as JSON lines. If the page closes midway, returns the lines already read. The
  * trace is read in chunks, because blocking a leader's page would stall the whole group.

@@ -4,12 +4,11 @@
  *
  * Launching Chromium takes as long as a short test, so consecutive tests reuse one process, each with a new connection.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
+import { ChromiumProcess } from './chromium-process.ts';
 import { beforeDeadline, waitUntil } from './deadline.ts';
 import { type ExecutableOptions, findExecutable } from './executable.ts';
 
@@ -43,19 +42,12 @@ const baseArguments = [
 /** The timeout for saving a trace, in milliseconds. It is long, because a truncated part ruins the whole trace. */
 const traceTimeoutMs = 120_000;
 
-/** A running Chromium. */
-interface Chromium {
-  readonly process: ChildProcess;
-  /** Resolves with the WebSocket URL of the DevTools endpoint, or rejects with the output of a failed start. */
-  readonly address: Promise<string>;
-}
-
 /** Launches Chromium with the profile directory `profile`. */
-async function startChromium(profile: string, options: BrowserOptions): Promise<Chromium> {
+async function startChromium(profile: string, options: BrowserOptions): Promise<ChromiumProcess> {
   const { headless = true, chromiumSandbox = false, args = [], env } = options;
-  const started = spawn(
-    await findExecutable(options),
-    [
+  return new ChromiumProcess({
+    executable: await findExecutable(options),
+    args: [
       ...baseArguments,
       ...(headless ? ['--headless=new'] : []),
       ...(chromiumSandbox ? [] : ['--no-sandbox']),
@@ -63,27 +55,7 @@ async function startChromium(profile: string, options: BrowserOptions): Promise<
       ...args,
       'about:blank',
     ],
-    { stdio: ['ignore', 'ignore', 'pipe'], env },
-  );
-  // Node does not kill child processes when it exits.
-  const kill = (): boolean => started.kill('SIGKILL');
-  process.once('exit', kill);
-  started.once('exit', () => process.off('exit', kill));
-  return { process: started, address: addressOf(started) };
-}
-
-/** Resolves with the DevTools URL, which Chromium writes to stderr when it is ready. */
-function addressOf(started: ChildProcess): Promise<string> {
-  return new Promise((resolve, reject) => {
-    let said = '';
-    // Keep reading after the URL is found, because a full pipe would block the browser.
-    started.stderr?.on('data', (text: Buffer) => {
-      said = (said + text.toString()).slice(-10_000);
-      const [, address] = /^DevTools listening on (\S+)$/m.exec(said) ?? [];
-      if (address !== undefined) resolve(address);
-    });
-    started.once('error', reject);
-    started.once('exit', () => reject(new Error(`the browser did not start:\n${said}`)));
+    env,
   });
 }
 
@@ -148,7 +120,7 @@ export class TestBrowser {
   }
 }
 
-/** Crashes the renderer process of a page, so that the page cannot shut down gracefully. */
+/** Crashes the renderer of a page, which cannot shut down gracefully. Resolves when the browser reports the crash. */
 export async function crashRenderer(page: Page): Promise<void> {
   const session = await page.context().newCDPSession(page);
   const crashed = page.waitForEvent('crash');
@@ -173,7 +145,7 @@ export class BrowserProfile {
   readonly #options: BrowserOptions;
   #prepare: Prepare = () => Promise.resolve();
   #folder: string | null = null;
-  #chromium: Chromium | null = null;
+  #chromium: ChromiumProcess | null = null;
   #connection: Promise<TestBrowser> | null = null;
   #wasKilled = false;
   /** How many clusters have used this profile. Used to give each cluster its own origins. */
@@ -192,7 +164,7 @@ export class BrowserProfile {
 
   /** Connects to the profile's browser, launching it if necessary. */
   open(): Promise<TestBrowser> {
-    if (this.#chromium !== null && !isRunning(this.#chromium)) this.#forget();
+    if (this.#chromium?.isRunning === false) this.#forget();
     this.#connection ??= this.#connect().catch((error: unknown) => {
       this.#connection = null;
       throw error;
@@ -213,19 +185,17 @@ export class BrowserProfile {
     return browser;
   }
 
-  /** Kills the browser process with SIGKILL, and resolves once it has exited. */
+  /**
+   * Kills the browser's processes with SIGKILL, and resolves once the browser has ended.
+   * @throws Error if it keeps running
+   */
   async kill(): Promise<void> {
     this.#wasKilled = true;
     // Disconnects first, because the trace is lost with the connection.
     const connecting = Promise.resolve(this.#connection).catch(() => null);
     const connection = await beforeDeadline(connecting, resetTimeoutMs, () => null);
     await connection?.disconnect().catch(() => undefined);
-    if (this.#chromium !== null && isRunning(this.#chromium)) {
-      const { process: running } = this.#chromium;
-      const exited = once(running, 'exit');
-      running.kill('SIGKILL');
-      await exited;
-    }
+    await this.#chromium?.kill();
     this.#forget();
   }
 
@@ -234,7 +204,7 @@ export class BrowserProfile {
    * @returns whether the browser can be reused by another test
    */
   async clear(origins: readonly string[]): Promise<boolean> {
-    if (this.#wasKilled || this.#chromium === null || !isRunning(this.#chromium)) return false;
+    if (this.#wasKilled || this.#chromium?.isRunning !== true) return false;
     const cleared = this.#connection?.then(async (browser) => {
       await browser.clear(origins);
       return browser;
@@ -254,10 +224,6 @@ export class BrowserProfile {
     await this.kill();
     if (this.#folder !== null) await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
-}
-
-function isRunning({ process: { exitCode, signalCode } }: Chromium): boolean {
-  return exitCode === null && signalCode === null;
 }
 
 /** A pool of browsers that are reused across the tests of one Playwright worker. */

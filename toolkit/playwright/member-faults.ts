@@ -1,10 +1,15 @@
 /** Injects the lasting faults of a `TabMember` into its page, and undoes them. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import type { Frame, Page } from 'playwright';
 import type { Fault, Undo } from '../testing/cluster.ts';
-import { setPageFaults } from './agent.ts';
+import { isRunning, setPageFaults } from './agent.ts';
+import { pageTimeoutMs } from './deadline.ts';
 import type { MemberPage, TabMemberInit } from './member-page.ts';
 import type { PageFaults } from './pages/protocol.ts';
 import { fillStorage, limitStorage } from './quota.ts';
+
+const pollMs = 25;
 
 /** Freezing and hiding end with the page. The other faults also apply to the member's later pages. */
 export class MemberFaults {
@@ -31,10 +36,14 @@ export class MemberFaults {
   async setFaults(faults: PageFaults): Promise<void> {
     if (!this.#page.isOpen || isDeepStrictEqual(this.#page.sentFaults, faults)) return;
     this.#page.sentFaults = faults;
-    const { page, hostFrames } = this.#page.opened;
-    const frames = page.frames().filter((frame) => frame === page.mainFrame() || hostFrames.has(frame));
-    const sent = Promise.all(frames.map((frame) => setPageFaults(frame, faults)));
+    const sent = Promise.all(this.#frames.map((frame) => setPageFaults(frame, faults)));
     await this.#page.responds(`the page of ${this.#init.name} has applied the faults`, sent);
+  }
+
+  /** The main frame, and the frames that run a host. */
+  get #frames(): readonly Frame[] {
+    const { page, hostFrames } = this.#page.opened;
+    return page.frames().filter((frame) => frame === page.mainFrame() || hostFrames.has(frame));
   }
 
   /** Injects a lasting fault into the page as a step of the report. */
@@ -52,14 +61,33 @@ export class MemberFaults {
       const show = await this.#minimize();
       await session.send('Page.setWebLifecycleState', { state: 'frozen' });
       const awake = this.#page.markFrozen(page);
-      return async () => {
+      const resume = async (): Promise<void> => {
         if (this.#page.isPage(page)) {
           await session.send('Page.setWebLifecycleState', { state: 'active' });
           await show();
         }
         awake();
       };
+      if (await this.#confirmFreeze(page)) return resume;
+      await resume();
+      throw new Error(
+        `the browser did not freeze the page of ${this.#init.name}. ` +
+          'Focus emulation or a screen capture may keep the page visible: turn it off',
+      );
     });
+  }
+
+  /** Returns whether `page` stops running. Chromium acknowledges the command even if it does not freeze the page. */
+  async #confirmFreeze(page: Page): Promise<boolean> {
+    const end = performance.now() + pageTimeoutMs;
+    while (this.#page.isPage(page)) {
+      const isLastAttempt = performance.now() > end;
+      const running = await Promise.all(this.#frames.map(isRunning));
+      if (!running.includes(true)) break;
+      if (isLastAttempt) return false;
+      await sleep(pollMs);
+    }
+    return true;
   }
 
   hide(): Promise<Fault> {

@@ -38,6 +38,7 @@ const layers: { readonly peer: HostId; readonly isServer: boolean; readonly laye
 const trace: { readonly at: number; readonly event: TraceEvent }[] = [];
 /** The number of oldest events that have been evicted from `trace`. */
 let forgotten = 0;
+let isFrozen = false;
 
 /** Replaces `Date` so that the wall clock includes the offset set by `jumpClock`. */
 globalThis.Date = new Proxy(RealDate, {
@@ -130,6 +131,7 @@ const agent: PageAgent & TestingHook = {
       total: forgotten + trace.length,
     };
   },
+  isFrozen: () => isFrozen,
   setFaults(given) {
     faults = given;
     for (const { peer, isServer, layer } of layers) layer.setFaults(faultsTo(peer, isServer));
@@ -150,6 +152,10 @@ const agent: PageAgent & TestingHook = {
 };
 
 Object.defineProperty(globalThis, Symbol.for('flotilla.testing'), { value: agent });
+
+// These events are dispatched at the document, and do not bubble.
+addEventListener('freeze', () => (isFrozen = true), { capture: true });
+addEventListener('resume', () => (isFrozen = false), { capture: true });
 
 // Tells the fixture that the groups of the previous document are gone, or that those of a cached one are back.
 reportGroups();

@@ -71,6 +71,8 @@ export interface ReportedGroup extends OpenedGroup {
 
 /** The interface that the test hook in a page exposes to the fixture. */
 export interface PageAgent {
+  /** Returns whether the browser has frozen this document. */
+  isFrozen(): boolean;
   setFaults(faults: PageFaults): void;
   call<Name extends keyof GroupCalls>(
     group: GroupId,
