@@ -11,7 +11,7 @@
  * A member that disconnects after `started` stays in that phase until it returns, because either end is possible.
  */
 import type { Clock } from '../clock.ts';
-import { isMember, isVoter } from '../core/configuration.ts';
+import { isMember, isVoter, membersOf } from '../core/configuration.ts';
 import type { NodeId } from '../core/types.ts';
 import { maxNotices, type SignOutNotice, type SignOutPhase, supersedes } from '../identity/sign-out-notice.ts';
 import type { Member } from '../member/member.ts';
@@ -23,6 +23,9 @@ import type { LastSeen } from './last-seen.ts';
 
 /** A voter of release 0.5 resigns once more as it stops. Its link then closes within this many milliseconds. */
 const lastResignMs = 1000;
+
+/** How long a page that has just opened a group may need to find the members that are online. */
+const discoveryMs = 3000;
 
 export interface SignOutNoticesInit {
   readonly clock: Pick<Clock, 'now' | 'after'>;
@@ -44,10 +47,12 @@ export class SignOutNotices {
   readonly #confirmed = new Set<NodeId>();
   /** The started sign-outs that this member cancels unless they are renewed: its own, and those of release 0.5. */
   readonly #timeouts = new Map<NodeId, { readonly renewedAt: number; readonly stop: () => void }>();
+  readonly #openedAt: number;
   #saved = Promise.resolve();
 
   constructor(init: SignOutNoticesInit) {
     this.#init = init;
+    this.#openedAt = init.clock.now();
     for (const notice of init.stored) this.#remember(notice);
   }
 
@@ -60,16 +65,24 @@ export class SignOutNotices {
     return this.#others.get(id)?.phase;
   }
 
-  /** Starts or renews this member's sign-out. Returns whether all connected members have confirmed it. */
+  /** Starts or renews this member's sign-out. Returns whether all members that are online have confirmed it. */
   start(): boolean {
     const { member, links } = this.#init;
     if (this.#own?.phase !== 'started') this.#announce('started');
     if (this.#own === null) return true;
     this.#renew(member.id, () => this.cancel());
+    if (this.#confirmed.size === 0 && this.#mayFindMembers) return false;
     return [...links].every(
       ({ link, admission: { member: peer } }) =>
         this.#confirmed.has(peer) || !isMember(member.configuration, peer) || !supports(link, 'signOutNotices'),
     );
+  }
+
+  /** Whether the group has been open so briefly that a member without a link may still be online. */
+  get #mayFindMembers(): boolean {
+    const { clock, member } = this.#init;
+    const isMissing = (id: NodeId): boolean => !member.components.peers.isConnected(id);
+    return clock.now() - this.#openedAt < discoveryMs && membersOf(member.configuration).some(isMissing);
   }
 
   cancel(): void {

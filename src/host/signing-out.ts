@@ -61,9 +61,9 @@ export function canContinue(configuration: Configuration, remains: (voter: NodeI
 
 /** Announces the sign-out (V11), starts or continues to give up this host's votes (V10), and returns what is left. */
 export function resignVotes(host: Host, target: SignOutTarget): Loss[] {
-  return [...host.internals().groups.byId.values()].flatMap(({ record, replicas }) => {
+  return [...host.internals().groups.byId.values()].flatMap(({ record, replicas, attachment }) => {
     if (!covers(target, record) || serverKeyOf(record.signaling) !== null) return [];
-    const isConfirmed = replicas.networked.signOuts.start();
+    const isConfirmed = replicas.networked.signOuts.start() && attachment.hasUnlinkedPeer?.('wanted') !== true;
     const vote = resign(replicas.networked) ?? (isConfirmed ? null : 'spare');
     return vote === null ? [] : { code: 'ONLY_COPY', group: record.group, vote };
   });

@@ -158,3 +158,12 @@ test.each([
   expect(await team.signOut(1)).toEqual([result]);
   expect(await team.write(0)).toBe(2);
 });
+
+test('V11 a sign-out right after the page has opened waits for its links', async () => {
+  const team = await Team.meet(3, true);
+  await team.leave(2);
+  await team.visit(2, undefined, 0);
+  expect(team.page(2).group.status().link.connected).toEqual([]);
+  expect(await team.signOut(2)).toEqual(['done']);
+  expect(team.page(0).group.status()).toMatchObject({ absent: [], copies: 2 });
+});

@@ -94,7 +94,7 @@ test('V10 a voter does not resign from a group with a server', async () => {
 
 test.each([
   [2, [{ vote: 'needed' }]],
-  [3, []],
+  [3, [{ vote: 'spare' }]],
 ])('V10 a follower among %d voters that has lost its links reports %j', async (count, losses) => {
   const tabs = new Tabs();
   const options = { autopilot: { minVoters: 3 } };

@@ -54,7 +54,7 @@ export class Team extends Tabs {
   }
 
   /** Opens the group in a browser, or reloads its page. */
-  async visit(number: number, invite: string | undefined = this.#invite): Promise<void> {
+  async visit(number: number, invite: string | undefined = this.#invite, settleMs = 300): Promise<void> {
     this.#pages[number]?.host.close();
     this.databases[number] ??= Object.assign(new MemoryDatabase(await makeIdentity()), {
       durability: 'strict' as const,
@@ -68,7 +68,7 @@ export class Team extends Tabs {
     );
     this.#invite ??= group.invite;
     this.#pages[number] = { host, group };
-    await this.pass(300);
+    await this.pass(settleMs);
   }
 
   async leave(...numbers: readonly number[]): Promise<void> {
