@@ -3,6 +3,7 @@ import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
 import { findClonedTable } from '../../machine/cloned-table.ts';
 import { reasonOf } from '../../machine/committed-command.ts';
 import type { ApplyContext, CommandResult, MachineDefinition, MachineInstance } from '../../machine/machine.ts';
+import { nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
 import { isDate } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { ReducerMachine } from '../../machine/reducer.ts';
@@ -96,7 +97,7 @@ export class Edition {
     const start = Date.now();
     let path: string | null = '';
     try {
-      before.apply(body, freshContext(context));
+      withShiftedDate(() => before.apply(body, freshContext(context)));
       path = differenceOf(before.state, after.state);
     } catch {
       // The first run has accepted the command, so the outcomes differ.
@@ -104,7 +105,8 @@ export class Edition {
     this.#nextCheck = start + pauseFactor * (Date.now() - start);
     if (path === null) return;
     const problem = `state${path} differs between two runs of the command at index ${context.index}`;
-    this.warn('determinism', `is not deterministic: ${problem}. In production, its members would report DIVERGED`);
+    const consequence = 'In production, its members would report DIVERGED';
+    this.warn('determinism', `is not deterministic: ${problem}. ${nondeterminismHint}. ${consequence}`);
   }
 
   /** Whether the next new command is checked. A byte machine is not, because its fork may copy its whole state. */

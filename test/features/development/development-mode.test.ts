@@ -152,6 +152,20 @@ test('a nondeterministic reducer causes a warning', async () => {
   expect(warnings).toEqual([expect.stringContaining('not deterministic: state[0] differs')]);
 });
 
+test.each([
+  ['Date.now()', () => Math.floor(Date.now() / 60_000)],
+  ['new Date()', () => new Date().getFullYear()],
+])('a reducer that calls %s causes a warning that names it', async (call, readClock) => {
+  const tabs = new Tabs();
+  vi.spyOn(tabs.clock, 'wallTime').mockReturnValue(Date.now() + 3_600_000);
+  const machine = edit((item) => `${item}${readClock()}`);
+  const RealDate = Date;
+  const group = await tabs.opened(tabs.open(0).create(machine, signalingUrl));
+  await tabs.outcome(group.propose('a'));
+  expect(warnings).toEqual([expect.stringContaining(call)]);
+  expect(Date).toBe(RealDate);
+});
+
 test('a new version asks for a reload, and its upgrade is replayed in order', async () => {
   const tabs = new Tabs();
   const host = tabs.open(0);

@@ -17,6 +17,7 @@ import {
 import { canonical, canonicalInput } from '../../../src/machine/plain-data.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
 import type { ReducerMachine } from '../../../src/machine/reducer.ts';
+import { withShiftedDate } from '../../../src/nondeterminism.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 
 /** The result of `defineMachine`, with the members that its public type omits. */
@@ -124,28 +125,12 @@ function isScheduled(reducer: Reducer, state: unknown, logged: LoggedCommand<unk
   }
 }
 
-/** Changes every unit of a date, from the year to the millisecond. */
-const clockShiftMs = 400 * 86_400_000 + 3_600_000 + 60_000 + 1_001;
-
 /** Replays the log again with a shifted `Date`, and returns the first step that differs. */
 export function firstNondeterministic(
   history: MachineHistory<unknown, unknown, unknown>,
   { steps }: Replay,
 ): Step | undefined {
-  const RealDate = Date;
-  const now = (): number => RealDate.now() + clockShiftMs;
-  globalThis.Date = new Proxy(RealDate, {
-    construct: (target, given: readonly unknown[]) =>
-      Reflect.construct(target, given.length === 0 ? [now()] : given) as object,
-    apply: () => new RealDate(now()).toString(),
-    get: (target, name): unknown => (name === 'now' ? now : Reflect.get(target, name)),
-  });
-  let again: readonly Step[];
-  try {
-    again = replay(history).steps;
-  } finally {
-    globalThis.Date = RealDate;
-  }
+  const again = withShiftedDate(() => replay(history).steps);
   const effectOf = (step?: Step): unknown => [step?.state, step?.applied?.expected];
   return steps.find((step, i) => differenceOf(effectOf(step), effectOf(again[i])) !== null);
 }

@@ -1,0 +1,27 @@
+/** The shared parts of the determinism checks in `checkMachine`, development mode and chaos tests. */
+
+/** Follows the report that two runs of a command in one process differ. */
+export const nondeterminismHint: string =
+  'Likely causes: `Date.now()` or `new Date()` (use `context.time`), `Math.random()` or `crypto.randomUUID()` ' +
+  '(use `context.random`), or a variable outside the state';
+
+/** Changes every unit of a date, from the year to the millisecond. */
+const shiftMs = 400 * 86_400_000 + 3_600_000 + 60_000 + 1_001;
+
+/** Runs a synchronous action during which `Date` reports a later time, unless the global is read-only. */
+export function withShiftedDate<Value>(action: () => Value): Value {
+  const RealDate = Date;
+  const now = (): number => RealDate.now() + shiftMs;
+  const shifted = new Proxy(RealDate, {
+    construct: (target, given: readonly unknown[], subclass) =>
+      Reflect.construct(target, given.length === 0 ? [now()] : given, subclass) as object,
+    apply: () => new RealDate(now()).toString(),
+    get: (target, name): unknown => (name === 'now' && !Object.isFrozen(target) ? now : Reflect.get(target, name)),
+  });
+  Reflect.set(globalThis, 'Date', shifted);
+  try {
+    return action();
+  } finally {
+    Reflect.set(globalThis, 'Date', RealDate);
+  }
+}
