@@ -17,6 +17,7 @@ import {
   type LogPosition,
   type MachineDefinition,
 } from '../machine/machine.ts';
+import { nondeterminismHint } from '../nondeterminism.ts';
 import { NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
@@ -54,7 +55,10 @@ export interface Divergence {
 
 /** The result of `checkMachine`. */
 export interface MachineReport {
-  /** The number of commands that the machine rejected. Rejections are not failures, but check that you expect them. */
+  /**
+   * The number of commands that the machine rejected while the members took turns. Rejections are not failures, but
+   * check that you expect them.
+   */
   readonly rejected: number;
   /** The first problem of each kind; empty if the machine passes. */
   readonly divergences: readonly Divergence[];
@@ -76,6 +80,14 @@ interface Observation {
   readonly checksum: number | null;
 }
 
+/** The result of checking the commands with one assignment of authors. */
+interface Pass extends MachineReport {
+  /** The indexes of the commands that were applied. */
+  readonly applied: readonly number[];
+  /** The reason for each rejected command, by its index. */
+  readonly reasons: ReadonlyMap<number, string>;
+}
+
 const aHistory = validator('a non-empty array of commands', (given) => Array.isArray(given) && given.length > 0);
 
 /**
@@ -84,6 +96,9 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
  * system clock advances between runs, which exposes machines that read it. Commands come from three members, one second
  * apart; with `may`, from an owner and two editors. The state is serialized several times per command, so pass a few
  * hundred commands at most. Scheduled commands are applied at their times, also after the last command.
+ *
+ * The members take turns. If a machine with `may` rejects a command, the check is repeated, and each command then comes
+ * from a member from whom the machine accepts it. A console warning lists the commands that were never applied.
  * @throws RaftError INVALID_ARGUMENT if the machine is invalid or `commands` is empty
  */
 export function checkMachine<State, Command, Result>(
@@ -92,6 +107,46 @@ export function checkMachine<State, Command, Result>(
 ): MachineReport {
   validateMachine(machine, 'machine');
   aHistory(commands, 'commands');
+  const inTurn = checkPass(machine, commands, 'in-turn');
+  const passes = [inTurn];
+  if (machine.hasPeople !== undefined && inTurn.reasons.size > 0)
+    passes.push(checkPass(machine, commands, 'permitted'));
+  const divergences = passes
+    .flatMap((pass) => pass.divergences)
+    .filter(({ kind }, i, all) => all.findIndex((other) => other.kind === kind) === i)
+    .sort((a, b) => a.at - b.at);
+  for (const warning of [describeUnapplied(commands, passes), describeNondeterminism(divergences)]) {
+    // oxlint-disable-next-line no-console -- tests compare whole reports, so a report cannot have further fields
+    if (warning !== null) console.warn(`flotilla: checkMachine: the machine ${machine.name} ${warning}`);
+  }
+  return { rejected: inTurn.rejected, divergences };
+}
+
+const maxListedCommands = 10;
+
+/** Lists the rejected commands that no pass applied, at any position. Returns null if there are none. */
+function describeUnapplied(commands: readonly unknown[], passes: readonly Pass[]): string | null {
+  const applied = passes.flatMap((pass) => pass.applied);
+  const lines = [...new Map(passes.flatMap(({ reasons }) => [...reasons]))]
+    .filter(([at]) => !applied.some((other) => other === at || differenceOf(commands[at], commands[other]) === null))
+    .map(([at, reason]) => `\n  commands[${at}]: ${reason}`);
+  if (lines.length === 0) return null;
+  const list = lines.slice(0, maxListedCommands).join('');
+  return `never applied ${lines.length} of ${commands.length} commands, so their effects were not checked:${list}`;
+}
+
+function describeNondeterminism(divergences: readonly Divergence[]): string | null {
+  const found = divergences.find(({ kind }) => kind === 'again');
+  if (found === undefined) return null;
+  return `is not deterministic: ${found.what} differs between two runs of commands[${found.at}]. ${nondeterminismHint}`;
+}
+
+/** @param authors with `permitted`, a command that would be rejected comes from another member, if that helps */
+function checkPass<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  commands: readonly Command[],
+  authors: 'in-turn' | 'permitted',
+): Pass {
   // Only reducers have a plain state, and can be called without a log.
   const reducer = machine as Partial<ReducerMachine<State, Command, Result>>;
   const found = new Map<DivergenceKind, Divergence>();
@@ -120,7 +175,7 @@ export function checkMachine<State, Command, Result>(
   const straight = newReplica(machine);
   let restored = newReplica(machine);
   const steps: { readonly entry: Entry; readonly at: number; readonly point: Observation }[] = [];
-  const run = (entry: Entry, at: number, command: Command | null, context: ApplyContext): void => {
+  const run = (entry: Entry, at: number, command: Command | null, context: ApplyContext): Observation => {
     note('in-place', at, changedInPlace(reducer, straight.state, command, context));
     if (reducer.apply !== undefined) {
       const clone = findClonedTable(straight.state, command as Command, (...given) =>
@@ -135,13 +190,34 @@ export function checkMachine<State, Command, Result>(
     restored = attempt(at, 'state', () => restoredFrom(machine, restored)) ?? restored;
     note('restored', at, differenceOfPoints(point, pointAfter(restored, entry, at)));
     steps.push({ entry, at, point });
+    return point;
   };
+  /** Tries the command as each member, on a copy. Prefers one that succeeds, and then one that reaches the reducer. */
+  const permittedPosition = (payload: Uint8Array, at: number): LogPosition => {
+    let permitted: LogPosition | undefined;
+    for (const offset of members.keys()) {
+      const position = positionOf(at, at + offset);
+      const copy = attempt(at, 'state', () => restoredFrom(machine, straight));
+      const effect = copy?.apply(history.peek(payload, position), 'device');
+      if (effect?.kind !== 'effect' || !isRejected(effect.verdict)) return position;
+      if (effect.verdict.isForbidden !== true) permitted ??= position;
+    }
+    return permitted ?? positionOf(at);
+  };
+  const applied: number[] = [];
+  const reasons = new Map<number, string>();
   const { version } = machine;
   for (const [at, command] of commands.entries()) {
-    const entry = attempt(at, 'command', () => history.entry(command, at));
-    if (entry === null) continue;
-    const author = straight.policy.authorIn(`${positionOf(at).proposer}.`);
-    run(entry, at, straight.commandOf(entry), { ...positionOf(at), author, version, random: seededRandom(at) });
+    const payload = attempt(at, 'command', () => encodeCommand(machine, command));
+    if (payload === null) continue;
+    const position = authors === 'permitted' ? permittedPosition(payload, at) : positionOf(at);
+    const entry = history.append(payload, position);
+    const author = straight.policy.authorIn(`${position.proposer}.`);
+    const random = seededRandom(at);
+    const { verdict } = run(entry, at, straight.commandOf(entry), { ...position, author, version, random });
+    if (isRejected(verdict)) reasons.set(at, verdict.reason);
+    else if (verdict === null) reasons.set(at, 'the machine halted, for example because it ran out of stack');
+    else applied.push(at);
     const until = at === commands.length - 1 ? Infinity : (straight.time ?? 0) + stepMs;
     for (let count = 0; count < maxDueInARow; count++) {
       const due = straight.nextDue;
@@ -162,7 +238,7 @@ export function checkMachine<State, Command, Result>(
   const again = newReplica(machine);
   for (const { entry, at, point } of steps) note('again', at, differenceOfPoints(point, pointAfter(again, entry, at)));
   const rejected = steps.filter(({ point }) => isRejected(point.verdict)).length;
-  return { rejected, divergences: [...found.values()].sort((a, b) => a.at - b.at) };
+  return { rejected, divergences: [...found.values()], applied, reasons };
 }
 
 /** Creates log entries for the commands, with one session for each member. */
@@ -177,21 +253,22 @@ class History {
     this.#machine = machine;
   }
 
-  /**
-   * Encodes the command at index `at` as a log entry.
-   * @throws Error if the command cannot be encoded; its sequence number is then reused by the member's next command
-   */
-  entry(command: unknown, at: number): Entry {
-    const payload = encodeCommand(this.#machine, command);
-    const { index, term, wallTime, proposer: member } = positionOf(at);
+  /** Returns the log entry for an encoded command, and advances its member's session. */
+  append(payload: Uint8Array, position: LogPosition): Entry {
+    const entry = this.peek(payload, position);
+    this.#turns.set(position.proposer, (this.#turns.get(position.proposer) ?? 0) + 1);
+    this.#countedMs = 0;
+    return entry;
+  }
+
+  /** Returns the entry that `append` would return. */
+  peek(payload: Uint8Array, { index, term, wallTime, proposer: member }: LogPosition): Entry {
     const sequence = (this.#turns.get(member) ?? 0) + 1;
-    this.#turns.set(member, sequence);
     const hasAccessControl = this.#machine.hasPeople !== undefined;
     const session = sessionId(hasAccessControl ? `${member}.check` : `check by ${member}`, 0);
     const proposer = hasAccessControl ? memberId(member as string as HostId, '1') : member;
     const { version: versionLimit } = this.#machine;
     const stamp = { elapsedMs: stepMs - this.#countedMs, wallTime, versionLimit };
-    this.#countedMs = 0;
     const logCommand = { ...stamp, proposer, session, sequence, known: sequence - 1, payload };
     return { index: index + this.#dueEntries, term, kind: 'command', data: encodeLogCommand(logCommand) };
   }
@@ -214,12 +291,12 @@ class History {
   }
 }
 
-/** Returns the log index, times and proposer of the command at index `at`. */
-function positionOf(at: number): LogPosition {
-  const proposer = members[at % members.length] ?? ('alice' as NodeId);
+/** Returns the log index, times and proposer of the command at index `at`. `turn` selects the proposer. */
+function positionOf(at: number, turn = at): LogPosition {
+  const proposer = members[turn % members.length] ?? ('alice' as NodeId);
   const time = startTime + at * stepMs;
   // The members' wall clocks differ by an hour each.
-  const wallTime = time + (at % members.length) * 3_600_000;
+  const wallTime = time + (turn % members.length) * 3_600_000;
   return { index: at + 1, term: 1, time, wallTime, proposer };
 }
 

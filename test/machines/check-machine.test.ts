@@ -1,8 +1,14 @@
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import { checkMachine, type MachineReport } from '../../src/machines/check-machine.ts';
 import { type Applied, defineMachine } from '../../src/machine/reducer.ts';
+import { collectWarnings } from '../warnings.ts';
+
+let warnings: string[];
+beforeEach(() => {
+  warnings = collectWarnings();
+});
 
 interface State {
   readonly items: readonly unknown[];
@@ -165,6 +171,41 @@ describe('checkMachine', () => {
   test('rejects an empty list of commands', () => {
     const machine = defineMachine({ name: 'none', initial: 0, apply: (state) => ({ state, result: 0 }) });
     expect(() => checkMachine(machine, [])).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
+  });
+});
+
+describe('a command that `may` refuses', () => {
+  const quiz = (now: () => number) =>
+    defineMachine({
+      name: 'quiz',
+      initial: { host: '', isOpen: false, endsAt: 0 },
+      may: ({ host }, op: string, { id, role }) =>
+        ({ open: role === 'owner', ask: role === 'owner', extend: id === host, ban: role === 'moderator' })[op] ?? true,
+      apply(state, op: string, { author }) {
+        if (op === 'join') return { state: { ...state, host: author.id }, result: null };
+        if (op === 'open') return { state: { ...state, isOpen: true }, result: null };
+        if (op === 'answer' && !state.isOpen) throw new Error('not open');
+        return { state: { ...state, endsAt: now() }, result: null };
+      },
+    });
+
+  test.each([
+    ['as the owner', ['join', 'ask'], 1],
+    ['as the owner in the third position', ['join', 'join', 'ask'], 1],
+    ['as the editor whom the state names', ['join', 'join', 'extend'], 1],
+    ['with the commands that depend on it', ['join', 'open', 'answer'], 2],
+  ])('also runs %s', (_, commands, rejected) => {
+    const deterministic = quiz(() => 1);
+    expect(checkMachine(deterministic, commands)).toEqual({ rejected, divergences: [] });
+    expect(warnings).toEqual([]);
+    const found = { kind: 'again', at: commands.length - 1, command: commands.at(-1), what: 'state.endsAt' };
+    expect(checkMachine(quiz(Date.now), commands).divergences).toContainEqual(found);
+    expect(warnings).toEqual([expect.stringContaining('`Date.now()`')]);
+  });
+
+  test('causes a warning if no author can apply it, as does a command that the reducer rejects', () => {
+    expect(checkMachine(quiz(Date.now), ['join', 'ban', 'answer'])).toEqual({ rejected: 2, divergences: [] });
+    expect(warnings).toEqual([expect.stringMatching(/never applied 2 of 3.*\[1].*not allow.*\[2].*not open/s)]);
   });
 });
 

@@ -9,6 +9,7 @@ import type { SessionId } from '../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { commandEntry } from '../machine/log.ts';
+import { collectWarnings } from '../warnings.ts';
 
 /** The context that the model gets with each command. */
 export interface Moment {
@@ -49,6 +50,8 @@ export function agreesWithModel<State, Command, Result>(
   });
   const property = fc.property(fc.array(step, { maxLength: 80 }), (steps) => follow(machine, newModel(), steps));
   fc.assert(property, { numRuns: runs });
+  // Some random commands are never applied, which causes a warning.
+  collectWarnings();
   for (const commands of fc.sample(fc.array(command, { minLength: 1, maxLength: 40 }), 5)) {
     expect(checkMachine(machine, commands).divergences).toEqual([]);
   }
