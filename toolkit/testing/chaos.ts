@@ -26,7 +26,8 @@ export interface ChaosReport {
  * Runs a chaos test with your machine: injects random faults while clients read and propose the commands that `command`
  * makes, and returns their history.
  * @throws RaftError INVALID_ARGUMENT if `machine` is not a reducer, or the group or a member runs another version
- * @throws Error with the seed, if the members do not converge, or if no fault was injected or no command was applied
+ * @throws Error with the seed, if a state violates `invariant`, if the members do not converge, or if no fault was
+ *   injected or no command was applied
  */
 export function runChaos<State, Command, Result>(
   cluster: Cluster<State, Command, Result>,
@@ -43,9 +44,10 @@ export async function runChaos(
   cluster: Cluster<unknown, unknown, unknown>,
   given: NemesisOptions | MachineChaosOptions<unknown, unknown, unknown>,
 ): Promise<ChaosReport | MachineChaosReport<unknown, unknown, unknown>> {
-  const { machine, command } = readWorkload(given) as Workload;
+  const { machine, command, invariant } = readWorkload(given) as Workload;
   // A released test may pass the options of its cluster here too, with `machine: registers`.
-  const isBuiltIn = command === undefined && (machine === undefined || machine?.name === registers.name);
+  const isBuiltIn =
+    command === undefined && invariant === undefined && (machine === undefined || machine?.name === registers.name);
   return isBuiltIn
     ? runRegisterChaos(cluster as RegisterCluster, given as NemesisOptions)
     : runMachineChaos(cluster, given as MachineChaosOptions<unknown, unknown, unknown>);
@@ -55,9 +57,10 @@ export async function runChaos(
 interface Workload {
   readonly machine?: { readonly name?: unknown } | null;
   readonly command?: unknown;
+  readonly invariant?: unknown;
 }
 
-const readWorkload = object<Workload>({ machine: anything, command: anything });
+const readWorkload = object<Workload>({ machine: anything, command: anything, invariant: anything });
 
 async function runRegisterChaos(cluster: RegisterCluster, given: NemesisOptions): Promise<ChaosReport> {
   const { seed = Date.now() % 1_000_000, ...options } = readNemesisOptions(given);

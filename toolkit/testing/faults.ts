@@ -20,11 +20,12 @@ export interface Scene {
 
 export async function sceneOf(cluster: RegisterCluster, random: Random): Promise<Scene> {
   const found = await cluster.untilLeader();
-  const leader = cluster.members.includes(found) ? found : await votingMember(cluster);
+  const leader = cluster.members.includes(found) ? found : await votingMember(cluster.members);
   return { cluster, leader, others: cluster.members.filter((member) => member.isOpen && member !== leader), random };
 }
 
-async function votingMember({ members }: RegisterCluster): Promise<Member> {
+/** Returns the first awake member that votes, or else the first awake member. */
+export async function votingMember(members: readonly Member[]): Promise<Member> {
   const awake = members.filter(({ isAwake }) => isAwake);
   const statuses = await Promise.all(awake.map((member) => member.status()));
   const place = statuses.findIndex(({ member }) =>

@@ -15,6 +15,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import { aPace, type Pace, realTime, type RegisterCluster } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
 import { type ClusterFault, clusterFaults, restore, sceneOf } from './faults.ts';
+import { leaderChanges } from './leader-changes.ts';
 import { type ClusterActivity, clusterActivities } from './scenarios.ts';
 
 /** Options of `playNemesis` and `runChaos`. */
@@ -23,7 +24,7 @@ export interface NemesisOptions {
   readonly seed?: number;
   /** How long to start new faults, in milliseconds. The last fault and the recovery from it can take longer. */
   readonly durationMs: number;
-  /** The faults to choose from. Default: all of `clusterFaults`. */
+  /** The faults to choose from. Default: all of `clusterFaults`, interleaved with targeted leader changes. */
   readonly faults?: readonly ClusterFault[];
   /** The time source. Default: `realTime`. */
   readonly pace?: Pace;
@@ -49,10 +50,14 @@ const longestPauseMs = 5_000;
 /** The activities that run during a fault. None adds members, because the number of tabs is limited. */
 const activities: readonly ClusterActivity[] = ['writing', 'changing members', 'transferring leadership'];
 
+/** The number of random faults between two series of `leaderChanges`. */
+const randomFaultsInARow = 2;
+
 /**
  * Injects a random sequence of faults, one at a time, like a Jepsen nemesis. During a fault it may also demote and
  * promote a member, or transfer leadership. After each fault it undoes the fault, reopens all members, and waits until
- * they converge.
+ * they converge. Without `faults`, it starts with leader changes that expose stale reads and make members resend
+ * commands, and repeats them regularly.
  * @returns the faults that were injected, in order
  */
 export async function playNemesis(cluster: RegisterCluster, options: NemesisOptions): Promise<readonly ClusterFault[]> {
@@ -60,16 +65,23 @@ export async function playNemesis(cluster: RegisterCluster, options: NemesisOpti
   const {
     seed = Date.now() % 1_000_000,
     durationMs,
-    faults = Object.keys(clusterFaults) as ClusterFault[],
+    faults: chosen,
     pace = realTime,
     print,
   } = readNemesisOptions(options);
   print(`nemesis: seed ${seed}`);
+  const faults = chosen ?? (Object.keys(clusterFaults) as ClusterFault[]);
   const random = seededRandom(seed, 0, 0);
   const played: ClusterFault[] = [];
   const end = pace.now() + durationMs;
   while (pace.now() < end) {
     const scene = await sceneOf(cluster, random);
+    const change = leaderChanges[played.length % (leaderChanges.length + randomFaultsInARow)];
+    if (chosen === undefined && change !== undefined && scene.others.some(({ isAwake }) => isAwake)) {
+      played.push(change.fault);
+      await change.play(scene, pace);
+      continue;
+    }
     const fault = faults[random.below(faults.length)];
     const activity = activities[random.below(activities.length)];
     if (fault === undefined || activity === undefined) break;

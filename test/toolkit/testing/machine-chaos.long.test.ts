@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { poker, cards, type Command as PokerCommand } from '../../../examples/planning-poker/poker.ts';
+import { standardRules } from '../../../src/core/safety-rules.ts';
 import { defineByteMachine, defineMachine, developmentMode, Table } from '../../../src/index.ts';
 import { Sessions } from '../../../src/machine/sessions.ts';
 import { CommandHistory } from '../../../src/member/commands/command-history.ts';
@@ -149,17 +150,23 @@ describe('a planted fault', () => {
     expect(explanation).toMatch(/^not linearizable \(seed 7\): the read on member . is stale/);
   });
 
-  test('is found if the sessions let a resent command apply again', async () => {
-    const group = await openBank();
+  test.each([1, 2, 3])('is found by default if a leader reads without a quorum: seed %i', async (seed) => {
+    vi.spyOn(standardRules, 'isConfirmed').mockReturnValue(true);
+    const { explanation } = await verdictFor(await openCluster({ machine: bank, seed }), { seed, durationMs: 20_000 });
+    expect(explanation).toMatch(/the read on member . is stale/);
+  });
+
+  test.each([1, 2, 3])('is found by default if a resent command applies again: seed %i', async (seed) => {
+    const group = await openCluster({ machine: bank, seed });
     // oxlint-disable-next-line typescript/unbound-method -- called with its receiver
     const { checkSequence } = Sessions.prototype;
     vi.spyOn(Sessions.prototype, 'checkSequence').mockImplementation(function (this: Sessions, ...given) {
       const check = checkSequence.apply(this, given);
       return check.kind === 'repeated' ? { kind: 'next' } : check;
     });
-    const { verdict, explanation } = await verdictFor(group, { faults: ['leader hears no one'], durationMs: 30_000 });
+    const { verdict, explanation } = await verdictFor(group, { seed, durationMs: 20_000 });
     expect(verdict).toBe('violated');
-    expect(explanation).toContain('(seed 7): a command was applied twice');
+    expect(explanation).toContain(`(seed ${seed}): a command was applied twice`);
   });
 
   test('is found if all members run the reducer twice for one command, and report the first result', async () => {
@@ -208,6 +215,26 @@ describe('a planted fault', () => {
     });
     expect(verdict).toBe('violated');
     expect(explanation).toContain('the reducer gives NOT_ALLOWED');
+  });
+});
+
+describe('an invariant', () => {
+  const machine = defineMachine({ name: 'count', initial: 0, apply: (state) => ({ state: state + 1, result: null }) });
+  const check = async (invariant: (state: number) => unknown) =>
+    runChaos(await openCluster({ machine }), { ...run, durationMs: 1000, machine, command: () => 'buzz', invariant });
+
+  test('receives every state', async () => {
+    const seen = new Set<number>();
+    const { history } = await check((state) => void seen.add(state));
+    expect([...seen]).toEqual([0, ...history.log.map((_, i) => i + 1)]);
+  });
+
+  test.each<[string, (state: number) => unknown, RegExp]>([
+    ['is false for one state', (state) => state !== 2, /seed 7.*after "buzz" at index.*false.*state: 2/s],
+    ['throws', (state) => expect(state).toBeLessThan(2), /expected 2 to be less than 2/],
+    ['is asynchronous', () => Promise.resolve(false), /must be synchronous/],
+  ])('fails the run if it %s', async (_, invariant, message) => {
+    await expect(check(invariant)).rejects.toThrow(message);
   });
 });
 

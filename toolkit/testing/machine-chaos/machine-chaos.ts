@@ -6,6 +6,7 @@ import { aCluster } from '../cluster-arguments.ts';
 import { type Pace, realTime, type RegisterCluster } from '../cluster-clients.ts';
 import type { ClusterFault } from '../faults.ts';
 import { type NemesisOptions, nemesisValidators, playNemesis } from '../nemesis.ts';
+import { checkInvariant } from './invariant.ts';
 import { LogRecorder } from './log-recorder.ts';
 import { type CommandSource, MachineClients } from './machine-clients.ts';
 import type { MachineHistory } from './machine-history.ts';
@@ -18,6 +19,11 @@ export interface MachineChaosOptions<State, Command, Result> extends Omit<Nemesi
   readonly machine: MachineDefinition<State, Command, Result>;
   /** Returns the next command that a client proposes. The reducer may reject it. */
   readonly command: (source: CommandSource<State>) => NoInfer<Command>;
+  /**
+   * A rule that every state must satisfy, such as "at most one winner". It returns a boolean, or uses assertions, and
+   * must be synchronous. If it returns false or throws, `runChaos` fails with the seed, the command and the state.
+   */
+  readonly invariant?: (state: NoInfer<State>) => unknown;
   /** The time source. Default: virtual time in memory, and otherwise `realTime`. */
   readonly pace?: Pace;
   /** Receives a line with the seed before the first fault. Default: `console.log`. */
@@ -35,7 +41,7 @@ export interface MachineChaosReport<State, Command, Result> {
 }
 
 const readOptions = callOptions<MachineChaosOptions<unknown, unknown, unknown>>(
-  { ...nemesisValidators, machine: validateMachine, command: validateFunction },
+  { ...nemesisValidators, machine: validateMachine, command: validateFunction, invariant: validateFunction },
   'machine',
   'command',
   'durationMs',
@@ -49,6 +55,7 @@ export async function runMachineChaos<State, Command, Result>(
   const {
     machine,
     command,
+    invariant,
     seed = Date.now() % 1_000_000,
     pace = paceOf(cluster),
     // oxlint-disable-next-line no-console -- a test that times out reports nothing else
@@ -67,6 +74,7 @@ export async function runMachineChaos<State, Command, Result>(
     const { calls } = clients;
     checkProvesSomething(faults, calls);
     const history = { machine, seed, start: recorder.start, log: recorder.log, calls };
+    if (invariant !== undefined) checkInvariant(history, invariant);
     return { faults, operations: calls.filter(hasAnswer).length, history };
   } catch (cause) {
     // Do not await the clients: a fault that is still active may block their last calls.

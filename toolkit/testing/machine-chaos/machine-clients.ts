@@ -42,6 +42,8 @@ interface BoundedCall<State, Command, Result> {
 /** The longest pause of a client between two calls, in milliseconds. */
 const thinkMs = 200;
 const timeoutsMs = [100, 500, 3_000, 10_000];
+/** A reader's longest pause and its timeout, in milliseconds. A replaced leader steps down after about a second. */
+const readerMs = 500;
 
 export class MachineClients<State, Command, Result> {
   readonly #init: MachineClientsInit<State, Command, Result>;
@@ -51,10 +53,13 @@ export class MachineClients<State, Command, Result> {
   #ids = 0;
   #isOver = false;
 
-  /** Starts one client for each member, and one that moves between them. */
+  /** Starts one client for each member, one that moves between them, and a reader for each member. */
   constructor(init: MachineClientsInit<State, Command, Result>) {
     this.#init = init;
-    this.#ended = Promise.all(Array.from({ length: init.cluster.members.length + 1 }, (_, i) => this.#work(i)));
+    const { members } = init.cluster;
+    const clients = Array.from({ length: members.length + 1 }, (_, i) => this.#work(i));
+    const readers = members.map((member, i) => this.#keepReading(member, i));
+    this.#ended = Promise.all([...clients, ...readers]);
     this.#ended.catch(() => (this.#isOver = true));
   }
 
@@ -99,6 +104,17 @@ export class MachineClients<State, Command, Result> {
       if (member?.isAwake !== true) continue;
       const timeoutMs = timeoutsMs[random.below(timeoutsMs.length)] ?? 0;
       await (random.below(3) === 0 ? this.#read(member, timeoutMs) : this.#propose(member, timeoutMs, random));
+    }
+  }
+
+  /** Only reads. On a leader without a quorum, the other clients are soon blocked by a proposal. */
+  async #keepReading(member: ClusterMember<State, Command, Result>, reader: number): Promise<void> {
+    const { seed, pace } = this.#init;
+    const random = seededRandom(seed, 2, reader);
+    for (;;) {
+      await pace.pause(1 + random.below(readerMs));
+      if (this.#isOver) return;
+      if (member.isAwake) await this.#read(member, readerMs);
     }
   }
 
