@@ -66,6 +66,7 @@ for (const [layout, given] of Object.entries(layouts)) {
     await a.propose('milk');
     expect(await b.read()).toEqual(['milk']);
     expect(await b.evaluate(({ state }) => state)).toEqual(['milk']);
+    await (await b.freeze()).undo();
     await group.isolate(b);
     await expect(b.read({ timeoutMs: 1000 })).rejects.toMatchObject({ code: 'TIMEOUT' });
   });
