@@ -6,8 +6,8 @@
  * observe each of them: through a spread, `String` or lodash, for example. The tag is therefore a getter that returns
  * the rows only when Node's comparison calls it outside a reducer, and otherwise undefined, as in production.
  *
- * Only the call stack identifies that caller. Vitest and Playwright compare tags too, so a getter that is merely off
- * during reducers would fail their assertions with `expect.any` in a row.
+ * Only the call stack identifies that caller. A getter that is merely off while Flotilla runs a reducer would change
+ * Chai's type assertions, and what a reducer function sees when a test calls it directly.
  */
 import { inspect, type InspectOptions } from 'node:util';
 import { type CopiedClass, onClassRegistered, registeredClasses } from '../../src/copies.ts';

@@ -70,9 +70,8 @@ test('a reducer sees a table as released code does', async () => {
   });
 });
 
-test('only Node compares the tag, so asymmetric matchers and undefined properties work in rows', () => {
-  expect(seats('ann')).toEqual(seats(expect.any(String)));
-  expect(seats({ name: undefined })).toEqual(seats({}));
+test('outside a reducer, only Node sees the tag', () => {
+  expect(seats('ann')).to.be.an('object');
   expect(Object.prototype.toString.call(seats('ann'))).toBe('[object Object]');
 });
 
