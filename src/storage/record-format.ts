@@ -13,7 +13,7 @@ import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encodeWithHeadroom } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
 import type { LogChange } from './merged-batches.ts';
-import type { Placement } from './storage.ts';
+import type { Placement, StoredDigest } from './storage.ts';
 
 /**
  * The version of all stored formats: records, tables and backup files. Data with a later version is rejected, and
@@ -146,20 +146,45 @@ function readPlacement(fields: FieldReader): Placement | null {
   return { session: fields.text(isSession), next: fields.integer(1), last: fields.integer() };
 }
 
-export function encodeStart({ index, term, configuration }: LogStart): Uint8Array {
-  return encodeRecord([index, term, ...configurationFields(configuration)]);
+/** The start of the log. It also holds the digest, because releases before 0.6.0 ignore its trailing fields. */
+export interface StartRecord {
+  readonly start: LogStart;
+  readonly digest: StoredDigest | null;
+}
+
+export function encodeStart({ start, digest }: StartRecord): Uint8Array {
+  const trailing = digest === null ? [] : [[digest.index, digest.time, digest.form, digest.substitute, digest.digest]];
+  return encodeRecord([start.index, start.term, ...configurationFields(start.configuration), ...trailing]);
 }
 
 /**
  * Decodes the record of the start of the log.
  * @throws RaftError STORAGE_CORRUPT
  */
-export function decodeStart(record: unknown): LogStart {
+export function decodeStart(record: unknown): StartRecord {
   return decodeRecord('the start of the log', record, (fields) => ({
-    index: fields.integer(),
-    term: fields.integer(),
-    configuration: readConfiguration(fields, isStoredNodeId),
+    start: {
+      index: fields.integer(),
+      term: fields.integer(),
+      configuration: readConfiguration(fields, isStoredNodeId),
+    },
+    digest: fields.remaining === 0 ? null : fields.record(readDigest),
   }));
+}
+
+/** Returns null for invalid numbers, which a custom machine can supply. They must not make the store unreadable. */
+function readDigest(fields: FieldReader): StoredDigest | null {
+  try {
+    return {
+      index: fields.integer(),
+      time: fields.integer(),
+      form: fields.integer(),
+      substitute: fields.integer(),
+      digest: fields.integer(),
+    };
+  } catch {
+    return null;
+  }
 }
 
 export interface EntriesRecord {

@@ -14,6 +14,7 @@ import type { RecordChange, RecordTables } from './record-tables.ts';
 import { encodeFencingRecord } from './record-format.ts';
 import type {
   Batch,
+  DigestSlot,
   Durability,
   OutboxChange,
   OutboxContent,
@@ -94,6 +95,11 @@ export class RecordStorage implements Storage {
   /** @internal */
   get retention(): SnapshotRetention {
     return this.#stored.snapshots;
+  }
+
+  /** @internal */
+  get digestSlot(): DigestSlot {
+    return this.#stored;
   }
 
   /** @internal */

@@ -116,6 +116,24 @@ export interface SnapshotRetention {
   notBefore: Index;
 }
 
+/** The digest of a state that a member had. See `replay-check.ts`. */
+export interface StoredDigest {
+  /** The index of the state's last command; 0 for the initial state. */
+  readonly index: Index;
+  /** The group time of that command, which distinguishes it from a command of another history. */
+  readonly time: number;
+  /** The machine version that defines the digest. */
+  readonly form: number;
+  /** The version whose reducer ran in place of the first one that the code lacked; 0 if it lacked none. */
+  readonly substitute: number;
+  readonly digest: number;
+}
+
+/** Holds a store's digest. A new value causes no write: it is persisted with the next one, if there is one. */
+export interface DigestSlot {
+  digest: StoredDigest | null;
+}
+
 /** The persistent storage of one member: its Raft state, log, snapshots and outbox. */
 export interface Storage {
   /** The outbox as read by `load`, also from an otherwise new store. Empty before `load` completes. */
@@ -135,6 +153,9 @@ export interface Storage {
 
   /** Absent if the store always retains two snapshots. @internal */
   readonly retention?: SnapshotRetention | undefined;
+
+  /** Filled by `load`. Absent if the store cannot hold a digest. @internal */
+  readonly digestSlot?: DigestSlot | undefined;
 
   /**
    * Loads the persisted state, or null from a new store. Called once, before any write. It fences off any previous

@@ -9,8 +9,15 @@ import { startMovedBackError, type LogChange, type MergedBatch, mergeBatches } f
 import type { RecordChange, StoredRecords } from './record-tables.ts';
 import { WriteAheadLog } from './write-ahead-log.ts';
 import type { Migration } from './migration.ts';
-import { addChecksums, checksumOf, decodeStart, encodeStart, type JournalRecord } from './record-format.ts';
-import type { Batch } from './storage.ts';
+import {
+  addChecksums,
+  checksumOf,
+  decodeStart,
+  encodeStart,
+  type JournalRecord,
+  type StartRecord,
+} from './record-format.ts';
+import type { Batch, StoredDigest } from './storage.ts';
 import { StoredEntries } from './stored-entries.ts';
 import { type PlannedOutbox, StoredOutbox } from './stored-outbox.ts';
 import { StoredSnapshots } from './stored-snapshots.ts';
@@ -28,13 +35,15 @@ export interface Commit {
 export class StoredState {
   readonly snapshots: StoredSnapshots = new StoredSnapshots();
   readonly outbox: StoredOutbox = new StoredOutbox();
+  /** See `DigestSlot`. */
+  digest: StoredDigest | null = null;
   readonly #migrate: (stored: StoredRecords) => Migration;
   readonly #log: StoredEntries = new StoredEntries();
   readonly #journal: WriteAheadLog = new WriteAheadLog();
   #hardState: HardState = noHardState;
   /** The checksum of the record of the log's start; 0 if there is none. */
   #startSum = 0;
-  #startIndex: Index = 0;
+  #startRecord: StartRecord | null = null;
   /** Changes to include in the first commit: deleting orphaned snapshot chunks, and writing back migrated records. */
   #leftovers: readonly RecordChange[] = [];
 
@@ -63,14 +72,15 @@ export class StoredState {
       if (isNew && this.#journal.pending.length === 0) return null;
       throw new RaftError('STORAGE_CORRUPT', 'the start of the log is missing; rejoin the group as a new member');
     }
-    const start = decodeStart(stored.start);
+    const { start, digest } = decodeStart(stored.start);
     if (loaded === null) {
       throw new RaftError(
         'STORAGE_CORRUPT',
         'the hard state (term and vote) is missing; rejoin the group as a new member',
       );
     }
-    this.#startIndex = start.index;
+    this.#startRecord = { start, digest };
+    this.digest = digest;
     this.#startSum = stored.start instanceof Uint8Array ? checksumOf(stored.start) : 0;
     const entries = this.#log.load(start, stored.entries);
     if (loaded.sum !== addAll(this.#startSum, this.#log.sum, this.snapshots.sum, this.outbox.sum)) {
@@ -81,6 +91,10 @@ export class StoredState {
     for (const change of loaded.changes) replay(entries, start, change);
     this.#hardState = loaded.hardState;
     return { start, hardState: this.#hardState, entries, snapshot };
+  }
+
+  get #startIndex(): Index {
+    return this.#startRecord?.start.index ?? 0;
   }
 
   /** See `Storage.hasDataThrough`. */
@@ -105,14 +119,16 @@ export class StoredState {
     const snapshots = this.snapshots.promote(merged.snapshots);
     const hardState = withCommit(merged.hardState ?? this.#hardState, merged);
     const before = [...this.#leftovers, ...more, ...snapshots.changes, ...outbox.changes];
-    const record = { hardState, placement: outbox.placement, sum: addAll(snapshots.sum, outbox.sum) };
+    const start = this.#planStart(merged.start);
+    const record = { hardState, placement: outbox.placement, sum: addAll(start.sum, snapshots.sum, outbox.sum) };
     const isSmall = merged.start === null && this.#journal.hasCapacityFor(merged);
     const { changes, done } = isSmall ? this.#addToJournal(merged, record) : this.#checkpoint(merged, record);
     return {
-      changes: [...before, ...changes],
+      changes: [...before, ...start.changes, ...changes],
       done: () => {
         this.#leftovers = [];
         this.#hardState = hardState;
+        start.done();
         snapshots.done();
         outbox.done();
         done();
@@ -120,12 +136,31 @@ export class StoredState {
     };
   }
 
+  /** Plans to rewrite the start record if the start of the log or the digest has changed. `sum` is its checksum. */
+  #planStart(moved: LogStart | null): Commit & { readonly sum: number } {
+    const start = moved ?? this.#startRecord?.start;
+    // No replay passes a compacted index, and an erasure (P41) must leave nothing that derives from the erased state.
+    const digest = this.digest !== null && this.digest.index >= (start?.index ?? 0) ? this.digest : null;
+    if (start === undefined || (moved === null && digest === this.#startRecord?.digest))
+      return { changes: [], sum: this.#startSum, done: () => undefined };
+    const bytes = encodeStart({ start, digest });
+    const sum = checksumOf(bytes);
+    return {
+      changes: [{ table: 'starts', bytes }],
+      sum,
+      done: () => {
+        this.#startRecord = { start, digest };
+        this.#startSum = sum;
+      },
+    };
+  }
+
   /**
    * Plans a commit that appends the batch to the journal.
-   * @param record the journal record; its `sum` covers only the snapshot list and the outbox so far
+   * @param record the journal record; its `sum` does not cover the log yet
    */
   #addToJournal(merged: MergedBatch, record: Omit<JournalRecord, 'change'>): Commit {
-    const sum = addAll(this.#startSum, this.#log.sum, record.sum);
+    const sum = addAll(this.#log.sum, record.sum);
     return {
       changes: this.#journal.add({ change: merged, ...record, sum }),
       done: () => this.#journal.added(merged),
@@ -136,15 +171,10 @@ export class StoredState {
     const { start } = merged;
     if (start !== null && start.index < this.#startIndex) throw startMovedBackError(this.#startIndex, start.index);
     const log = this.#log.plan(mergeBatches([...this.#journal.pending.map(asBatch), { ...asBatch(merged), start }]));
-    const startRecord = start === null ? null : encodeStart(start);
-    const startSum = startRecord === null ? this.#startSum : checksumOf(startRecord);
-    const sum = addAll(startSum, log.sum, record.sum);
-    const startChanges: RecordChange[] = startRecord === null ? [] : [{ table: 'starts', bytes: startRecord }];
+    const sum = addAll(log.sum, record.sum);
     return {
-      changes: [...log.changes, ...startChanges, ...this.#journal.checkpoint({ ...record, sum })],
+      changes: [...log.changes, ...this.#journal.checkpoint({ ...record, sum })],
       done: () => {
-        this.#startSum = startSum;
-        this.#startIndex = start?.index ?? this.#startIndex;
         this.#journal.checkpointed();
         log.done();
       },

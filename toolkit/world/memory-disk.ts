@@ -3,7 +3,14 @@
  * decoding. The disk outlives the processes that write to it.
  */
 import type { Entry, HardState, LogStart, PersistentState } from '../../src/core/types.ts';
-import type { Batch, OutboxChange, OutboxContent, Placement, StoredProposal } from '../../src/storage/storage.ts';
+import type {
+  Batch,
+  OutboxChange,
+  OutboxContent,
+  Placement,
+  StoredProposal,
+  StoredDigest,
+} from '../../src/storage/storage.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 
 export class MemoryDisk {
@@ -12,6 +19,8 @@ export class MemoryDisk {
   protected entries: Entry[] = [];
   snapshots: MemorySnapshots = new MemorySnapshots();
   outbox: MemoryOutbox = new MemoryOutbox();
+  /** @internal */
+  digest: StoredDigest | null = null;
   #owner: unknown = null;
 
   /** Makes `owner` the only store that may write to this disk, which fences the previous owner. */

@@ -59,6 +59,7 @@ export class SimDisk extends MemoryDisk implements DiskView {
     this.hardState = { term: 0, vote: null, commit: 0 };
     this.start = this.#founding;
     this.entries = [];
+    this.digest = null;
     this.snapshots = new MemorySnapshots();
     this.outbox = new MemoryOutbox();
   }

@@ -7,6 +7,7 @@ import { RaftError } from '../../src/errors.ts';
 import { earlierWriteFailedError, onlyFreesSpace } from '../../src/storage/merged-batches.ts';
 import {
   type Batch,
+  type DigestSlot,
   type Durability,
   type OutboxContent,
   type OutboxChange,
@@ -124,6 +125,8 @@ export class SimStorage implements Storage {
   readonly outbox: OutboxContent;
   /** @internal */
   readonly retention: SnapshotRetention;
+  /** @internal */
+  readonly digestSlot: DigestSlot;
   /** Bytes of snapshots that are being read. */
   bytesBeingRead = 0;
 
@@ -134,6 +137,7 @@ export class SimStorage implements Storage {
     init.disk.claim(this);
     init.disk.snapshots.clean();
     this.retention = init.disk.snapshots;
+    this.digestSlot = { digest: init.disk.digest };
     this.outbox = init.disk.outbox.content;
   }
 
@@ -149,8 +153,10 @@ export class SimStorage implements Storage {
   keep(change: OutboxChange, done: (error: RaftError | null) => void): void {
     if (this.#init.leaves?.() === false) return;
     const { disk, mutant, reached } = this.#init;
+    const { digest } = this.digestSlot;
     const perform = (): null => {
       disk.outbox.change(mutant?.keeps?.(change) ?? change);
+      disk.digest = digest;
       return null;
     };
     const refused = (): void => {
@@ -171,11 +177,13 @@ export class SimStorage implements Storage {
   write(batch: Batch, done: (error: RaftError | null) => void): void {
     if (this.#init.leaves?.() === false) return;
     const { clock, disk, writing, mutant } = this.#init;
+    const { digest } = this.digestSlot;
     const isEarly = mutant?.acknowledgesEarly?.(batch) === true;
     const perform = (): null => {
       const written = mutant?.writes?.(batch) ?? batch;
       writing?.(written);
       disk.perform(written);
+      disk.digest = digest;
       return null;
     };
     const answer = (error: RaftError | null): void => {
