@@ -16,6 +16,10 @@ export const logEvents = {
   'group.due-failed': ['error', 'scheduled commands have stopped'],
   'group.due-backlog': ['warn', 'catching up on a backlog of scheduled commands'],
   'group.clock-behind': ['warn', "the group time stands still until the server's clock reaches it"],
+  'group.replay-differed': [
+    'warn',
+    'the replay reached another state: check `initial`, edits of the reducer, and the locale',
+  ],
   'group.halted': ['error', 'stopped applying commands'],
   'group.resumed': ['info', 'resumed applying commands'],
   'group.stopped': ['error', 'the member has stopped'],

@@ -41,8 +41,9 @@ export interface ByteMachine<State> {
   upgrade?(version: number): void;
   /**
    * Returns a 32-bit checksum of the state, which is compared between members to detect divergence. While another
-   * member is connected, it is called when the group becomes idle and about every 1,024 log entries. If omitted, states
-   * are not compared.
+   * member is connected, it is called when the group becomes idle and about every 1,024 log entries. A member with a
+   * disk also calls it every few seconds while commands arrive, to check its next replay. If omitted, states are not
+   * compared.
    */
   digest?(): number;
   /** Returns an independent copy of the machine. Required for `group.optimistic`. */

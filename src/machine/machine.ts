@@ -217,6 +217,8 @@ export interface MachineInstance<State, Result> {
   readonly due?: ((version: number) => Due<Uint8Array> | null) | undefined;
   /** Replaces `due` in development mode, where the instance replays due entries itself. @internal */
   readonly schedule?: DueSource;
+  /** In development mode, the instance of the application's code to which this one delegates. @internal */
+  readonly inner?: MachineInstance<State, Result>;
   /** Upgrades the instance to `version`, which this code must know. If it throws, nothing changes. */
   upgrade(version: number): void;
   /**

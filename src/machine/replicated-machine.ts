@@ -148,6 +148,11 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     return this.#instance.state;
   }
 
+  /** The instance of the application's code. In development mode, only this member's own digests are comparable. */
+  get localInstance(): Pick<MachineInstance<State, Result>, 'form' | 'digest'> {
+    return this.#instance.inner ?? this.#instance;
+  }
+
   /** MIGRATION_FAILED while the state cannot be migrated to this code's version; otherwise null. */
   get stateError(): RaftError | null {
     return this.#instance.stateError ?? null;

@@ -15,6 +15,7 @@ import { CommandHistory, type HistoryLimits } from './commands/command-history.t
 import type { MemberMeter } from './member-metrics.ts';
 import type { Proposals } from './commands/proposals.ts';
 import type { CommandSigning } from './member-policy.ts';
+import type { ReplayCheck } from './snapshots/replay-check.ts';
 
 /**
  * While a group is busy, state digests are compared at log indexes that are multiples of this or a larger power of 2.
@@ -28,6 +29,7 @@ export interface ApplierInit<State, Command, Result> {
   readonly proposals: Proposals<Result> | null;
   /** Supplies the result of each entry's signature check. */
   readonly signing: Pick<CommandSigning, 'proofOf'>;
+  readonly replayCheck: ReplayCheck | null;
   readonly meter: MemberMeter;
   readonly history: HistoryLimits;
   /** Applies a log from its first entry to a temporary machine. See `replayLog`. */
@@ -156,7 +158,7 @@ export class Applier<State, Command, Result> {
   }
 
   #applyEntry(entry: Entry): void {
-    const { machine, proposals, signing, maxLogBytes, full } = this.#init;
+    const { machine, proposals, signing, replayCheck, maxLogBytes, full } = this.#init;
     if (entry.kind === 'command') this.lastCommand = entry.index;
     if (this.haltReason !== null) {
       this.#unappliedBytes += entryBytes(entry);
@@ -167,6 +169,11 @@ export class Applier<State, Command, Result> {
     const effect = machine.apply(entry, signing.proofOf(entry));
     if (effect?.kind === 'cannot-apply') {
       this.#halt(effect.error, entry.index - 1);
+      return;
+    }
+    const mismatch = entry.kind === 'command' && this.#frozen === null ? replayCheck?.applied(entry.index) : null;
+    if (mismatch) {
+      this.#halt(mismatch, entry.index);
     } else if (effect !== null && this.#frozen === null) {
       if (effect.command !== null) {
         if (effect.command.dueCommand !== undefined) this.lastDueCommand = entry.index;
@@ -198,6 +205,7 @@ export class Applier<State, Command, Result> {
     this.#skipped = isReplayable
       ? { entries: Array.from({ length: last }, (_, i) => raft.entryAt(i + 1)).filter((entry) => !!entry), waiting: [] }
       : null;
+    this.#init.replayCheck?.restored(last, this.isStarting);
     if (!this.isStarting) meter.installed();
     this.isStarting = false;
     if (this.#frozen?.endsWithSnapshot === true) this.#frozen = null;

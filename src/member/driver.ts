@@ -3,6 +3,7 @@
  * none is left. Output is processed after the current event, so that inputs that arrive together are batched. Storage
  * writes and messages are issued in parallel, and committed entries are applied to the machine.
  */
+import { isOnlyVoter } from '../core/configuration.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import type { Ready, Write } from '../core/effects.ts';
 import type { Entry, Message } from '../core/types.ts';
@@ -21,6 +22,7 @@ import type { MemberMeter } from './member-metrics.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
 import type { Proposals } from './commands/proposals.ts';
 import type { Reads } from './reads.ts';
+import type { ReplayCheck } from './snapshots/replay-check.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 import { TickPacer, type TickPacerDeps, type TickTarget } from './tick-pacer.ts';
 import { CommitFlusher, CommitSaver, type CommitUrgency, StorageWriter } from './storage-writer.ts';
@@ -35,6 +37,7 @@ export interface DriverDeps<State, Command, Result> extends TickPacerDeps {
   readonly machine: ReplicatedMachine<State, Command, Result>;
   readonly applier: Applier<State, Command, Result>;
   readonly snapshots: Snapshots;
+  readonly replayCheck: ReplayCheck | null;
   readonly proposals: Proposals<Result>;
   readonly forwarding: Forwarding<Result>;
   readonly due: DueRequests;
@@ -104,6 +107,8 @@ export class Driver<State, Command, Result> implements TickTarget {
     const { raft, applier, peers, transport } = this.#deps;
     if (applier.isStarting) return;
     this.guard(() => {
+      if (applier.refusal === null) this.#deps.replayCheck?.leave();
+      this.#saveDigestIfDue(true);
       this.#commitFlusher.seal();
       raft.leave();
       this.#lastMessages = [...this.#lastMessages, ...(raft.ready()?.messages ?? [])];
@@ -262,6 +267,8 @@ export class Driver<State, Command, Result> implements TickTarget {
   /** Ticks all components except the core, which `TickPacer` ticks itself. */
   tickComponents(ticks: number, isSlowLeader: boolean): void {
     const { forwarding, proposals, reads, snapshots, peers, peerServices, transport } = this.#deps;
+    if (this.#deps.applier.refusal === null) this.#deps.replayCheck?.tick(ticks);
+    this.#saveDigestIfDue(false);
     this.#commitSaver.tick(ticks, this.#commitUrgency(isSlowLeader));
     forwarding.tick(ticks);
     peerServices.tick(ticks);
@@ -270,6 +277,13 @@ export class Driver<State, Command, Result> implements TickTarget {
     snapshots.takeIfDue();
     peers.tick();
     peers.sendReport(transport);
+  }
+
+  /** Other members persist the digest with the commit index, which a sole voter has written with the command. */
+  #saveDigestIfDue(isLeaving: boolean): void {
+    const { id, raft, replayCheck } = this.#deps;
+    if (isOnlyVoter(raft.configuration, id) && replayCheck?.takeWrite(isLeaving))
+      this.#commitFlusher.saveDigest((error) => this.fail(error));
   }
 
   #commitUrgency(isSlowLeader: boolean): CommitUrgency {

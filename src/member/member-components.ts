@@ -36,6 +36,7 @@ import { PeerReports, visiblePage } from './peer-reports.ts';
 import { newProposals, type Proposals } from './commands/proposals.ts';
 import { Reads } from './reads.ts';
 import { OriginCheck } from './snapshots/origin-check.ts';
+import { ReplayCheck } from './snapshots/replay-check.ts';
 import { logTailFor } from './snapshots/snapshot-options.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import type { DecideVoters } from './membership/voter-policy.ts';
@@ -76,6 +77,8 @@ export interface MemberInit<State, Command, Result> {
    * settles commands: no store would record them, so their loss in a later recovery could not be reported.
    */
   readonly isProvisional?: boolean | undefined;
+  /** Whether `storage` is an in-memory copy, which reports the durability of the primary tab's store. */
+  readonly isSecondary?: boolean | undefined;
   readonly listener: MemberListener;
   readonly options?: Partial<MemberOptions>;
   readonly trace?: TraceListener;
@@ -184,11 +187,18 @@ export function createComponents<State, Command, Result>(
   const proposals = init.proposals ?? newProposals<Result>(random, clock, limits);
   proposals.meter = meter.proposals;
   proposals.listener = { changed: () => driver.schedule(), failed: (error) => driver.fail(error) };
+  // The state of a persistent machine comes from its database, and not from a replay.
+  const isReplayed = machine.hasState && !store && !init.isSecondary && storage.durability !== 'memory';
+  const replayCheck =
+    isReplayed && storage.digestSlot && ReplayCheck.supports(init.machine)
+      ? new ReplayCheck({ definition: init.machine, machine, persistent, slot: storage.digestSlot })
+      : null;
   const applier = new Applier({
     raft,
     machine,
     proposals: isProvisional ? null : proposals,
     signing,
+    replayCheck,
     meter,
     history,
     replay: (entries, done) =>
@@ -286,6 +296,7 @@ export function createComponents<State, Command, Result>(
     machine,
     applier,
     snapshots,
+    replayCheck,
     proposals,
     forwarding,
     due,

@@ -11,6 +11,7 @@ import type { CommandVersions } from './commands/command-versions.ts';
 import type { DueStatus } from './commands/due-requests.ts';
 import type { PeerReports, PeerStatus } from './peer-reports.ts';
 import type { Proposals } from './commands/proposals.ts';
+import type { ReplayCheck } from './snapshots/replay-check.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
 type ReplicaStatus = Pick<
@@ -74,6 +75,11 @@ export interface MemberStatus extends ReplicaStatus {
    * throws. Absent otherwise.
    */
   readonly dueError?: RaftError;
+  /**
+   * Present if the replay of the stored log reached another state at `index` than this member had before it restarted.
+   * The index is 0 for the initial state. `message` names the likely causes, for developers. The member keeps running.
+   */
+  readonly replayDifference?: { readonly index: Index; readonly message: string };
   /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
 }
@@ -87,6 +93,7 @@ export interface StatusSources {
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'refusal'>;
   readonly versions: Pick<CommandVersions, 'problem'>;
   readonly due: Pick<DueStatus, 'error'>;
+  readonly replayCheck: Pick<ReplayCheck, 'difference'> | null;
   readonly peers: PeerReports;
   readonly peerServices: { readonly autopilot: Pick<Autopilot, 'status'> };
   readonly proposals: Pick<Proposals<unknown>, 'pending'>;
@@ -125,19 +132,28 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
     download: snapshots.download,
     snapshotError: snapshots.error ?? snapshots.damage.error,
     dueError: sources.due.error ?? undefined,
+    replayDifference: sources.replayCheck?.difference,
     stopped,
   };
 }
 
 /** Returns the complete status, without the optional fields that are absent. @internal */
 export function memberStatus(sources: StatusSources, stopped: RaftError | null): MemberStatus {
-  const { storageProblem, versionProblem, dueError, halted = null, ...fields } = statusFields(sources, stopped);
+  const {
+    storageProblem,
+    versionProblem,
+    dueError,
+    replayDifference,
+    halted = null,
+    ...fields
+  } = statusFields(sources, stopped);
   return {
     ...fields,
     halted,
     ...(storageProblem !== undefined && { storageProblem }),
     ...(versionProblem !== undefined && { versionProblem }),
     ...(dueError !== undefined && { dueError }),
+    ...(replayDifference !== undefined && { replayDifference }),
     members: sources.peers.list(),
   };
 }

@@ -119,9 +119,20 @@ export class CommitFlusher {
     if (hardState === null) return;
     this.#pending++;
     // An error needs no handling here: a failed store also fails the member's next write.
-    this.#storage.write({ hardState, truncateFrom: null, entries: [] }, () => {
-      if (--this.#pending === 0 && this.#state === 'closing') this.#storage.close();
+    this.#storage.write({ hardState, truncateFrom: null, entries: [] }, () => this.#written());
+  }
+
+  /** Persists the `DigestSlot` with an empty outbox change, which unlike a batch leaves a full store usable. */
+  saveDigest(fail: (error: RaftError) => void): void {
+    this.#pending++;
+    this.#storage.keep({ add: [], remove: [] }, (error) => {
+      this.#written();
+      if (error !== null && error.code !== 'QUOTA_EXCEEDED') fail(error);
     });
+  }
+
+  #written(): void {
+    if (--this.#pending === 0 && this.#state === 'closing') this.#storage.close();
   }
 
   /** Persists the commit index for the last time. */

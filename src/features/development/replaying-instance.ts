@@ -99,6 +99,10 @@ export class ReplayingInstance implements AnyInstance {
     rejected: (cause) => this.#current().schedule.rejected(cause),
   };
 
+  get inner(): AnyInstance {
+    return this.#current().instance;
+  }
+
   get state(): unknown {
     return this.#current().instance.state;
   }

@@ -79,7 +79,9 @@ const keyOf = (cause: Cause | undefined): string => JSON.stringify(cause && caus
 function logAvailability(emit: Emit, before: GroupStatus | null, { cause, member }: GroupStatus): void {
   const code = member.halted?.code;
   if (code !== before?.member.halted?.code) emit(code === undefined ? 'group.resumed' : 'group.halted', { code });
-  const { dueError } = member;
+  const { dueError, replayDifference } = member;
+  if (replayDifference && replayDifference.index !== before?.member.replayDifference?.index)
+    emit('group.replay-differed', { index: replayDifference.index });
   if (dueError && dueError !== before?.member.dueError) emit('group.due-failed', { code: dueError.code });
   if (before !== null && keyOf(cause) === keyOf(before.cause)) return;
   if (cause === undefined) emit('group.ready');

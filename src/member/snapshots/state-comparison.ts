@@ -54,7 +54,8 @@ const undecidedTicks = 160;
 
 const causes =
   'check that the reducer is deterministic (`context.time` and `context.random`, not `Date.now()` or ' +
-  '`Math.random()`), and that no tab runs different code under the same version';
+  '`Math.random()`), that it does not depend on the locale (`localeCompare`) or the time zone, that `initial` is the ' +
+  'same at every load, and that no tab runs different code under the same version, such as an edited reducer';
 
 type IndexedDigest = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
 type PeerDigest = Pick<StateDigest, 'index' | 'form' | 'digest'>;
