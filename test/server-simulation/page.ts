@@ -183,6 +183,8 @@ export class Page {
     this.#checkVisible(group.state);
     this.#checkReopened(group);
     group.on('state', (state) => this.#checkVisible(state));
+    this.#checkReplay(group);
+    group.on('state', () => this.#checkReplay(group));
     group.on('stopped', (reason) => this.#ended(reason));
     group.on('halted', (reason) => this.#halted(reason));
     group.on('conflict', (conflict) => {
@@ -232,6 +234,13 @@ export class Page {
     this.#stage.report.count('reopened after a clean close');
     if (idsIn(group.state).includes(id)) return;
     this.#stage.report.fail('durability', `${this.name} reopened ${this.site.name} without its own write ${id}`);
+  }
+
+  /** Only an edited reducer explains a replay that reaches another state. */
+  #checkReplay(group: SimGroup): void {
+    const difference = group.status().member.replayDifference;
+    if (difference !== undefined && !this.site.hasChangedReducer)
+      this.#stage.report.fail('durability', `${this.name}: ${difference.message}`);
   }
 
   /** A tab keeps the group open after the errors that a faulty build explains. */

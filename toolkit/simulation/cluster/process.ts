@@ -282,6 +282,8 @@ export class SimProcess<State, Command, Result> implements Station {
           const stopped = this.#clock === clock ? (this.#member?.stopped ?? null) : null;
           const halted = this.#member?.halted;
           if (halted?.code === 'DIVERGED') watcher.diverged(this.id, halted);
+          const difference = this.#member?.components.replayCheck?.difference;
+          if (difference !== undefined) watcher.diverged(this.id, new RaftError('DIVERGED', difference.message));
           if (stopped !== null && this.stoppedBy === null) this.#stopped(stopped);
           else if (this.#clock === clock) this.#endIfRemoved();
         },
