@@ -28,6 +28,7 @@ import { validateMinimum } from '../group/proposing.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 import type { TokenOptions } from '../transport/transport.ts';
 import { type Logger, validateLogger } from './logger.ts';
+import { resolveSignaling } from './signaling-option.ts';
 import { logTailOf, snapshotOptionsOf, type SnapshotPolicy, validateSnapshotPolicy } from './snapshots-option.ts';
 import { timingInTicks, type TimingOptions, validateTiming } from '../member/timing-option.ts';
 
@@ -171,7 +172,7 @@ export const validateServer: Validator = validator(
   isServerAddress,
 );
 export const validateMove: Validator = callOptions<SignalingMove>(
-  { from: validateAddress, to: validateAddress },
+  { from: resolveSignaling, to: resolveSignaling },
   'from',
   'to',
 );
@@ -209,7 +210,7 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
 };
 export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOptions> = {
   ...openOptionValidators,
-  signaling: validateAddress,
+  signaling: resolveSignaling,
   // The error must not show the value, which may be the token itself.
   token: (given, name) => validateFunction(typeof given === 'string' ? '...' : given, name) as typeof given,
 };

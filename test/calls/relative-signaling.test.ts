@@ -1,0 +1,34 @@
+/** A `signaling` address that is relative to the page. */
+import { afterEach, expect, test, vi } from 'vitest';
+import { groupValidators } from '../../src/host/public-api.ts';
+import * as node from '../../src/node/index.ts';
+import { list } from '../host/tabs.ts';
+
+afterEach(() => void vi.unstubAllGlobals());
+
+const resolve = (given: string): string => groupValidators.signaling(given, 'signaling');
+
+test.each([
+  ['http://localhost:8787/?a=1#flotilla=secret', '/signaling', 'ws://localhost:8787/signaling'],
+  ['https://example.org/app/list', '/signaling?v=1', 'wss://example.org/signaling?v=1'],
+  ['https://example.org/app/list', './signaling', 'wss://example.org/app/signaling'],
+  ['https://example.org/app/list', '../signaling', 'wss://example.org/signaling'],
+  ['https://example.org/', 'ws://localhost:8787', 'ws://localhost:8787'],
+])('at %s, %s means %s', (href, given, expected) => {
+  vi.stubGlobal('location', { href });
+  expect(resolve(given)).toBe(expected);
+  expect(groupValidators.movedSignaling({ from: given, to: given })).toEqual({ from: expected, to: expected });
+});
+
+test.each(['', 'a.test', 'localhost:8787', 'wss//a.test', 'https://a.test', '//a.test', '/\\a', '/\t/a', '/a#b'])(
+  'refuses the mistyped address %j',
+  (given) => {
+    vi.stubGlobal('location', { href: 'https://example.org/' });
+    expect(() => resolve(given)).toThrow('signaling must be an address like');
+  },
+);
+
+test('Node refuses a relative address, and says why', async () => {
+  const created = node.createGroup({ machine: list, storage: 'memory', signaling: '/signaling' });
+  await expect(created).rejects.toThrow('signaling can be relative only in an http: or https: page');
+});
