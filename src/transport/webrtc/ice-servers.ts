@@ -5,8 +5,11 @@
 import { validator, type Validator } from '../../arguments.ts';
 import { type Connect, deferredConnect, type IceServer } from '../network/connection.ts';
 
+/** A list of servers, or an object that has one, as the APIs of TURN providers return it. */
+type IceServersResult = readonly IceServer[] | { readonly iceServers: readonly IceServer[] };
+
 /** The STUN and TURN servers for WebRTC, or a function that returns them for each new connection. */
-export type IceServers = readonly IceServer[] | (() => readonly IceServer[] | PromiseLike<readonly IceServer[]>);
+export type IceServers = readonly IceServer[] | (() => IceServersResult | PromiseLike<IceServersResult>);
 
 export const validateIceServers: Validator = validator(
   'a list or a function',
@@ -29,10 +32,8 @@ export function withServers(connect: Connect, servers: IceServers, timeoutMs: nu
   return deferredConnect(async () => {
     const refreshed = Promise.resolve()
       .then(servers)
-      .then(
-        (given) => void (last = given),
-        () => undefined,
-      );
+      .then((given) => void (last = 'iceServers' in given ? given.iceServers : given))
+      .catch(() => undefined);
     await Promise.race([refreshed, new Promise((resolve) => setTimeout(resolve, timeoutMs))]);
     return (initiator, configuration, listener) =>
       connect(initiator, { ...configuration, iceServers: [...last] }, listener);
