@@ -93,7 +93,10 @@ export const areas: Readonly<Record<string, Area>> = {
       'host/sign-out-notices.ts',
       'identity/sign-out-notice.ts',
     ),
-    tests: ['sign-out-notice', ...within('test', 'host/resigning', 'host/deleted-stores', 'released/sign-outs')],
+    tests: [
+      ...within('test', 'host/sign-out-notice', 'identity/sign-out-notice'),
+      ...within('test', 'host/resigning', 'host/deleted-stores', 'released/sign-outs'),
+    ],
   },
   'voter-policy': {
     sources: within('src/member/membership', 'voter-policy.ts', 'seats.ts', 'member-facts.ts'),
