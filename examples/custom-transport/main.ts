@@ -1,4 +1,4 @@
-import { createGroup, defineMachine, type Group, joinGroup } from 'flotilla';
+import { createGroup, defineMachine, type Group, joinGroup, type RaftError } from 'flotilla';
 import { type Channel, createTransport } from 'flotilla/transport';
 import { addPort } from './port-channel.ts';
 
@@ -12,11 +12,20 @@ const transport = createTransport();
 // Every frame is a member of its own, and has only its port to reach the others.
 const options = { machine, transport, storage: 'memory', tabLinks: false, iceServers: [] } as const;
 
+const showConnection = (text: string | null) => (document.querySelector('#connection')!.textContent = text);
+
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
 function show(group: Group<number, number, null>): void {
   const button = document.querySelector('button')!;
   group.subscribe((count) => (button.textContent = `Count: ${count}`));
   button.onclick = () => void group.propose(1).catch(console.warn);
   button.disabled = false;
+  showConnection(group.status().noLeader);
+  group.on('status', ({ noLeader }) => showConnection(noLeader));
   // A member that was removed, or has signed out, shows no more data.
   group.on('stopped', ({ userMessage }) => document.body.replaceChildren(userMessage));
 }
@@ -37,10 +46,10 @@ if (location.search === '?frame') {
   addEventListener('message', ({ origin, data, ports: [port] }: MessageEvent<string>) => {
     if (origin !== location.origin || port === undefined) return;
     addPort(transport, port);
-    joinGroup({ ...options, invite: data }).then(show, console.error);
+    joinGroup({ ...options, invite: data, waiting: ({ reason }) => showConnection(reason) }).then(show, fail);
   });
 } else {
-  const group = await createGroup(options);
+  const group = await createGroup(options).catch(fail);
   show(group);
   // The two frames have no port to each other. This page forwards their encrypted messages.
   addFrame(group.invite);

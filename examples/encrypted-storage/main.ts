@@ -11,7 +11,10 @@ const diary = defineMachine({
 const unlock = document.forms[0]!;
 const write = document.forms[1]!;
 const problem = document.querySelector('[role=alert]')!;
-const raw = await openIndexedDbStore('diary');
+const raw = await openIndexedDbStore('diary').catch((error: unknown) => {
+  showError(error);
+  throw error;
+});
 
 async function open(passphrase: string): Promise<void> {
   const database = await openDatabase({ name: 'diary', store: encryptedStore(raw, passphrase) });

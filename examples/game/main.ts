@@ -3,7 +3,20 @@ import { beats, type Command, game, hashOf, isOver, type Move, moves, type Round
 
 const signaling = 'ws://127.0.0.1:8787';
 
-const group = await openFromUrl({ machine: game, signaling });
+const showConnection = (text: string | null) => (document.querySelector('#connection')!.textContent = text);
+
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
+const group = await openFromUrl({
+  machine: game,
+  signaling,
+  waiting: ({ reason }) => showConnection(reason),
+}).catch(fail);
+showConnection(group.status().noLeader);
+group.on('status', ({ noLeader }) => showConnection(noLeader));
 
 const status = document.querySelector('[role=status]')!;
 const again = document.querySelector<HTMLButtonElement>('#again')!;

@@ -1,16 +1,34 @@
-import { openRoom } from 'flotilla';
+import { openRoom, type RaftError } from 'flotilla';
 import { notesMachine } from './notes.ts';
 
-const group = await openRoom({ machine: notesMachine, name: 'notes' });
+const showConnection = (text: string | null) => (document.querySelector('#connection')!.textContent = text);
+
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
+const group = await openRoom({
+  machine: notesMachine,
+  name: 'notes',
+  waiting: ({ reason }) => showConnection(reason),
+}).catch(fail);
+showConnection(group.status().noLeader);
+group.on('status', ({ noLeader }) => showConnection(noLeader));
+
 group.subscribe((notes) => {
   const items = notes.map((note) => Object.assign(document.createElement('li'), { textContent: note }));
   document.querySelector('ul')!.replaceChildren(...items);
 });
 
+const problem = document.querySelector('[role=alert]')!;
 const input = document.querySelector('input')!;
 document.querySelector('form')!.addEventListener('submit', (event) => {
   event.preventDefault();
-  group.propose(new TextEncoder().encode(input.value)).catch(console.error);
+  problem.textContent = '';
+  group
+    .propose(new TextEncoder().encode(input.value))
+    .catch((error: unknown) => (problem.textContent = (error as RaftError).userMessage));
   input.value = '';
 });
 document.querySelector('a')!.href = location.href;

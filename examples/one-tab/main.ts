@@ -1,4 +1,4 @@
-import { defineMachine, openRoom } from 'flotilla';
+import { defineMachine, openRoom, type RaftError } from 'flotilla';
 
 const latest = defineMachine({
   name: 'latest answer',
@@ -12,7 +12,21 @@ async function askServer(signal: AbortSignal): Promise<string> {
   return new Date(headers.get('date') ?? Date.now()).toLocaleTimeString();
 }
 
-const group = await openRoom({ machine: latest, name: 'one tab asks' });
+const showConnection = (text: string | null) => (document.querySelector('#connection')!.textContent = text);
+
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
+const group = await openRoom({
+  machine: latest,
+  name: 'one tab asks',
+  waiting: ({ reason }) => showConnection(reason),
+}).catch(fail);
+showConnection(group.status().noLeader);
+group.on('status', ({ noLeader }) => showConnection(noLeader));
+
 const status = document.querySelector('[role=status]')!;
 const output = document.querySelector('output')!;
 document.querySelector('a')!.href = location.href;

@@ -10,6 +10,7 @@ const group = await openFromUrl({
   signaling: 'ws://127.0.0.1:8787',
   // Closed tabs keep their votes, so that any three of five browsers can hold the next meeting.
   autopilot: { minVoters: 5 },
+  waiting: ({ reason }) => (element('status').textContent = reason),
 }).catch((error: unknown) => {
   element('status').textContent = (error as RaftError).userMessage;
   throw error;

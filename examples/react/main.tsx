@@ -1,5 +1,5 @@
 import { openFromUrl, type RaftError } from 'flotilla';
-import { hooksFor, useOpenGroup } from 'flotilla/react';
+import { hooksFor, useConnection, useOpenGroup } from 'flotilla/react';
 import { type SubmitEvent, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { films } from './films.ts';
@@ -8,8 +8,8 @@ const { GroupProvider, useGroup, useReplicated } = hooksFor(films);
 
 function App() {
   const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
-  if (opened.status !== 'open')
-    return <p>{opened.status === 'failed' ? (opened.error as RaftError).userMessage : 'Opening…'}</p>;
+  if (opened.status === 'opening') return <p>{opened.waiting?.reason ?? 'Opening…'}</p>;
+  if (opened.status === 'failed') return <p>{(opened.error as RaftError).userMessage}</p>;
   if (opened.stopped)
     return (
       <p>
@@ -27,9 +27,15 @@ function Films() {
   const group = useGroup();
   const votes = useReplicated((state) => state, { optimistic: true });
   const [film, setFilm] = useState('');
+  const { noLeader } = useConnection();
+  const [problem, setProblem] = useState('');
+  const vote = (name: string) => {
+    setProblem('');
+    group.propose(name).catch((error: unknown) => setProblem((error as RaftError).userMessage));
+  };
   const suggest = (event: SubmitEvent<HTMLFormElement>) => {
     event.preventDefault();
-    void group.propose(film);
+    vote(film);
     setFilm('');
   };
   return (
@@ -37,7 +43,7 @@ function Films() {
       <h1>Which film?</h1>
       {Object.entries(votes).map(([film, count]) => (
         <p key={film}>
-          <button onClick={() => void group.propose(film)}>
+          <button onClick={() => vote(film)}>
             {film}: {count}
           </button>
         </p>
@@ -51,6 +57,8 @@ function Films() {
           A link to share
         </a>
       </p>
+      <p role="status">{noLeader}</p>
+      <p role="alert">{problem}</p>
     </>
   );
 }

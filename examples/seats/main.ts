@@ -4,15 +4,29 @@ import { type Command, names, seats } from './seats.ts';
 const signaling = 'ws://127.0.0.1:8787';
 
 const find = (selector: string) => document.querySelector<HTMLElement>(selector)!;
+const showConnection = (text: string | null) => (find('#connection').textContent = text);
 
-// Mail scanners and link previews run scripts. Only a click may use up a single-use link.
-if (hasInvite(location.href) && inspectInvite(location.href).hasLimitedUses) {
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
+/** Waits for a click before a single-use link is used up, because mail scanners and link previews run scripts. */
+async function confirmJoining() {
+  if (!hasInvite(location.href) || !inspectInvite(location.href).hasLimitedUses) return;
   find('#join').hidden = false;
   await new Promise((clicked) => (find('#join').onclick = clicked));
   find('#join').hidden = true;
 }
 
-const group = await openFromUrl({ machine: seats, signaling });
+await confirmJoining().catch(fail);
+const group = await openFromUrl({
+  machine: seats,
+  signaling,
+  waiting: ({ reason }) => showConnection(reason),
+}).catch(fail);
+showConnection(group.status().noLeader);
+group.on('status', ({ noLeader }) => showConnection(noLeader));
 
 const status = find('[role=status]');
 
@@ -61,7 +75,6 @@ function show() {
 
 find('#guests').onclick = () => attempt(showLink('Open as a guest', group.invites.create({ label: 'guests' })));
 find('#phone').onclick = () => attempt(showLink('Open on my phone', group.users.linkDevice()));
-status.textContent = '';
 group.on('status', show);
 group.subscribe(show);
 

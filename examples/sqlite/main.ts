@@ -31,6 +31,15 @@ group.on('stopped', (error) => {
   process.exit(1);
 });
 
+let lastReason: string | null = null;
+function logConnection(): void {
+  const { noLeader } = group.status();
+  if (noLeader !== lastReason) console.error(`Status: ${noLeader ?? 'connected'}`);
+  lastReason = noLeader;
+}
+logConnection();
+group.on('status', logConnection);
+
 async function respond(request: IncomingMessage): Promise<[status: number, body: Uint8Array | string]> {
   const name = decodeURIComponent(request.url?.slice(1) ?? '');
   if (request.method === 'PUT') return [200, await group.propose(encode({ name }, await buffer(request)))];

@@ -1,12 +1,27 @@
 import { basicSetup, EditorView } from 'codemirror';
-import { openRoom } from 'flotilla';
+import { openRoom, type RaftError } from 'flotilla';
 import { yCollab } from 'y-codemirror.next';
 import { applyUpdate, Doc, encodeStateAsUpdate } from 'yjs';
 import { notes } from './notes.ts';
 
 const template = 'Agenda\n\n1. \n';
 
-const group = await openRoom({ machine: notes, name: 'notes', signaling: 'ws://127.0.0.1:8787' });
+const showConnection = (text: string | null) => (document.querySelector('#connection')!.textContent = text);
+
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
+const group = await openRoom({
+  machine: notes,
+  name: 'notes',
+  signaling: 'ws://127.0.0.1:8787',
+  waiting: ({ reason }) => showConnection(reason),
+}).catch(fail);
+showConnection(group.status().noLeader);
+group.on('status', ({ noLeader }) => showConnection(noLeader));
+
 const doc = new Doc();
 const text = doc.getText();
 const status = document.querySelector('[role=status]')!;
@@ -20,7 +35,9 @@ doc.on('update', (update, origin) => {
 if (group.state === null) {
   const beginning = new Doc();
   beginning.getText().insert(0, template);
-  await group.propose({ update: encodeStateAsUpdate(beginning), isBeginning: true });
+  await group
+    .propose({ update: encodeStateAsUpdate(beginning), isBeginning: true }, { timeoutMs: Infinity })
+    .catch(fail);
 }
 
 new EditorView({

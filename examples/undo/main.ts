@@ -4,7 +4,20 @@ import { type Change, plan } from './plan.ts';
 const signaling = 'ws://127.0.0.1:8787';
 const days = ['Friday', 'Saturday', 'Sunday'];
 
-const group = await openFromUrl({ machine: plan, signaling });
+const showConnection = (text: string | null) => (document.querySelector('#connection')!.textContent = text);
+
+function fail(error: unknown): never {
+  document.body.replaceChildren((error as RaftError).userMessage);
+  throw error;
+}
+
+const group = await openFromUrl({
+  machine: plan,
+  signaling,
+  waiting: ({ reason }) => showConnection(reason),
+}).catch(fail);
+showConnection(group.status().noLeader);
+group.on('status', ({ noLeader }) => showConnection(noLeader));
 
 /** The undo and redo stacks of this tab. */
 const undo: Change[] = [];

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { openRoom } from 'flotilla';
-  import { useOpenGroup, usePresence, useReplicated } from 'flotilla/svelte';
+  import { useConnection, useOpenGroup, usePresence, useReplicated } from 'flotilla/svelte';
   import { auction } from '$lib/auction';
 
   const { data } = $props();
@@ -10,6 +10,7 @@
     () => data.server,
   );
   const replicated = useReplicated(opened, { initial: () => data.lot });
+  const connection = useConnection(opened);
   const presence = usePresence(opened);
   $effect(() => presence.set({}));
 
@@ -42,6 +43,11 @@
 {:else}
   <p role="status">{lot.bidder ? `Sold to ${lot.bidder} for $${lot.price}` : 'Not sold'}</p>
   <p>Closed on {new Date(lot.closedAt).toUTCString()}</p>
+{/if}
+{#if !opened.current.stopped}
+  <p aria-live="polite">
+    {opened.current.status === 'opening' ? opened.current.waiting?.reason : connection.current?.noLeader}
+  </p>
 {/if}
 <p role="alert">{opened.current.status === 'failed' ? opened.current.error : problem}</p>
 {#if watching.size > 0}<p>Watching: {[...watching].sort().join(', ')}</p>{/if}
