@@ -11,13 +11,14 @@ import { createServer, type ViteDevServer } from 'vite';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
+import { startNostrRelay } from './nostr-relay.ts';
 import { PokerTeam } from './planning-poker.ts';
 import { playQuiz } from './quiz.ts';
 
 const recipes = ['game', 'seats', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
 
 /** The examples of custom adapters, which have tests of their own. */
-const adapters = ['encrypted-storage', 'custom-transport'];
+const adapters = ['encrypted-storage', 'custom-transport', 'trystero'];
 
 /** Added to each example. `listGroups` misses a group in memory or in a custom database, so `start` exposes those. */
 const signOutModule = `
@@ -43,7 +44,7 @@ function run(command: string, ...args: readonly string[]): void {
 test.beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-recipes-'));
   run('npm', 'pack', '--silent', at(''));
-  const versions = [...recipes, ...adapters, 'planning-poker', 'quiz'].flatMap((recipe) => {
+  const versions = [...recipes, ...adapters, 'planning-poker', 'quiz', 'shopping-list'].flatMap((recipe) => {
     cpSync(at(`examples/${recipe}`), join(folder, recipe), { recursive: true });
     writeFileSync(join(folder, recipe, 'sign-out.js'), signOutModule);
     const manifest = JSON.parse(readFileSync(join(folder, recipe, 'package.json'), 'utf8')) as {
@@ -75,6 +76,12 @@ async function start(recipe: string, signaling: string): Promise<ViteDevServer> 
         name: 'other-signaling-server',
         enforce: 'pre',
         transform: (code) => code.replace('ws://127.0.0.1:8787', signaling),
+      },
+      {
+        name: 'no-public-stun-server',
+        enforce: 'pre',
+        transform: (code, id) =>
+          id.includes('node_modules') ? null : code.replace(/\bmachine: \w+,/, '$& iceServers: [],'),
       },
       {
         name: 'exposed-group',
@@ -320,6 +327,91 @@ test('a page and two iframes share a counter over MessagePorts, without WebRTC @
     for (const counter of counters) await expect(counter).toHaveText('Count: 3');
     await expectNoDataAfterSignOut(page);
   } finally {
+    await server.close();
+  }
+});
+
+const nobodyOnline = /waiting for someone who already has access/;
+
+/** Loads the page again without the end of its invite, as when a chat program has cut off the link. */
+async function expectTruncatedLinkToFail(page: Page): Promise<void> {
+  const truncated = page.url().slice(0, -9);
+  await page.goto('about:blank');
+  await page.goto(truncated);
+  await expect(page.getByText('This invite link is not valid.')).toBeVisible();
+}
+
+test('the examples with invites show that nobody is online, and that a link is truncated @long', async ({
+  browserContext,
+  signaling,
+}) => {
+  let invite = '';
+  for (const recipe of ['undo', 'game', 'seats', 'planning-poker', 'shopping-list', 'react', 'svelte', 'vue']) {
+    await test.step(recipe, async () => {
+      const server = await start(recipe, signaling.url);
+      const page = await browserContext.newPage();
+      try {
+        await server.listen();
+        const { port } = new URL(server.resolvedUrls?.local[0] ?? '');
+        // One abandoned group serves all examples. Each origin has its own storage.
+        if (invite === '') {
+          await page.goto(`http://creator.localhost:${port}/`);
+          await expect(page).toHaveURL(/#flotilla=/);
+          invite = new URL(page.url()).hash;
+        }
+        await page.goto(`http://${recipe}.localhost:${port}/${invite}`);
+        await expect(page.getByText(nobodyOnline)).toBeVisible();
+        await expectTruncatedLinkToFail(page);
+      } finally {
+        await page.close();
+        await server.close();
+      }
+    });
+  }
+});
+
+test('three browsers agree over Trystero, and a visitor sees why it cannot join @long', async ({ browser }) => {
+  const relay = await startNostrRelay();
+  const config = { appId: 'test', relayConfig: { urls: [relay.url] }, rtcConfig: { iceServers: [] } };
+  writeFileSync(join(folder, 'trystero/config.ts'), `export const config = ${JSON.stringify(config)};`);
+  const server = await start('trystero', '');
+  const hosts = new Set<string>();
+  const pages: Page[] = [];
+  const visit = async (address: string): Promise<Page> => {
+    const page = await browser.newPage();
+    pages.push(page);
+    page.on('websocket', (socket) => hosts.add(new URL(socket.url()).hostname));
+    await page.goto(address);
+    return page;
+  };
+  const notes: string[] = [];
+  const add = async (note: string, author: Page, ...readers: readonly Page[]): Promise<void> => {
+    notes.push(note);
+    await author.getByLabel('Note').fill(note);
+    await button(author, 'Add').click();
+    for (const page of [author, ...readers]) await expect(page.getByRole('listitem')).toHaveText(notes);
+  };
+  try {
+    await server.listen();
+    const ann = await visit(server.resolvedUrls?.local[0] ?? '');
+    await add('before the others', ann);
+    const link = ann.url();
+    const ben = await visit(link);
+    const eve = await visit(link);
+    await add('larger than a frame.'.repeat(2000), ben, ann, eve);
+    await ann.reload();
+    await add("after the leader's reload", eve, ann, ben);
+    for (const page of pages) await page.close();
+
+    const late = await visit(link);
+    await expect(late.getByRole('status')).toHaveText(nobodyOnline);
+    relay.close();
+    await expect(late.getByRole('status')).toContainText('waiting for a connection');
+    await expectTruncatedLinkToFail(late);
+    expect([...hosts]).toEqual(['127.0.0.1']);
+  } finally {
+    for (const page of pages) await page.close();
+    relay.close();
     await server.close();
   }
 });
