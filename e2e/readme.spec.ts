@@ -34,3 +34,14 @@ test('the README example is short, narrow, and works as printed @smoke', async (
   await button(third).click();
   await expect(count(second)).toHaveText('5');
 });
+
+test('the README example shows why it waits, and that a link is truncated @long', async ({ page, openTab, demo }) => {
+  const creator = await openTab(`${demo}hello.html`);
+  await expect(creator).toHaveURL(/#flotilla=/);
+  // `page` is in another browser, which cannot reach the creator.
+  await page.goto(creator.url());
+  await expect(count(page)).toContainText('only works while the page is open in another tab');
+  await page.goto('about:blank');
+  await page.goto(creator.url().slice(0, -9));
+  await expect(count(page)).toContainText('This invite link is not valid.');
+});
