@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import type { SignalingServerOptions } from './options.ts';
+import type { Limits, SignalingServerOptions } from './options.ts';
 import { originCheck } from './origins.ts';
 import type { ConnectionErrorCode } from './protocol.ts';
 
@@ -22,6 +22,17 @@ export const originRefused: Refusal = {
   code: 'origin-refused',
   message: 'this origin is not allowed to use this server',
 };
+
+/** Returns the refusal for one more connection, given the number of all and of its network's; null if it fits. */
+export function reachedLimit(limits: Limits, total: number, ofNetwork: number): Refusal | null {
+  const { maxConnections, maxConnectionsPerAddress } = limits;
+  if (ofNetwork >= maxConnectionsPerAddress) {
+    const message = `the limit of ${maxConnectionsPerAddress} connections per IP address is reached`;
+    return { code: 'address-full', message };
+  }
+  if (total < maxConnections) return null;
+  return { code: 'server-full', message: `the server's limit of ${maxConnections} connections is reached` };
+}
 
 export class ConnectionAdmission {
   readonly #options: SignalingServerOptions;
@@ -46,19 +57,10 @@ export class ConnectionAdmission {
    * even while `authorize` runs and if `authorize` rejects it.
    */
   async admit(request: IncomingMessage, network: string): Promise<Refusal | null> {
-    const { maxConnections, maxConnectionsPerAddress, authorize } = this.#options;
+    const { authorize } = this.#options;
     if (!this.#allowsOrigin(request.headers.origin)) return originRefused;
-    if ((this.#countByNetwork.get(network) ?? 0) >= maxConnectionsPerAddress) {
-      const message = `the limit of ${maxConnectionsPerAddress} connections per IP address is reached`;
-      const full: Refusal = { code: 'address-full', message };
-      if (!this.#evictIdlest(full, network)) return full;
-    } else if (this.#total >= maxConnections) {
-      const full: Refusal = {
-        code: 'server-full',
-        message: `the server's limit of ${maxConnections} connections is reached`,
-      };
-      if (!this.#evictIdlest(full, null)) return full;
-    }
+    const full = reachedLimit(this.#options, this.#total, this.#countByNetwork.get(network) ?? 0);
+    if (full !== null && !this.#evictIdlest(full, full.code === 'address-full' ? network : null)) return full;
     this.#count(network, 1);
     request.socket.once('close', () => this.#count(network, -1));
     const isAuthorized = await Promise.resolve(request)

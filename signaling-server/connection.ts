@@ -69,6 +69,19 @@ interface Session {
   closed?: (() => void) | undefined;
 }
 
+/** What a connection retains while its server hibernates. Its rate limiter refills sooner, and is not saved. */
+export interface SavedConnection {
+  readonly name: string;
+  readonly faults: number;
+  readonly lastFault: number;
+  readonly topics: readonly {
+    readonly topic: string;
+    readonly since: number;
+    readonly unanswered: number;
+    readonly hasReply: boolean;
+  }[];
+}
+
 export class Connection implements Peer, SuspendableConnection {
   name: string = randomUUID();
   readonly address: string;
@@ -96,7 +109,14 @@ export class Connection implements Peer, SuspendableConnection {
   /** The link's bytes in the socket's send buffer. `maxLinkBufferBytes` limits them. */
   #linkBytes = 0;
 
-  constructor(socket: WebSocket, address: string, topics: Topics, options: SignalingServerOptions) {
+  /** @param saved continues that connection, without a new `welcome`. The caller restores its seats in `topics`. */
+  constructor(
+    socket: WebSocket,
+    address: string,
+    topics: Topics,
+    options: SignalingServerOptions,
+    saved?: SavedConnection,
+  ) {
     this.#socket = socket;
     this.address = address;
     this.#options = options;
@@ -123,7 +143,30 @@ export class Connection implements Peer, SuspendableConnection {
       this.#session?.closed?.();
       this.#extension?.closed();
     });
-    this.#start(topics);
+    if (saved === undefined) this.#start(topics);
+    else this.#restore(topics, saved);
+  }
+
+  save(): SavedConnection {
+    const topics = [...this.#topics].map(([topic, { since, unanswered, wroteTo }]) => ({
+      topic,
+      since,
+      unanswered,
+      hasReply: wroteTo === null,
+    }));
+    return { name: this.name, faults: this.#faults, lastFault: this.#lastFault, topics };
+  }
+
+  #restore(topics: Topics, saved: SavedConnection): void {
+    this.name = saved.name;
+    this.#session = { topics, link: null };
+    this.#nextQueued = null;
+    this.#faults = saved.faults;
+    this.#lastFault = saved.lastFault;
+    for (const { topic, since, unanswered, hasReply } of saved.topics) {
+      this.#topics.set(topic, { since, unanswered, wroteTo: hasReply ? null : new Set(), ungreeted: [] });
+      this.#topiclessSince = null;
+    }
   }
 
   #start(topics: Topics): void {

@@ -106,6 +106,20 @@ export interface Topic {
   readonly isHosted?: boolean;
 }
 
+/** One peer's part of a topic's state. A server that hibernates rebuilds the topic from the seats of its peers. */
+export interface Seat {
+  /** The peer's position in `members`. */
+  readonly joined: number;
+  /** Its position in `askers`; null if it has not requested the token. */
+  readonly asked: number | null;
+  /** Every seat has this, because the founder may leave. */
+  readonly isFounded: boolean;
+}
+
+export interface SeatedPeer extends Seat {
+  readonly peer: Peer;
+}
+
 export const emptyTopic: Topic = { members: new Map(), askers: [], isFounded: false };
 
 export class LocalTopics implements Topics {
@@ -149,6 +163,28 @@ export class LocalTopics implements Topics {
     const receiver = this.#get(topic).members.get(to);
     if (!receiver) throw noSuchPeer();
     receiver.deliver(topic, { type: 'relay', topic, from: from.name, data });
+  }
+
+  /** Returns a peer's seat in a topic. Whenever the seat changes, that peer is sent a message. */
+  seatOf(peer: Peer, name: string): Seat {
+    const { members, askers, isFounded } = this.#get(name);
+    const asked = askers.indexOf(peer.name);
+    return { joined: [...members.keys()].indexOf(peer.name), asked: asked === -1 ? null : asked, isFounded };
+  }
+
+  /** Returns peers to their seats in a topic, and notifies nobody. */
+  restore(name: string, restored: readonly SeatedPeer[]): void {
+    const present = [...this.#get(name).members.values()].filter((peer) => peer !== null);
+    const seats = [...restored, ...present.map((peer) => ({ peer, ...this.seatOf(peer, name) }))];
+    const members = seats.toSorted((one, other) => one.joined - other.joined);
+    const askers = seats
+      .flatMap(({ peer, asked }) => (asked === null ? [] : { peer, asked }))
+      .sort((one, other) => one.asked - other.asked);
+    this.#topics.set(name, {
+      members: new Map(members.map(({ peer }) => [peer.name, peer])),
+      askers: askers.map(({ peer }) => peer.name),
+      isFounded: seats.some(({ isFounded }) => isFounded),
+    });
   }
 
   close(): Promise<void> {

@@ -51,6 +51,7 @@ export class SignalingSocket extends EventEmitter {
       this.terminate();
     }
     sent?.();
+    this.emit('sent');
   }
 
   /** Does nothing, because the runtime cannot send pings. An idle page sends probes, which count as answers. */

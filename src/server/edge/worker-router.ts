@@ -16,7 +16,7 @@ import { checkedKeyOf, isSigned, namespaceOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
 import { ObjectClient } from './object-client.ts';
 import { refusedSocket } from './signaling-socket.ts';
-import { closeSocket, socketPair, upgraded, type WorkerSocket } from './workers-runtime.ts';
+import { closeSocket, socketPair, upgraded, upgradedFor, type WorkerSocket } from './workers-runtime.ts';
 
 /** One request, with what is needed to answer it. */
 interface Exchange {
@@ -151,10 +151,5 @@ async function overSocket(response: Response): Promise<Response> {
   return upgraded(client, { 'sec-websocket-protocol': requestProtocol });
 }
 
-/** A page with a token offers subprotocols, and a browser fails the connection unless the server selects one. */
-function upgradeTo(socket: WorkerSocket | null, { headers }: Request): Response {
-  if (socket === null) return notFound();
-  const offered = headers.get('sec-websocket-protocol')?.split(/\s*,\s*/) ?? [];
-  const selected = offered.includes('flotilla') ? 'flotilla' : offered[0];
-  return upgraded(socket, selected === undefined ? {} : { 'sec-websocket-protocol': selected });
-}
+const upgradeTo = (socket: WorkerSocket | null, request: Request): Response =>
+  socket === null ? notFound() : upgradedFor(request, socket);

@@ -67,6 +67,13 @@ export const autoResponse = (request: string, response: string): object =>
 export const upgraded = (webSocket: WorkerSocket, headers: Readonly<Record<string, string>> = {}): Response =>
   new Response(null, { status: 101, headers, webSocket } as ResponseInit);
 
+/** Like `upgraded`. A page with a token offers subprotocols, and a browser fails unless the server selects one. */
+export function upgradedFor({ headers }: Request, socket: WorkerSocket): Response {
+  const offered = headers.get('sec-websocket-protocol')?.split(/\s*,\s*/) ?? [];
+  const selected = offered.includes('flotilla') ? 'flotilla' : offered[0];
+  return upgraded(socket, selected === undefined ? {} : { 'sec-websocket-protocol': selected });
+}
+
 /** Returns the WebSocket of a response, or null if the upgrade was refused. */
 export const socketOf = (response: Response): WorkerSocket | null =>
   (response as { readonly webSocket?: WorkerSocket | null }).webSocket ?? null;
