@@ -21,12 +21,14 @@ import type { PageFacts } from '../transport/messages.ts';
 import { limitEvents } from '../transport/network-events.ts';
 import { isWorker, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
+import { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
-import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
+import { OpenConnections } from '../transport/network/open-connections.ts';
 import { serveCommitRequests } from './commit-requests.ts';
 import { customDatabaseLock, sharedDatabase } from './database-names.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
+import { probeWebRtc } from './probe-webrtc.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { SignOutListener } from './sign-out-listener.ts';
 import { testingHook } from './testing-hook.ts';
@@ -62,7 +64,7 @@ export interface BrowserHostOptions {
   /** @deprecated Renamed to `requestPersistence`. */
   readonly askToPersist?: boolean;
   /**
-   * The STUN and TURN servers for WebRTC, or a function that returns them (optionally as a promise). The function is
+   * The STUN and TURN servers for WebRTC, or a function that returns them or `{ iceServers }`. It may be async, and is
    * called for every new connection, so it can refresh expiring TURN credentials. Default: Google's public STUN server.
    */
   readonly iceServers: IceServers;
@@ -96,26 +98,11 @@ export interface HostOptions extends Omit<BrowserHostOptions, 'storage' | 'datab
 
 const runBytes = 8;
 
-const hasWebRtc = (): boolean => typeof RTCPeerConnection !== 'undefined';
-
 /** Returns whether the browser blocks this address as mixed content: an https: page may use `ws:` only on loopback. */
 function isRefused(signaling: string): boolean {
   const { protocol, hostname } = new URL(signaling);
   const isLoopback = /^(localhost|.+\.localhost|127(\.\d+){3}|\[::1])$/.test(hostname);
   return location.protocol === 'https:' && protocol === 'ws:' && !isLoopback;
-}
-
-/**
- * Checks that the browser has the required APIs and that the ICE configuration is valid. WebRTC is optional: without
- * it, the tabs of this browser can still connect.
- * @throws RaftError NOT_SUPPORTED, INVALID_ARGUMENT
- */
-function checkEnvironment(options: HostOptions, locks: LockManager | null): void {
-  const missing = findMissingFeature(options.storage !== 'memory', locks);
-  if (missing !== null) throw new RaftError('NOT_SUPPORTED', missing);
-  if (!hasWebRtc()) return;
-  const configuration = configurationOf(options);
-  checkConfiguration(configuration.iceServers, () => new RTCPeerConnection(configuration).close());
 }
 
 function configurationOf({ iceServers, iceTransportPolicy }: HostOptions): Required<ConnectionConfiguration> {
@@ -128,7 +115,10 @@ function configurationOf({ iceServers, iceTransportPolicy }: HostOptions): Requi
  */
 export async function openBrowserHost(options: HostOptions, listener: SharedHostListener): Promise<Host> {
   const locks = await usableLocks();
-  checkEnvironment(options, locks);
+  const missing = findMissingFeature(options.storage !== 'memory', locks);
+  if (missing !== null) throw new RaftError('NOT_SUPPORTED', missing);
+  const health = new WebRtcHealth();
+  const hasWebRtc = probeWebRtc(configurationOf(options), health);
   await loadSeedWorkaround().catch(notLoaded);
   const connections = new OpenConnections();
   const needsStorage = options.storage === 'indexeddb' && options.member === 'tab';
@@ -141,7 +131,8 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
   const tabLocks = options.tabLinks ? locks : null;
   const reach: Reach = {
     tabs: tabLocks !== null,
-    others: hasWebRtc(),
+    others: hasWebRtc,
+    health,
     transport: options.transport,
     refuses: isRefused,
     isOffline: () => (navigator as Partial<Navigator>).onLine === false,
@@ -170,7 +161,8 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
               clock,
               ...(tabLocks && { tabLocks }),
               connections,
-              hasWebRtc: reach.others,
+              hasWebRtc,
+              health,
               configuration: configurationOf(options),
               iceServers: options.iceServers,
               webrtc: options.webrtc,

@@ -10,6 +10,8 @@ import type { Connector, FrameListener } from '../transport/transport.ts';
 import { nativeConnection } from '../transport/webrtc/native-connection.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
 import { type IceServers, withServers } from '../transport/webrtc/ice-servers.ts';
+import { watchTurn } from '../transport/webrtc/watch-turn.ts';
+import type { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { OpenConnections } from '../transport/network/open-connections.ts';
 import { type Connect, type ConnectionConfiguration, deferredConnect } from '../transport/network/connection.ts';
 import type { TestingHook } from './testing-hook.ts';
@@ -26,6 +28,7 @@ export interface PageLinksInit {
   readonly tabLocks?: LockManager;
   readonly connections: OpenConnections;
   readonly hasWebRtc: boolean;
+  readonly health: WebRtcHealth;
   readonly configuration: ConnectionConfiguration;
   readonly iceServers: IceServers;
   readonly webrtc: 'simple-peer' | 'bare';
@@ -65,16 +68,21 @@ export function connectPage(
   received: FrameListener,
   { connections, hasWebRtc, webrtc, iceServers, testing, transport, ...deps }: PageLinksInit,
 ): Connector {
-  const load = webrtc === 'bare' ? () => Promise.resolve(nativeConnection) : loadSimplePeer;
+  const { health, clock } = deps;
+  const prepare = async (): Promise<Connect> => {
+    const connect = webrtc === 'bare' ? nativeConnection : await loadSimplePeer();
+    const watched = watchTurn(connect, health, () => clock.now());
+    return withServers(watched, iceServers, health);
+  };
+  let loading: Promise<Connect> | undefined;
+  const load = (): Promise<Connect> => (loading ??= prepare());
   const open = (url: string, protocols?: string[]): WebSocket => new WebSocket(url, protocols);
   const createMesh = (given: MeshDeps): Connector => new Mesh(received, given);
   const meshDeps: MeshDeps = {
     ...deps,
     isAsking: watchPermissionPrompt(),
     openWebSocket: open,
-    connect: connections.watched(
-      socketConnect({ open, webRtc: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),
-    ),
+    connect: connections.watched(socketConnect({ open, webRtc: hasWebRtc ? deferredConnect(load) : null })),
     // Preload the WebRTC code while the two hosts are still exchanging greetings.
     ...(hasWebRtc && { remotePeerFound: () => void load() }),
     ...(testing && { addLayer: testing.addLayer }),

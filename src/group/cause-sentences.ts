@@ -1,6 +1,6 @@
 /** The English end-user sentence for each `Cause`. Sentences start in lower case, so that pages can embed them. */
 import type { StallCause } from '../transport/messages.ts';
-import { insecureAddressProblem, noWebRtc, type ServerRefusal } from '../transport/transport.ts';
+import { insecureAddressProblem, noWebRtc, type ServerRefusal, type TurnError } from '../transport/transport.ts';
 import type { Cause } from './cause.ts';
 import type { AbsentMember } from './replica.ts';
 
@@ -39,6 +39,14 @@ const stalls: Readonly<Record<StallCause, string>> = {
   'removed-voter': 'someone was removed: waiting for other members to be online and confirm that',
 };
 
+const blockedWebRtc =
+  'this page cannot connect to the others: reload it, and check whether an extension or a setting blocks WebRTC';
+
+function relayAdvice(error: TurnError | undefined): string {
+  if (error === undefined) return 'ask the site to add a relay (TURN) server';
+  return `tell the site that its relay (TURN) server is not working${error.code === null ? '' : ` (error ${error.code})`}`;
+}
+
 const dueObstacles = {
   'earlier-release': 'the app to be updated everywhere',
   'needs-owner': 'an owner to open this page',
@@ -73,7 +81,7 @@ export function describeCause(cause: Cause, now: number): string {
     case 'peers-unreachable':
       return `another browser is online, but cannot be reached: ${
         cause.mayNeedPermission ? 'if this browser asks for access to your local network, allow it. Otherwise ' : ''
-      }try another network, or ask the site to add a relay (TURN) server`;
+      }try another network, or ${relayAdvice(cause.turnErrors?.[0])}`;
     case 'no-members-online':
       if (cause.noSuchRoom) return 'no room with this name has been found yet: check the name, or wait for the host';
       if (cause.needsQuorum)
@@ -102,7 +110,7 @@ export function describeCause(cause: Cause, now: number): string {
     case 'awaits-recovery':
       return 'the server is restoring its data: the latest changes may be missing';
     case 'no-webrtc':
-      return noWebRtc;
+      return cause.error === undefined ? noWebRtc : blockedWebRtc;
     case 'not-loaded':
       return 'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
     case 'insecure-address':

@@ -1,7 +1,13 @@
 /** The reasons why a tab waits. `find-cause.ts` determines which one holds, and `cause-sentences.ts` words it. */
 import type { RaftErrorCode } from '../errors.ts';
 import type { StallCause } from '../transport/messages.ts';
-import type { ConnectionProblem, ServerRefusal, SignalingState } from '../transport/transport.ts';
+import type {
+  ConnectionProblem,
+  ServerRefusal,
+  SignalingState,
+  TurnError,
+  WebRtcProblems,
+} from '../transport/transport.ts';
 import type { AbsentMember } from './replica.ts';
 
 /**
@@ -29,8 +35,13 @@ export type Cause =
   /**
    * Another browser is online, but there is no network path to it: the application needs a TURN server or
    * `flotilla serve`. If `mayNeedPermission` is true, the browser may instead be prompting for local network access.
+   * With `turnErrors`, the application has TURN servers, but they have failed.
    */
-  | { readonly kind: 'peers-unreachable'; readonly mayNeedPermission: boolean }
+  | {
+      readonly kind: 'peers-unreachable';
+      readonly mayNeedPermission: boolean;
+      readonly turnErrors?: readonly TurnError[];
+    }
   /**
    * This tab is joining, and no member is online to supply the state. If `isLocalOnly` is true, the group has no
    * signaling server, so only another tab of this browser can supply it. With `needsQuorum`, members may be online, but
@@ -81,8 +92,8 @@ export type Cause =
    * may lack commands that a browser has.
    */
   | { readonly kind: 'awaits-recovery' }
-  /** The browser has no WebRTC, and the group has no server. */
-  | { readonly kind: 'no-webrtc' }
+  /** The browser has no WebRTC, and the group has no server. `error` is what `RTCPeerConnection` has thrown. */
+  | { readonly kind: 'no-webrtc'; readonly error?: string }
   /** The networking code failed to load, and is being retried. */
   | { readonly kind: 'not-loaded' }
   /** The browser blocks the server's `ws:` address on an `https:` page. */
@@ -98,6 +109,7 @@ export interface Connectivity {
   readonly problem?: ConnectionProblem | undefined;
   /** Whether the browser reports that it is offline. */
   readonly isOffline?: boolean | undefined;
+  readonly webRtc?: WebRtcProblems | undefined;
   /** Whether the server that hosts the group responds, but has not admitted this host. */
   readonly awaitsServer?: boolean;
   /** Whether this host has commands that the leading server accepts only once it has a link to this host (G3). */

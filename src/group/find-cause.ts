@@ -12,10 +12,13 @@ import type { GroupFacts } from './group-facts.ts';
 import type { SomeReplica } from './replica.ts';
 
 /** Returns why this tab is not connected to all online members; undefined if it is, as far as it knows. */
-export function connectionCause({ signaling, problem, isOffline }: Connectivity): Cause | undefined {
+export function connectionCause({ signaling, problem, isOffline, webRtc }: Connectivity): Cause | undefined {
   // A server on this computer stays reachable while the browser is offline.
   const needsNetwork = signaling === 'connected' ? problem === 'server-unreachable' : signaling !== 'none';
   if (isOffline === true && needsNetwork) return { kind: 'offline' };
+  const { turnErrors, webRtcError } = webRtc ?? {};
+  const needsWebRtc = signaling === 'no-webrtc' || (signaling === 'connected' && problem === 'peers-unreachable');
+  if (needsWebRtc && webRtcError !== undefined) return { kind: 'no-webrtc', error: webRtcError };
   if (signaling === 'no-webrtc' || signaling === 'not-loaded') return { kind: signaling };
   switch (problem) {
     case undefined:
@@ -24,7 +27,11 @@ export function connectionCause({ signaling, problem, isOffline }: Connectivity)
       return { kind: 'connecting', to: 'peers' };
     case 'peers-unreachable':
     case 'permission-prompt':
-      return { kind: 'peers-unreachable', mayNeedPermission: problem === 'permission-prompt' };
+      return {
+        kind: 'peers-unreachable',
+        mayNeedPermission: problem === 'permission-prompt',
+        ...(turnErrors && { turnErrors }),
+      };
     case 'queued':
     case 'insecure-address':
     case 'transport-unavailable':

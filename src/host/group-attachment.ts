@@ -110,7 +110,8 @@ export class GroupAttachment implements GroupListener {
   signalingChanged(signaling: SignalingState, problem?: ConnectionProblem): void {
     const hasStateChanged = signaling !== this.signaling.signaling;
     if (this.signaling.problem === 'queued') for (const feature of this.#features) feature.onDequeued?.();
-    this.signaling = { signaling, problem, isOffline: this.#owner.connector.reach.isOffline?.() };
+    const { reach } = this.#owner.connector;
+    this.signaling = { signaling, problem, isOffline: reach.isOffline?.(), webRtc: reach.health?.problems };
     this.#owner.group.control.changed();
     if (hasStateChanged) for (const feature of this.#features) feature.onSignalingChanged?.();
   }

@@ -255,7 +255,7 @@ export class GroupOpener {
    * @throws RaftError NOT_SUPPORTED
    */
   #checkReach(signaling: string | null): void {
-    const { tabs, others, refuses, transport } = this.#groups.connector.reach;
+    const { tabs, others, refuses, transport, health } = this.#groups.connector.reach;
     // If tabs do not share a database, another tab may have the group even though this one has no record of it.
     // The same holds for the hosts of a custom transport.
     const mayBeInTab = transport ?? (tabs && (signaling === null || this.#platform.shared === undefined));
@@ -263,11 +263,12 @@ export class GroupOpener {
       throw new RaftError('NOT_SUPPORTED', insecureAddressProblem);
     }
     if (mayBeInTab || (signaling !== null && others) || serverKeyOf(signaling) !== null) return;
+    const thrown = health?.problems.webRtcError;
     const message =
       signaling === null
         ? 'the invite is for the tabs of one browser, which this page cannot find: ' +
           'create the group with a signaling server, or pass its `transport`'
-        : noWebRtc;
+        : noWebRtc + (thrown === undefined ? '' : ` (${thrown})`);
     throw new RaftError('NOT_SUPPORTED', message);
   }
 }

@@ -31,6 +31,8 @@ const runBytes = 8;
 
 /** The transport with which a host reaches signaling servers and peers. */
 export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration' | 'isHidden'> {
+  /** See `Reach.health`. @internal */
+  readonly health?: MeshDeps['health'];
   /** Called once, while the host opens, with the ids under which it signals. */
   readonly identified?: (self: HostRun) => void;
   /** See `Platform.isOwner`. */

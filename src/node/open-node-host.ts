@@ -24,6 +24,8 @@ import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { validateTransport } from '../transport/transport-option.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
 import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
+import { watchTurn } from '../transport/webrtc/watch-turn.ts';
+import { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration } from '../transport/network/open-connections.ts';
 import { type NodeHostListener, openHostWith } from './node-host.ts';
@@ -104,16 +106,18 @@ export async function openNodeHost(
   checkServers(configuration);
   const open = (url: string, protocols?: string[]): WebSocket =>
     new NodeWebSocket(url, protocols) as unknown as WebSocket;
+  const health = new WebRtcHealth();
+  const now = (): number => performance.now();
   const links =
     webRtc instanceof RaftError
       ? { connect: socketConnect({ open }), ...(transport === undefined && { missingWebRtc: webRtc }) }
-      : { connect: socketConnect({ open, webRtc: withServers(webRtc, iceServers) }) };
+      : { connect: socketConnect({ open, webRtc: withServers(watchTurn(webRtc, health, now), iceServers, health) }) };
   const openOn = async (database: Database, ownListener = listener): Promise<ProcessHost> => {
     const unlist = (): void => {
       openHosts.delete(host);
       ownListener.closed?.();
     };
-    const deps = { ...links, openWebSocket: open, transport, configuration, logger: read.logger };
+    const deps = { ...links, openWebSocket: open, transport, configuration, health, logger: read.logger };
     const host = await openHostWith(database, deps, { idle: () => ownListener.idle(), closed: unlist });
     openHosts.add(host);
     return host;

@@ -417,8 +417,29 @@ export interface PeerDiagnosis {
   readonly link: (LinkPath & LinkStatistics & { readonly pingMs: number | null }) | null;
 }
 
+/** A TURN server that has not provided a relay. */
+export interface TurnError {
+  /** The server's URL. A browser may add the port and `?transport=`. */
+  readonly url: string;
+  /**
+   * The STUN error code: 401 for wrong or expired credentials, 486 for a full quota, 701 if the server is unreachable.
+   * Null if the server is silent or the platform reports no codes.
+   */
+  readonly code: number | null;
+}
+
+/** What impairs the WebRTC connections of a host. A field is removed when a later connection is free of its problem. */
+export interface WebRtcProblems {
+  /** The TURN servers that have failed, even if all links are direct. */
+  readonly turnErrors?: readonly TurnError[] | undefined;
+  /** Why the result of the `iceServers` function is not in use. */
+  readonly iceServersError?: 'rejected' | 'timeout' | 'invalid' | undefined;
+  /** The error that `RTCPeerConnection` has thrown. */
+  readonly webRtcError?: string | undefined;
+}
+
 /** The connectivity part of the result of `group.diagnose()`. */
-export interface TransportDiagnosis extends SignalingStatus {
+export interface TransportDiagnosis extends SignalingStatus, WebRtcProblems {
   /**
    * The number of signaling messages dropped, by reason: not decryptable or otherwise invalid (`not-sealed`), replayed,
    * or addressed to another host instance (`for-another`).
@@ -451,6 +472,8 @@ export interface Reach {
   readonly refuses?: (signaling: string) => boolean;
   /** Returns whether the browser reports that it is offline. Absent if the platform cannot tell. */
   readonly isOffline?: () => boolean;
+  /** Has the current problems of WebRTC. `signalingChanged` follows each change. @internal */
+  readonly health?: { readonly problems: WebRtcProblems } | undefined;
 }
 
 export interface Connector {

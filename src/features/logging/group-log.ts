@@ -13,7 +13,7 @@ import { type Emit, type EventFields, originOf, writeEvent } from '../../host/lo
 import type { Logger } from '../../host/logger.ts';
 import { refusalReasons } from '../../identity/refusals.ts';
 import { RateLimit } from '../../transport/rate-limit.ts';
-import type { AdmissionDenial, RefusalNotice, SignalingState } from '../../transport/transport.ts';
+import type { AdmissionDenial, RefusalNotice, SignalingState, WebRtcProblems } from '../../transport/transport.ts';
 import { causeFields, logStatusChange } from './status-events.ts';
 
 /** The rate limit for `link.refused`, which hosts outside the group can cause. */
@@ -46,6 +46,9 @@ class GroupLog implements GroupFeature {
   #signaling: SignalingState | null = null;
   /** Identifies the connection problem that was logged last. */
   #problem = '';
+  #webRtc: WebRtcProblems = {};
+  /** Each new connection repeats a TURN error, so it is logged only once. */
+  readonly #turnErrors = new Set<string>();
 
   constructor(context: FeatureContext, logger: Logger) {
     const { group, platform, record, machine, replicas, attachment } = context;
@@ -67,6 +70,7 @@ class GroupLog implements GroupFeature {
     ];
     for (const peer of attachment.connections.links) this.onPeerConnected(peer);
     this.#update();
+    this.onGroupChanged();
   }
 
   detach(): void {
@@ -141,6 +145,22 @@ class GroupLog implements GroupFeature {
     this.#problem = problem;
     if (cause?.kind === 'peers-unreachable') this.#emit('link.unreachable');
     else if (cause !== undefined) this.#emit('signaling.failed', { ...where(), ...causeFields(cause) });
+  }
+
+  /** Logs the problems of WebRTC, which do not change the status while direct links work. */
+  onGroupChanged(): void {
+    const before = this.#webRtc;
+    const { webRtc = before } = this.#context.attachment.signaling;
+    if (webRtc === before) return;
+    this.#webRtc = webRtc;
+    const { turnErrors = [], iceServersError: reason, webRtcError } = webRtc;
+    for (const { url, code } of turnErrors) {
+      const key = `${url} ${code}`;
+      if (!this.#turnErrors.has(key)) this.#emit('link.turn-failed', { url, code });
+      this.#turnErrors.add(key);
+    }
+    if (reason !== undefined && reason !== before.iceServersError) this.#emit('link.ice-servers-failed', { reason });
+    if (webRtcError !== undefined && before.webRtcError === undefined) this.#emit('link.webrtc-failed');
   }
 
   onPeerConnected({ link, admission }: AdmittedLink): void {

@@ -93,8 +93,10 @@ function logSearch(logger: Logger, signaling: string | null, waiting?: WaitingLi
   let logged = '';
   return (why, cause) => {
     const reason = cause.kind === 'server-refused' ? cause.reason : undefined;
-    const key = `${cause.kind} ${reason}`;
-    if (key !== logged) writeEvent(logger, 'room.waiting', { cause: cause.kind, reason, origin: originOf(signaling) });
+    const turnError = cause.kind === 'peers-unreachable' ? cause.turnErrors?.[0] : undefined;
+    const fields = { cause: cause.kind, reason, ...turnError, origin: originOf(signaling) };
+    const key = JSON.stringify(fields);
+    if (key !== logged) writeEvent(logger, 'room.waiting', fields);
     logged = key;
     waiting?.(why, cause);
   };

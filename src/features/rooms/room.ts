@@ -212,7 +212,12 @@ export class Room {
     const { waiting, clock, connector, isJoinOnly = false, meant } = this.#init;
     if (waiting === undefined || this.isOver || this.#isDelegated || this.#discovery === null) return;
     const { others, signaling, problem } = this.#discovery;
-    const connectivity = { signaling, problem, isOffline: connector.reach.isOffline?.() };
+    const connectivity = {
+      signaling,
+      problem,
+      isOffline: connector.reach.isOffline?.(),
+      webRtc: connector.reach.health?.problems,
+    };
     const isVacant = isJoinOnly && meant === undefined && this.#group === null && this.#discovery.isVacant;
     const progress = roomProgress(connectivity, others + 1, this.#group?.status(), isVacant);
     // Defer the application's callback, so that an exception in it cannot interrupt the search.

@@ -25,6 +25,7 @@ import type {
   SignalingTopic,
   Reach,
   RefusalNotice,
+  WebRtcProblems,
 } from '../transport.ts';
 import type { ConnectionDeps } from './dialer.ts';
 import { discoveriesOf, droppedIn, type JoinedGroup, problemOf, signalingOf } from './joined-group.ts';
@@ -41,6 +42,8 @@ export interface MeshDeps extends ConnectionDeps {
   /** The minor wire version that this host announces, if a test simulates another release. */
   readonly minor?: number | undefined;
   readonly openWebSocket: WebSocketFactory;
+  /** See `Reach.health`. @internal */
+  readonly health?: Reach['health'];
   /**
    * Called when a host is discovered that is neither a tab of this browser nor a server, so WebRTC will soon be needed.
    */
@@ -74,10 +77,13 @@ export class Mesh implements Connector {
   readonly #stopTicking: () => void;
   readonly #nextMessage = messageCounter();
   #attempts = 0;
+  /** The problems of which the groups have been notified. */
+  #webRtcProblems: WebRtcProblems | undefined;
 
   constructor(received: FrameListener, deps: MeshDeps) {
     const { identity, owner = identity, run, clock, tabLocks } = deps;
     this.#deps = deps;
+    this.#webRtcProblems = deps.health?.problems;
     this.#tabs = deps.direct ?? (tabLocks ? new TabSignaling(run, tabLocks) : null);
     this.#signalRelay = new SignalRelay({
       self: identity.id,
@@ -119,7 +125,7 @@ export class Mesh implements Connector {
   }
 
   get reach(): Reach {
-    return { tabs: this.#tabs !== null, others: this.#deps.connect.way !== 'dial' };
+    return { tabs: this.#tabs !== null, others: this.#deps.connect.way !== 'dial', health: this.#deps.health };
   }
 
   join(entry: GroupEntry, listener: GroupListener): () => void {
@@ -319,8 +325,11 @@ export class Mesh implements Connector {
 
   /** Notifies the groups whose problem has changed, which happens as attempts advance and as time passes. */
   #reportProblems(): void {
+    const problems = this.#deps.health?.problems;
+    const affectsAll = problems !== this.#webRtcProblems;
+    this.#webRtcProblems = problems;
     for (const joined of this.#groups.values()) {
-      if (joined.problem !== problemOf(joined, this.#peers, this.#deps)) this.#reportSignaling(joined);
+      if (affectsAll || joined.problem !== problemOf(joined, this.#peers, this.#deps)) this.#reportSignaling(joined);
     }
   }
 

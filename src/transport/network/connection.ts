@@ -58,6 +58,8 @@ export interface ConnectionListener {
   iceChanged(): void;
   /** Called when ICE candidate gathering is complete. The last candidates may still be signaled shortly afterwards. */
   gathered(): void;
+  /** Called when a STUN or TURN server refuses a request or is unreachable. Only some browsers report this. */
+  iceServerFailed?(url: string, code: number): void;
 }
 
 /** The observable state of a connection. */

@@ -28,6 +28,9 @@ export class LaneChannels {
     this.#listener = listener;
     this.facts = factsOf(connection);
     connection.addEventListener('iceconnectionstatechange', () => listener.iceChanged());
+    connection.addEventListener('icecandidateerror', ({ url, errorCode }) =>
+      listener.iceServerFailed?.(url, errorCode),
+    );
     connection.addEventListener('icegatheringstatechange', () => {
       if (connection.iceGatheringState === 'complete') listener.gathered();
     });

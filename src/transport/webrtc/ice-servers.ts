@@ -4,9 +4,10 @@
  */
 import { validator, type Validator } from '../../arguments.ts';
 import { type Connect, deferredConnect, type IceServer } from '../network/connection.ts';
+import type { WebRtcHealth } from './webrtc-health.ts';
 
 /** A list of servers, or an object that has one, as the APIs of TURN providers return it. */
-type IceServersResult = readonly IceServer[] | { readonly iceServers: readonly IceServer[] };
+type IceServersResult = readonly IceServer[] | { readonly iceServers: readonly IceServer[] | IceServer };
 
 /** The STUN and TURN servers for WebRTC, or a function that returns them for each new connection. */
 export type IceServers = readonly IceServer[] | (() => IceServersResult | PromiseLike<IceServersResult>);
@@ -22,20 +23,74 @@ const defaultTimeoutMs = 3000;
 /** Returns the static list of ICE servers, or an empty list if they are supplied by a function. */
 export const fixedServers = (servers: IceServers): IceServer[] => (typeof servers === 'function' ? [] : [...servers]);
 
+/** Returns the list in the result of an `iceServers` function, or null. The platform validates its entries. */
+function listIn(result: unknown): IceServer[] | null {
+  if (Array.isArray(result)) return [...(result as IceServer[])];
+  const { iceServers } = (result ?? {}) as { readonly iceServers?: unknown };
+  if (typeof iceServers !== 'object' || iceServers === null) return null;
+  return [iceServers as IceServer | IceServer[]].flat();
+}
+
+/** Wraps `connect` so that `health` learns whether connections can be created. */
+function reportingCreation(connect: Connect, health: WebRtcHealth): Connect {
+  return (...call) => {
+    try {
+      const connection = connect(...call);
+      health.created();
+      return connection;
+    } catch (error) {
+      health.creationFailed(error);
+      throw error;
+    }
+  };
+}
+
 /**
- * Wraps `connect` so that each connection uses the current result of the `servers` function. If the function fails or
- * times out, its last result is used, or an empty list: peers on the same network need no ICE server.
+ * Wraps `connect` so that each connection uses the current result of the `servers` function. If the function fails,
+ * times out or returns something invalid, the last good list is used, or an empty one: direct links need no server.
+ * @param connect must throw synchronously if it refuses a configuration
  */
-export function withServers(connect: Connect, servers: IceServers, timeoutMs: number = defaultTimeoutMs): Connect {
-  if (typeof servers !== 'function') return connect;
-  let last: readonly IceServer[] = [];
+export function withServers(
+  connect: Connect,
+  servers: IceServers,
+  health: WebRtcHealth,
+  timeoutMs: number = defaultTimeoutMs,
+): Connect {
+  if (typeof servers !== 'function') return reportingCreation(connect, health);
+  /** The most recent list, even if it came too late for the connection that asked for it. */
+  let latest: IceServer[] = [];
+  /** The most recent list that the platform has accepted. */
+  let lastGood = latest;
+  const refresh = async (): Promise<'refreshed' | 'failed'> => {
+    try {
+      const list = listIn(await servers());
+      if (list !== null) {
+        latest = list;
+        return 'refreshed';
+      }
+      health.iceServersFailed('invalid');
+    } catch (error) {
+      health.iceServersFailed('rejected', error);
+    }
+    return 'failed';
+  };
   return deferredConnect(async () => {
-    const refreshed = Promise.resolve()
-      .then(servers)
-      .then((given) => void (last = 'iceServers' in given ? given.iceServers : given))
-      .catch(() => undefined);
-    await Promise.race([refreshed, new Promise((resolve) => setTimeout(resolve, timeoutMs))]);
-    return (initiator, configuration, listener) =>
-      connect(initiator, { ...configuration, iceServers: [...last] }, listener);
+    const timeout = new Promise<'timeout'>((resolve) => setTimeout(() => resolve('timeout'), timeoutMs));
+    // The application's function runs in a microtask, so that it cannot interrupt the mesh.
+    const outcome = await Promise.race([Promise.resolve().then(refresh), timeout]);
+    if (outcome === 'timeout') health.iceServersFailed(outcome);
+    return reportingCreation((initiator, configuration, listener) => {
+      try {
+        const connection = connect(initiator, { ...configuration, iceServers: latest }, listener);
+        lastGood = latest;
+        if (outcome === 'refreshed') health.iceServersWorked();
+        return connection;
+      } catch (error) {
+        // If this throws too, the list is not the reason.
+        const connection = connect(initiator, { ...configuration, iceServers: lastGood }, listener);
+        health.iceServersFailed('invalid', error);
+        return connection;
+      }
+    }, health);
   });
 }

@@ -7,25 +7,25 @@ import type { Signal } from '../signaling/signals.ts';
 import { LaneChannels } from './data-channels.ts';
 import type { Connect, ConnectionEnd } from '../network/connection.ts';
 
-/**
- * The private field through which simple-peer's `RTCPeerConnection` is accessed. Its name has been stable for ten
- * years.
- */
-interface SimplePeerInternals {
-  readonly _pc: RTCPeerConnection;
-}
-
 /** The stream id of simple-peer's default data channel. The channel is unused, and need not exist at the remote end. */
 const ownChannelId = 102;
 
 export const simplePeer: Connect = (initiator, configuration, listener) => {
+  // simple-peer would hide an error of the constructor, and add public STUN servers of its own choice.
+  const connection = new RTCPeerConnection({ iceServers: [], ...configuration });
+  function existingConnection(): RTCPeerConnection {
+    return connection;
+  }
   const peer = new SimplePeer({
     initiator,
     channelConfig: { negotiated: true, id: ownChannelId },
-    // Without `iceServers`, simple-peer would use public STUN servers of its own choice.
-    config: { iceServers: [], ...configuration },
+    wrtc: {
+      RTCPeerConnection: existingConnection as unknown as typeof RTCPeerConnection,
+      RTCSessionDescription: globalThis.RTCSessionDescription,
+      RTCIceCandidate: globalThis.RTCIceCandidate,
+    },
   });
-  const channels = new LaneChannels((peer as unknown as SimplePeerInternals)._pc, listener);
+  const channels = new LaneChannels(connection, listener);
   let end: ConnectionEnd = { reason: 'closed-by-peer', detail: 'the connection was closed' };
   peer.on('signal', (signal: unknown) => listener.signal(signal as Signal));
   peer.on('data', () =>

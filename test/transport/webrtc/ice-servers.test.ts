@@ -1,19 +1,23 @@
 /** STUN and TURN servers that the application supplies, as a list or on demand through a function. */
 import { expect, test } from 'vitest';
+import { libraryConfiguration } from '../../../src/node/node-connection.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { checkConfiguration } from '../../../src/transport/network/open-connections.ts';
 import { type IceServers, withServers } from '../../../src/transport/webrtc/ice-servers.ts';
+import { WebRtcHealth } from '../../../src/transport/webrtc/webrtc-health.ts';
+import { collectWarnings } from '../../warnings.ts';
 
 type Given = ReturnType<Extract<IceServers, (...given: never) => unknown>>;
 
 /** Returns a function that creates a connection and resolves to the ICE servers that the connection used. */
-function recorded(servers: IceServers): () => Promise<unknown> {
+function recorded(servers: IceServers, health = new WebRtcHealth()): () => Promise<unknown> {
   const used: unknown[] = [];
   const connect: Connect = (_initiator, { iceServers }) => {
+    libraryConfiguration({ iceServers: iceServers ?? [] });
     used.push(iceServers);
     return { facts: {} as never, signal: () => undefined, destroy: () => undefined };
   };
-  const connecting = withServers(connect, servers, 1);
+  const connecting = withServers(connect, servers, health, 1);
   return async () => {
     const before = used.length;
     connecting(true, { iceServers: [{ urls: 'stun:fixed' }] }, {} as never);
@@ -24,12 +28,13 @@ function recorded(servers: IceServers): () => Promise<unknown> {
 
 test('an `iceServers` function is called for each connection, because credentials expire', async () => {
   let asked = 0;
-  const next = recorded(() => Promise.resolve([{ urls: 'turn:t', credential: String(++asked) }]));
-  expect(await next()).toEqual([{ urls: 'turn:t', credential: '1' }]);
-  expect(await next()).toEqual([{ urls: 'turn:t', credential: '2' }]);
+  const next = recorded(() => Promise.resolve([{ urls: 'turn:t', username: 'u', credential: String(++asked) }]));
+  expect(await next()).toEqual([{ urls: 'turn:t', username: 'u', credential: '1' }]);
+  expect(await next()).toEqual([{ urls: 'turn:t', username: 'u', credential: '2' }]);
 });
 
 test('the last known servers are used if the `iceServers` function throws, rejects or times out', async () => {
+  const warnings = collectWarnings();
   const answers: (() => Given)[] = [
     () => {
       throw new Error('offline');
@@ -41,6 +46,22 @@ test('the last known servers are used if the `iceServers` function throws, rejec
   const next = recorded(() => answers.shift()?.() ?? []);
   const known = [{ urls: 'stun:one' }];
   expect([await next(), await next(), await next(), await next()]).toEqual([[], known, known, known]);
+  expect(warnings).toEqual([expect.stringContaining('has failed'), expect.stringContaining('in time')]);
+});
+
+const invalidResults = [undefined, 'stun:a', { error: 1 }, { iceServers: {} }, [null], [{ urls: 'turn:t' }]];
+
+test.each(invalidResults.map((result) => [result]))('warns of %j, and uses the last good list', async (result) => {
+  const warnings = collectWarnings();
+  const health = new WebRtcHealth();
+  const good = [{ urls: 'stun:one' }];
+  const answers = [result, { iceServers: good }, result, { iceServers: { urls: 'stun:two' } }];
+  const next = recorded(() => answers.shift() as Given, health);
+  expect([await next(), await next(), await next()]).toEqual([[], good, good]);
+  expect(health.problems).toEqual({ iceServersError: 'invalid' });
+  expect(warnings).toEqual([expect.stringContaining('must return a list')]);
+  expect(await next()).toEqual([{ urls: 'stun:two' }]);
+  expect(health.problems).toEqual({});
 });
 
 test('a static `iceServers` list leaves the connection configuration unchanged', async () => {
