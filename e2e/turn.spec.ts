@@ -11,6 +11,7 @@ import { freePort } from '../scripts/shared/free-port.ts';
 import { expect, test } from './fixtures.ts';
 import type { ListMember } from './library.ts';
 import { list } from './machine.ts';
+import { joinObserved, observe, setIceServers } from './observed-page.ts';
 
 const isInstalled = spawnSync('turnserver', ['--version']).error === undefined;
 
@@ -38,7 +39,7 @@ async function untilAnswered(port: number): Promise<void> {
   }
 }
 
-async function startTurn(): Promise<Turn> {
+async function startTurn(...more: readonly string[]): Promise<Turn> {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-turn-'));
   const port = await freePort();
   const settings = [
@@ -58,6 +59,7 @@ async function startTurn(): Promise<Turn> {
     `pidfile=${join(folder, 'pid')}`,
     'log-file=stdout',
     'simple-log',
+    ...more,
   ];
   const configuration = join(folder, 'turnserver.conf');
   writeFileSync(configuration, settings.join('\n'));
@@ -114,3 +116,83 @@ test('two tabs and a Node member form a group through a TURN server only @webrtc
     await turn.close();
   }
 });
+
+test.describe('a TURN server that refuses @webrtc @long', () => {
+  test.skip(!isInstalled, 'coturn is not installed: apt-get install coturn');
+
+  for (const [code, quota, credential, webrtc] of [
+    [401, 0, 'wrong', 'simple-peer'],
+    [486, 1, 'secret', 'bare'],
+  ] as const) {
+    test(`with ${code} is named in the cause, the diagnosis and the log`, async ({
+      cluster,
+      lists,
+      browserContext,
+    }) => {
+      const turn = await startTurn(`total-quota=${quota}`);
+      try {
+        const { members } = await cluster({ members: 1, ...lists({ iceServers: turn.iceServers }) });
+        const holder = await browserContext.newPage();
+        await holder.evaluate(holdAllocation, turn.iceServers);
+        const page = await browserContext.newPage();
+        await page.goto(lists({}).url);
+        await setIceServers(
+          page,
+          turn.iceServers.map((server) => ({ ...server, credential })),
+        );
+        await joinObserved(page, members[0].group?.invite ?? '', { iceTransportPolicy: 'relay', webrtc });
+        const error = { url: turn.iceServers[0]?.urls, code };
+        await expect
+          .poll(() => observe(page))
+          .toMatchObject({
+            cause: { kind: 'peers-unreachable', turnErrors: [error] },
+            noLeader: expect.stringContaining(`is not working (error ${code})`),
+            diagnosis: { turnErrors: [error] },
+            failures: [{ event: 'link.turn-failed', ...error }],
+          });
+        if (code === 486) return;
+        await setIceServers(page, { iceServers: turn.iceServers });
+        await expect.poll(async () => (await observe(page)).cause).toBeUndefined();
+        expect((await observe(page)).diagnosis.turnErrors).toBeUndefined();
+      } finally {
+        await turn.close();
+      }
+    });
+  }
+
+  test('is named without a code in Node', async ({ cluster, lists }) => {
+    const turn = await startTurn();
+    const iceServers = turn.iceServers.map((server) => ({ ...server, credential: 'wrong' }));
+    try {
+      const { members } = await cluster({ members: 1, ...lists({}) });
+      const invite = members[0].group?.invite ?? '';
+      const node = await joinGroup({
+        machine: list,
+        invite,
+        iceServers,
+        iceTransportPolicy: 'relay',
+        storage: 'memory',
+        immediate: true,
+      });
+      try {
+        await expect
+          .poll(() => node.status().cause)
+          .toMatchObject({ turnErrors: [{ url: iceServers[0]?.urls, code: null }] });
+      } finally {
+        node.close();
+      }
+    } finally {
+      await turn.close();
+    }
+  });
+});
+
+/** Runs in a page, and takes one allocation of the quota. */
+async function holdAllocation(iceServers: RTCIceServer[]): Promise<void> {
+  const held = new RTCPeerConnection({ iceServers, iceTransportPolicy: 'relay' });
+  Object.assign(globalThis, { held });
+  held.createDataChannel('held');
+  const allocated = new Promise((resolve) => held.addEventListener('icecandidate', resolve));
+  await held.setLocalDescription();
+  await allocated;
+}
