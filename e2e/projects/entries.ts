@@ -8,6 +8,7 @@ await import('flotilla/browser');
 await import('flotilla/core');
 await import('flotilla/devtools');
 await import('flotilla/edge');
+await import('flotilla/signaling-worker');
 await import('flotilla/linearizability');
 await import('flotilla/machines');
 await import('flotilla/node');
