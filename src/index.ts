@@ -136,7 +136,7 @@ export type { SnapshotReport, StoreReport } from './storage/inspection.ts';
 export type { Persistence, StorageUse } from './storage/browser-quota.ts';
 export type { Durability } from './storage/storage.ts';
 export type { MemberReport } from './transport/messages.ts';
-export type { GroupDiagnosis, PeerDiagnosis, RefusalNotice, SignalingState } from './transport/transport.ts';
+export type { GroupDiagnosis, PeerDiagnosis, RefusalNotice, SignalingState, TurnError } from './transport/transport.ts';
 
 export type { LogFields, Logger } from './host/logger.ts';
 
@@ -160,8 +160,8 @@ export type OpenOptions<State, Command, Result, Value = unknown> = TabOptions &
 export type CreateOptions<State, Command, Result, Value = unknown> = OpenOptions<State, Command, Result, Value> &
   ServerOption & {
     /**
-     * WebSocket URL of the signaling server, for example `ws://localhost:8787`. If neither this nor `server` is set,
-     * only tabs of the same browser can join the group.
+     * WebSocket URL of the signaling server, for example `ws://localhost:8787`, or a path relative to the page, such
+     * as `/signaling`. If neither this nor `server` is set, only tabs of the same browser can join the group.
      */
     readonly signaling?: string;
   };
