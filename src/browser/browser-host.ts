@@ -20,7 +20,7 @@ import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { limitEvents } from '../transport/network-events.ts';
 import { isWorker, type Reach } from '../transport/transport.ts';
-import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
+import { fixedServers, type IceServersOption } from '../transport/webrtc/ice-servers.ts';
 import { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { OpenConnections } from '../transport/network/open-connections.ts';
@@ -67,7 +67,7 @@ export interface BrowserHostOptions {
    * The STUN and TURN servers for WebRTC, or a function that returns them or `{ iceServers }`. It may be async, and is
    * called for every new connection, so it can refresh expiring TURN credentials. Default: Google's public STUN server.
    */
-  readonly iceServers: IceServers;
+  readonly iceServers: IceServersOption;
   /**
    * The WebRTC ICE policy. `relay` uses only TURN servers, hiding members' IP addresses from each other. Default:
    * `all`.

@@ -9,7 +9,7 @@ import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
 import type { Connector, FrameListener } from '../transport/transport.ts';
 import { nativeConnection } from '../transport/webrtc/native-connection.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
-import { type IceServers, withServers } from '../transport/webrtc/ice-servers.ts';
+import { type IceServersOption, withServers } from '../transport/webrtc/ice-servers.ts';
 import { watchTurn } from '../transport/webrtc/watch-turn.ts';
 import type { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { OpenConnections } from '../transport/network/open-connections.ts';
@@ -30,7 +30,7 @@ export interface PageLinksInit {
   readonly hasWebRtc: boolean;
   readonly health: WebRtcHealth;
   readonly configuration: ConnectionConfiguration;
-  readonly iceServers: IceServers;
+  readonly iceServers: IceServersOption;
   readonly webrtc: 'simple-peer' | 'bare';
   readonly transport: CustomTransport | undefined;
   readonly testing: TestingHook | undefined;

@@ -23,7 +23,12 @@ import { MemoryDatabase } from '../storage/memory.ts';
 import type { CustomTransport } from '../transport/custom/custom-transport.ts';
 import { validateTransport } from '../transport/transport-option.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
-import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
+import {
+  fixedServers,
+  type IceServersOption,
+  validateIceServers,
+  withServers,
+} from '../transport/webrtc/ice-servers.ts';
 import { watchTurn } from '../transport/webrtc/watch-turn.ts';
 import { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
@@ -49,7 +54,7 @@ export interface NodeHostOptions {
    * them. The function is called for each new connection, because TURN credentials expire. Only TURN over UDP is
    * supported. Default: none.
    */
-  readonly iceServers?: IceServers;
+  readonly iceServers?: IceServersOption;
   readonly iceTransportPolicy?: IceTransportPolicy;
   /** Your own channels to other hosts, from `createTransport` of `flotilla/transport`. Preferred over WebRTC. */
   readonly transport?: CustomTransport | undefined;

@@ -10,7 +10,10 @@ import type { WebRtcHealth } from './webrtc-health.ts';
 type IceServersResult = readonly IceServer[] | { readonly iceServers: readonly IceServer[] | IceServer };
 
 /** The STUN and TURN servers for WebRTC, or a function that returns them for each new connection. */
-export type IceServers = readonly IceServer[] | (() => IceServersResult | PromiseLike<IceServersResult>);
+export type IceServers = readonly IceServer[] | (() => readonly IceServer[] | PromiseLike<readonly IceServer[]>);
+
+/** The `iceServers` option: like `IceServers`, but the function may also return `{ iceServers }`. */
+export type IceServersOption = readonly IceServer[] | (() => IceServersResult | PromiseLike<IceServersResult>);
 
 export const validateIceServers: Validator = validator(
   'a list or a function',
@@ -21,7 +24,8 @@ export const validateIceServers: Validator = validator(
 const defaultTimeoutMs = 3000;
 
 /** Returns the static list of ICE servers, or an empty list if they are supplied by a function. */
-export const fixedServers = (servers: IceServers): IceServer[] => (typeof servers === 'function' ? [] : [...servers]);
+export const fixedServers = (servers: IceServersOption): IceServer[] =>
+  typeof servers === 'function' ? [] : [...servers];
 
 /** Returns the list in the result of an `iceServers` function, or null. The platform validates its entries. */
 function listIn(result: unknown): IceServer[] | null {
@@ -52,7 +56,7 @@ function reportingCreation(connect: Connect, health: WebRtcHealth): Connect {
  */
 export function withServers(
   connect: Connect,
-  servers: IceServers,
+  servers: IceServersOption,
   health: WebRtcHealth,
   timeoutMs: number = defaultTimeoutMs,
 ): Connect {

@@ -3,14 +3,14 @@ import { expect, test } from 'vitest';
 import { libraryConfiguration } from '../../../src/node/node-connection.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { checkConfiguration } from '../../../src/transport/network/open-connections.ts';
-import { type IceServers, withServers } from '../../../src/transport/webrtc/ice-servers.ts';
+import { type IceServersOption, withServers } from '../../../src/transport/webrtc/ice-servers.ts';
 import { WebRtcHealth } from '../../../src/transport/webrtc/webrtc-health.ts';
 import { collectWarnings } from '../../warnings.ts';
 
-type Given = ReturnType<Extract<IceServers, (...given: never) => unknown>>;
+type Given = ReturnType<Extract<IceServersOption, (...given: never) => unknown>>;
 
 /** Returns a function that creates a connection and resolves to the ICE servers that the connection used. */
-function recorded(servers: IceServers, health = new WebRtcHealth()): () => Promise<unknown> {
+function recorded(servers: IceServersOption, health = new WebRtcHealth()): () => Promise<unknown> {
   const used: unknown[] = [];
   const connect: Connect = (_initiator, { iceServers }) => {
     libraryConfiguration({ iceServers: iceServers ?? [] });
