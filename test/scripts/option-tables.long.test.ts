@@ -22,6 +22,7 @@ const described: Readonly<Record<string, string>> = {
   'guides/change-feed.md#Options and items': 'flotilla/server ChangesOptions',
   'guides/edge.md#Options': 'flotilla/edge EdgeOptions',
   'guides/persistent-machines.md#Options': 'flotilla PersistentMachineOptions - flotilla ByteMachineOptions',
+  'guides/signaling-worker.md#Options': 'flotilla/signaling-worker SignalingWorkerOptions',
   'guides/tuning.md#Heartbeat interval and election timeout': 'flotilla TimingOptions',
   'guides/tuning.md#Snapshots': 'flotilla CreateOptions.snapshots',
 };
