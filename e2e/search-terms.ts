@@ -2,7 +2,6 @@
 export const searchTerms: Readonly<Record<string, readonly string[]>> = {
   'getting-started': ['install', 'quick start'],
   concepts: ['quorum', 'leader election', 'split brain', 'peer-to-peer', 'late join'],
-  tutorial: ['GitHub Pages'],
   comparison: ['CRDT', 'Yjs'],
   'guides/state-machines': ['reducer', 'validation', 'zod', 'deterministic', 'timestamp'],
   'guides/migrations': ['migration', 'upgrade', 'versioning'],
@@ -29,7 +28,7 @@ export const searchTerms: Readonly<Record<string, readonly string[]>> = {
   'guides/testing': ['testing', 'Playwright'],
   'guides/linearizability': ['linearizability'],
   'self-hosting': ['self-host', 'deploy', 'Docker', 'nginx', 'TURN', 'NAT', 'CSP', 'health check', 'scaling'],
-  signaling: ['rate limit', 'signaling', 'Redis'],
+  signaling: ['rate limit', 'signaling', 'Redis', 'GitHub Pages'],
   performance: ['latency', 'bundle size', 'benchmark', 'max peers'],
   'browser-support': ['Safari', 'supported browsers'],
   guarantees: ['guarantees'],

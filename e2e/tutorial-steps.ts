@@ -1,6 +1,7 @@
 /**
- * Performs the code blocks of docs/tutorial.md. Only what lies outside this machine is replaced: ports, domains, the
- * system's folders, the certificate authority, the service manager, and GitHub by a local repository.
+ * Performs the code blocks of docs/tutorial.md and docs/signaling.md. Only what lies outside this machine is replaced:
+ * ports, domains, the system's folders, the certificate authority, the service manager, GitHub by a local repository,
+ * and the upload to Cloudflare by a dry run.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -55,6 +56,12 @@ export class TutorialSteps {
       NODE_ENV: 'development',
       npm_config_prefer_offline: 'true',
       GIT_CONFIG_GLOBAL: gitConfig,
+      // These stop wrangler's requests to other hosts. Its banner checks for updates.
+      WRANGLER_HIDE_BANNER: 'true',
+      WRANGLER_SEND_METRICS: 'false',
+      WRANGLER_SEND_ERROR_REPORTS: 'false',
+      CLOUDFLARE_CF_FETCH_ENABLED: 'false',
+      npm_config_audit: 'false',
       XDG_DATA_HOME: root,
       XDG_CONFIG_HOME: root,
     };
@@ -80,7 +87,7 @@ export class TutorialSteps {
     });
     child.stdout.resume();
     this.#servers.push({ child, closed: once(child, 'close') });
-    await expect.poll(() => isListening(port), command).toBe(true);
+    await expect.poll(() => isListening(port), { message: command, timeout: 120_000 }).toBe(true);
   }
 
   async stopServers(): Promise<void> {
@@ -90,10 +97,20 @@ export class TutorialSteps {
     }
   }
 
-  /** Performs the numbered sections from `first` to `last`. */
+  /** Performs the tutorial's numbered sections from `first` to `last`. */
   async follow(first: number, last: number): Promise<void> {
     const sections = readFileSync(at('docs/tutorial.md'), 'utf8').split(/^## /m);
-    const text = this.#adapted(sections.slice(first, last + 1).join(''));
+    await this.#perform(sections.slice(first, last + 1).join(''));
+  }
+
+  async deployOnOwnMachine(): Promise<void> {
+    const sections = readFileSync(at('docs/signaling.md'), 'utf8').split(/^## /m);
+    await this.#perform(sections.find((section) => section.startsWith('Deploy on your own machine')) ?? '');
+    await this.#startServices();
+  }
+
+  async #perform(sections: string): Promise<void> {
+    const text = this.#adapted(sections);
     for (const [, words = '', language, code = ''] of text.matchAll(/(.*)\n\n```(\w+)\n([\s\S]*?)```/g)) {
       const port = /^npx .* -(?:p|-port) (\d+)/.exec(code)?.[1];
       if (language !== 'sh') this.#save(/`(.+?)`/.exec(words)?.[1] ?? `no name in "${words}"`, code);
@@ -106,6 +123,7 @@ export class TutorialSteps {
     const { files, signaling, turn, tls, site } = this.ports;
     const replacements: Readonly<Record<string, string | number>> = {
       'install flotilla': `install ${this.tarball}`,
+      'wrangler deploy': 'wrangler deploy --dry-run --outdir uploaded',
       'signal.example.org:3478': `127.0.0.1:${turn}`,
       'signal.example.org': `127.0.0.1:${tls}`,
       'https://github.com/you/shopping.git': join(this.#root, 'github.git'),
@@ -127,17 +145,22 @@ export class TutorialSteps {
     writeFileSync(path, text);
   }
 
+  /** Starts coturn on loopback, with the settings in a file. */
+  async startTurn(settings: string): Promise<void> {
+    const loopback = ['listening-ip=127.0.0.1', 'relay-ip=127.0.0.2', 'allow-loopback-peers', 'cli-password=unused'];
+    const files = [`userdb=${this.#root}/turndb`, `pidfile=${this.#root}/turn.pid`, 'log-file=stdout'];
+    appendFileSync(settings, [...loopback, ...files].join('\n'));
+    await this.start(`turnserver -c ${settings}`, this.ports.turn);
+  }
+
   /** Starts the deployed services from their saved files, on loopback. Caddy also serves the pushed site. */
-  async startServices(): Promise<void> {
+  async #startServices(): Promise<void> {
     const root = this.#root;
-    const { signaling, turn, tls, site } = this.ports;
+    const { signaling, tls, site } = this.ports;
     const unit = readFileSync(`${root}/etc/systemd/system/signaling.service`, 'utf8');
     await this.start(/ExecStart=(.*)/.exec(unit)?.[1] ?? 'false', signaling);
 
-    const loopback = ['listening-ip=127.0.0.1', 'relay-ip=127.0.0.2', 'allow-loopback-peers', 'cli-password=unused'];
-    const files = [`userdb=${root}/turndb`, `pidfile=${root}/turn.pid`, 'log-file=stdout'];
-    appendFileSync(`${root}/etc/turnserver.conf`, [...loopback, ...files].join('\n'));
-    await this.start(`turnserver -c ${root}/etc/turnserver.conf`, turn);
+    await this.startTurn(`${root}/etc/turnserver.conf`);
 
     this.run(`git clone --branch gh-pages ${root}/github.git ${root}/site/shopping`);
     this.#save(`${root}/cert.pem`, certificateOfOne.cert);

@@ -1,12 +1,43 @@
-/** Follows the tutorial and the signaling server's container recipe as written, using the packed package. */
+/** Follows the tutorial and the other recipes for a deployment as written, using the packed package. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright/test';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
-import { expect, test } from './fixtures.ts';
+import type * as Flotilla from '../src/index.ts';
+import { decompress, releases } from '../test/released/archives.ts';
+import { expect, test as base } from './fixtures.ts';
+import { LocalCloudflare } from './local-cloudflare.ts';
 import { TutorialSteps } from './tutorial-steps.ts';
+
+/** No public name resolves, so the browser cannot reach a STUN server. */
+const hosts = '--host-resolver-rules=MAP pages.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost';
+
+const test = base.extend<{ steps: TutorialSteps; visitor: () => Promise<Page> }>({
+  async steps({ profile }, use) {
+    const steps = await TutorialSteps.open(profile);
+    await use(steps);
+    await steps.stopServers();
+  },
+  /** Opens a page in a browser context of its own. */
+  async visitor({ profile }, use) {
+    const more = [
+      '--ignore-certificate-errors',
+      '--no-proxy-server',
+      hosts,
+      '--disable-features=WebRtcHideLocalIpsWithMdns',
+    ];
+    const context = await openBrowser(join(profile, 'browser'), { more });
+    const browser = context.browser();
+    if (browser === null) throw new Error('the context has no browser');
+    await use(async () => (await browser.newContext()).newPage());
+    await context.close();
+  },
+});
+test.describe.configure({ timeout: 600_000 });
+
+const isMissing = (command: string): boolean => spawnSync(command, ['--version']).error !== undefined;
 
 async function add(page: Page, text: string): Promise<void> {
   await expect(page.getByRole('status')).not.toContainText('Opening');
@@ -35,15 +66,38 @@ function allowOnlyRelays(): void {
   };
 }
 
-test('the tutorial leads from an empty folder to a static site with TLS and TURN @long', async ({ profile }) => {
-  test.setTimeout(600_000); // most of the time is spent in npm
-  const steps = await TutorialSteps.open(profile);
-  const more = ['--ignore-certificate-errors', '--no-proxy-server', '--host-resolver-rules=MAP pages.test 127.0.0.1'];
-  const browsers = await Promise.all(['ann', 'ben'].map((name) => openBrowser(join(profile, name), { more })));
-  try {
-    await steps.follow(1, 5);
-    const [first, ben] = (await Promise.all(browsers.map((browser) => browser.newPage()))) as [Page, Page];
-    await share(`http://127.0.0.1:${steps.ports.files}`, first, ben);
+/** Opens a room by name with a build of the library, and returns the number of visitors so far. */
+async function enterRoom(page: Page, site: string, name: string, library = 'flotilla'): Promise<number> {
+  await page.goto(`${site}/blank`);
+  return page.evaluate(
+    async (given) => {
+      const { defineMachine, openRoom } = (await import(`/${given.library}.js`)) as typeof Flotilla;
+      const machine = defineMachine({
+        name: 'visitors',
+        initial: 0,
+        apply: (count: number, more: number) => ({ state: count + more, result: count + more }),
+      });
+      const iceServers = (await (await fetch('/ice-servers')).json()) as Flotilla.IceServers;
+      const group = await openRoom({
+        machine,
+        name: given.name,
+        signaling: `wss://${location.host}/signaling`,
+        iceServers,
+      });
+      return group.propose(1, { timeoutMs: 60_000 });
+    },
+    { name, library },
+  );
+}
+
+test('the tutorial leads from an empty folder to a Worker with TLS and TURN @long', async ({ steps, visitor }) => {
+  await steps.follow(1, 5);
+  await test.step('on localhost', async () => {
+    const first = await visitor();
+    const ben = await visitor();
+    const address = `http://localhost:${steps.ports.files}`;
+    await expect.poll(async () => (await fetch(`${address}/main.js`)).status).toBe(200);
+    await share(address, first, ben);
 
     // The creator leaves, and sees all changes after returning.
     const link = first.url();
@@ -58,36 +112,114 @@ test('the tutorial leads from an empty folder to a static site with TLS and TURN
     const path = join(steps.folder, 'public/list.js');
     const reducer = readFileSync(path, 'utf8');
     writeFileSync(path, reducer.replace(/\[\.\.\.others, (.*?)]/, '[$1, ...others]'));
+    await expect.poll(async () => (await fetch(`${address}/list.js`)).text()).toContain('...others]');
     await ann.reload();
     await add(ben, 'tea');
     await expect(ann.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
     await ben.reload();
     await expect(ben.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
     writeFileSync(path, reducer);
-    await steps.stopServers();
+    for (const page of [ann, ben]) await page.close();
 
-    const isMissing = ['caddy', 'turnserver'].some((name) => spawnSync(name, ['--version']).error !== undefined);
-    test.skip(isMissing, 'the deployment needs more packages: apt-get install caddy coturn');
-    await steps.follow(6, 7);
-    await steps.startServices();
-    for (const page of [ann, ben]) await page.addInitScript(allowOnlyRelays);
-    await share(`https://pages.test:${steps.ports.site}/shopping/`, ann, ben);
-  } finally {
-    await Promise.all(browsers.map((browser) => browser.close()));
+    const late = await visitor();
+    await late.goto(link);
+    await expect(late.getByRole('status')).toContainText('waiting for someone');
+    await late.goto('about:blank');
+    await late.goto(link.slice(0, -9));
+    await expect(late.getByRole('alert')).toContainText('link');
+    await late.close();
     await steps.stopServers();
+  });
+
+  await steps.follow(6, 6);
+  test.skip(isMissing('turnserver'), 'the relay needs a package: apt-get install coturn');
+  writeFileSync(join(steps.folder, 'public/blank.html'), '<!doctype html>');
+  for (const release of releases) {
+    writeFileSync(join(steps.folder, `public/${release}.js`), decompress(release, 'library.br'));
+  }
+  const cloudflare = new LocalCloudflare(steps);
+  const { site } = cloudflare;
+  try {
+    await cloudflare.start();
+    await test.step('three browsers agree, and a fourth joins by invite after hibernation', async () => {
+      const [ann, ben, relayed, newcomer] = await Promise.all([visitor(), visitor(), visitor(), visitor()]);
+      await relayed.addInitScript(allowOnlyRelays);
+      await share(site, ann, ben);
+      await relayed.goto(ann.url());
+      await add(relayed, 'tea');
+      for (const page of [ann, ben, relayed])
+        await expect(page.getByRole('listitem')).toContainText(['milk', 'bread', 'tea']);
+      await cloudflare.hibernation();
+      await newcomer.goto(ann.url());
+      await add(newcomer, 'eggs');
+      const all = [ann, ben, relayed, newcomer];
+      for (const page of all) await expect(page.getByRole('listitem')).toContainText(['milk', 'bread', 'tea', 'eggs']);
+      for (const page of all) await page.close();
+    });
+
+    await test.step('pages of this and every earlier release join by name after hibernation', async () => {
+      const host = await visitor();
+      expect(await enterRoom(host, site, 'lobby')).toBe(1);
+      await cloudflare.hibernation();
+      const pages = [host];
+      for (const library of ['flotilla', ...releases.toReversed()]) {
+        const page = await visitor();
+        pages.push(page);
+        expect(await enterRoom(page, site, 'lobby', library), library).toBe(pages.length);
+      }
+      for (const page of pages) await page.close();
+    });
+
+    await test.step('a room of five forms within the messages that the guide assumes', async () => {
+      const before = await cloudflare.counts();
+      for (let count = 1; count <= 5; count++) expect(await enterRoom(await visitor(), site, 'five')).toBe(count);
+      const messages = (await cloudflare.counts()).messages - before.messages;
+      process.stdout.write(`a room of five formed with ${messages} signaling messages\n`);
+      expect(messages).toBeLessThanOrEqual(300);
+    });
+    expect(cloudflare.credentialsIssued).toBeLessThanOrEqual((await cloudflare.counts()).instances);
+  } finally {
+    cloudflare.close();
   }
 });
 
-test("the commands of the signaling server's Dockerfile start it on the port in PORT @long", async ({ profile }) => {
-  const steps = await TutorialSteps.open(profile);
+test("the tutorial's page runs on a static host, with Caddy and coturn on an own machine @long", async ({
+  steps,
+  visitor,
+}) => {
+  test.skip(
+    ['caddy', 'turnserver'].some(isMissing),
+    'the deployment needs more packages: apt-get install caddy coturn',
+  );
+  await steps.follow(1, 1);
+  await steps.follow(3, 4);
+  await steps.deployOnOwnMachine();
+  const ann = await visitor();
+  const ben = await visitor();
+  for (const page of [ann, ben]) await page.addInitScript(allowOnlyRelays);
+  await share(`https://pages.test:${steps.ports.site}/shopping/`, ann, ben);
+});
+
+test('the template of the signaling Worker shares its counter @long', async ({ steps, visitor }) => {
+  const port = steps.ports.files;
+  steps.folder = join(steps.folder, 'template');
+  cpSync(at('examples/signaling-worker'), steps.folder, { recursive: true });
+  steps.run(`npm install ${steps.tarball}`);
+  await steps.start(`npm start -- --port ${port}`, port);
+  const ann = await visitor();
+  const ben = await visitor();
+  await ann.goto(`http://localhost:${port}`);
+  await ann.getByRole('button').click();
+  await ben.goto(ann.url());
+  await ben.getByRole('button').click();
+  for (const page of [ann, ben]) await expect(page.locator('output')).toHaveText('2');
+});
+
+test("the commands of the signaling server's Dockerfile start it on the port in PORT @long", async ({ steps }) => {
   const page = readFileSync(at('docs/signaling.md'), 'utf8');
   const [, install = 'false', command = 'false'] = /^RUN (.*?)\n.*?^CMD (.*?)```/ms.exec(page) ?? [];
   const port = steps.ports.signaling;
-  try {
-    steps.run(`${install} --prefix .`);
-    await steps.start(`PORT=${port}; ${command.replace('0.0.0.0', '127.0.0.1')}`, port);
-    expect((await fetch(`http://127.0.0.1:${port}/healthz`)).status).toBe(200);
-  } finally {
-    await steps.stopServers();
-  }
+  steps.run(`${install} --prefix .`);
+  await steps.start(`PORT=${port}; ${command.replace('0.0.0.0', '127.0.0.1')}`, port);
+  expect((await fetch(`http://127.0.0.1:${port}/healthz`)).status).toBe(200);
 });
