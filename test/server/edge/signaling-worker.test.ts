@@ -1,4 +1,4 @@
-/** The parts of the signaling Worker that depend on hours and days, and its options. */
+/** The options of the signaling Worker, and the cases that a test cannot cause in workerd. */
 import { expect, test, vi } from 'vitest';
 import { costs, type CountStorage, DailyBudget } from '../../../src/server/edge/signaling/daily-budget.ts';
 import { TurnCredentials } from '../../../src/server/edge/signaling/ice-servers.ts';
@@ -78,4 +78,27 @@ test('shares TURN credentials, keeps them while the service fails, and never ser
   status = 201;
   now += 30_000;
   expect(await ask()).toEqual(usable);
+});
+
+test('passes on the token of a socket that has closed during hibernation, if the runtime does not list it', async () => {
+  const socketOf = (name: string, position: number) => ({
+    send: vi.fn(),
+    close: vi.fn(),
+    serializeAttachment: vi.fn(),
+    deserializeAttachment: () => ({
+      name,
+      heardAt: Date.now(),
+      topics: [{ topic: 'room', joined: position, asked: position }],
+    }),
+  });
+  const next = socketOf('next', 1);
+  const context = { storage: { kv: storageOn(new Map()) }, getWebSockets: () => [next] };
+  const { SignalingObject } = signalingWorker();
+  new SignalingObject(context, {}).webSocketClose(socketOf('holder', 0) as unknown as WebSocket);
+  await expect
+    .poll(() => next.send.mock.calls.map(([text]): unknown => JSON.parse(String(text))), { timeout: 1000 })
+    .toEqual([
+      { type: 'peer-left', topic: 'room', peer: 'holder' },
+      { type: 'founding', topic: 'room', founding: { state: 'held', by: 'next' } },
+    ]);
 });

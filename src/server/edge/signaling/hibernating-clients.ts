@@ -70,7 +70,7 @@ export class HibernatingClients {
 
   /** Records an event of a socket, and returns its client; undefined if the server has closed it. */
   heardFrom(socket: WebSocket): Client | undefined {
-    // The runtime does not list a socket that has closed during hibernation, but its peers need a `peer-left`.
+    // The runtime may not list a socket that has closed during hibernation, but its peers need a `peer-left`.
     if (!this.#clients.has(socket)) this.#restore([socket]);
     const client = this.#clients.get(socket);
     if (client === undefined) return undefined;
