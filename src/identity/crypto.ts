@@ -5,8 +5,6 @@ import { subtle } from './subtle.ts';
 /** A Web Crypto `CryptoKey`, named so that the type is available in both browsers and Node. */
 export type Key = Awaited<ReturnType<typeof crypto.subtle.importKey>>;
 
-const utf8 = new TextEncoder();
-
 /**
  * Casts bytes to the type that Web Crypto accepts. That type excludes views of a `SharedArrayBuffer`, which this
  * library never uses.
@@ -29,7 +27,7 @@ export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
  */
 export async function derive(secret: Uint8Array, salt: Uint8Array, info: string, length: number): Promise<Uint8Array> {
   const key = await subtle.importKey('raw', bufferSource(secret), 'HKDF', false, ['deriveBits']);
-  const parameters = { name: 'HKDF', hash: 'SHA-256', salt: bufferSource(salt), info: utf8.encode(info) };
+  const parameters = { name: 'HKDF', hash: 'SHA-256', salt: bufferSource(salt), info: new TextEncoder().encode(info) };
   return new Uint8Array(await subtle.deriveBits(parameters, key, 8 * length));
 }
 

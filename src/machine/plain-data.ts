@@ -90,25 +90,25 @@ class CanonicalValue extends IdentityBase {
    */
   static readonly #largeObjectMarks: WeakMap<object, CanonicalValue> = new WeakMap();
 
-  static #mark(value: object, depth: number, size: number, isLarge = false): void {
+  private static mark(value: object, depth: number, size: number, isLarge = false): void {
     const mark = new CanonicalValue(isLarge ? {} : value, depth, size);
     if (isLarge) CanonicalValue.#largeObjectMarks.set(value, mark);
   }
 
-  static #markOf(value: unknown): CanonicalValue | undefined {
+  private static markOf(value: unknown): CanonicalValue | undefined {
     if (typeof value !== 'object' || value === null) return undefined;
     return #depth in value ? value : CanonicalValue.#largeObjectMarks.get(value);
   }
 
   static depthOf(value: unknown): number {
-    const mark = CanonicalValue.#markOf(value);
+    const mark = CanonicalValue.markOf(value);
     return mark === undefined ? 0 : mark.#depth;
   }
 
   /** Returns the estimated size of a canonical value, in the unit of `maxSize`. */
   static sizeOf(value: unknown): number {
     if (typeof value === 'string') return value.length + sizeOfValue;
-    const mark = CanonicalValue.#markOf(value);
+    const mark = CanonicalValue.markOf(value);
     return sizeOfValue + (mark === undefined ? 0 : mark.#size);
   }
 
@@ -116,7 +116,7 @@ class CanonicalValue extends IdentityBase {
   static visit(value: unknown, pass: CanonicalPass): unknown {
     switch (typeof value) {
       case 'object':
-        return value === null ? value : CanonicalValue.#visitObject(value, pass);
+        return value === null ? value : CanonicalValue.visitObject(value, pass);
       case 'string':
         grow(pass, value.length);
         return value;
@@ -129,9 +129,9 @@ class CanonicalValue extends IdentityBase {
     }
   }
 
-  static #visitObject(value: object, pass: CanonicalPass): object {
+  private static visitObject(value: object, pass: CanonicalPass): object {
     const { path, size } = pass;
-    const known = CanonicalValue.#markOf(value);
+    const known = CanonicalValue.markOf(value);
     if (known !== undefined) {
       grow(pass, known.#size);
       return value;
@@ -141,32 +141,32 @@ class CanonicalValue extends IdentityBase {
       // Copy the array: it may be a view into a shared buffer, or a Node `Buffer`, which a snapshot would restore as a
       // plain `Uint8Array`.
       const copy = new Uint8Array(value);
-      CanonicalValue.#mark(copy, 0, value.byteLength);
+      CanonicalValue.mark(copy, 0, value.byteLength);
       return copy;
     }
     if (isDate(value)) {
       const copy = immutableDate(value);
-      CanonicalValue.#mark(copy, 0, 0);
+      CanonicalValue.mark(copy, 0, 0);
       return Object.freeze(copy);
     }
-    if (isTable(value)) return CanonicalValue.#visitTable(value, pass);
+    if (isTable(value)) return CanonicalValue.visitTable(value, pass);
     if (path.includes(value)) throw new NotPlain('a circular reference is not plain data');
     if (path.length > maxDepth) throw new NotPlain(tooDeep);
     path.push(value);
     const copy = Array.isArray(value)
-      ? CanonicalValue.#visitArray(value, pass, size)
-      : CanonicalValue.#visitRecord(value as Fields, pass, size);
+      ? CanonicalValue.visitArray(value, pass, size)
+      : CanonicalValue.visitRecord(value as Fields, pass, size);
     path.pop();
     return Object.freeze(copy);
   }
 
-  static #visitArray(value: readonly unknown[], pass: CanonicalPass, size: number): object {
+  private static visitArray(value: readonly unknown[], pass: CanonicalPass, size: number): object {
     const copy = pass.origin === 'decoded' ? (value as unknown[]) : copyOfArray(value);
-    CanonicalValue.#markContainer(copy, CanonicalValue.#visitElements(copy, pass), pass.size - size);
+    CanonicalValue.markContainer(copy, CanonicalValue.visitElements(copy, pass), pass.size - size);
     return copy;
   }
 
-  static #visitRecord(value: Fields, pass: CanonicalPass, size: number): object {
+  private static visitRecord(value: Fields, pass: CanonicalPass, size: number): object {
     if (pass.origin !== 'decoded') checkRecord(value, pass);
     const copy = pass.origin === 'decoded' ? value : copyOfRecord(value);
     const keys = Object.keys(copy);
@@ -189,7 +189,7 @@ class CanonicalValue extends IdentityBase {
       depth = Math.max(depth, CanonicalValue.depthOf(passed));
     }
     grow(pass, partsSize);
-    CanonicalValue.#markContainer(copy, depth, pass.size - size, keys.length > manyFields);
+    CanonicalValue.markContainer(copy, depth, pass.size - size, keys.length > manyFields);
     return copy;
   }
 
@@ -197,16 +197,16 @@ class CanonicalValue extends IdentityBase {
    * Marks an array or object as canonical, after checking its total nesting depth.
    * @param depth the greatest depth of its children, including children that were marked in an earlier call
    */
-  static #markContainer(value: object, depth: number, size: number, isLarge = false): void {
+  private static markContainer(value: object, depth: number, size: number, isLarge = false): void {
     if (depth >= maxDepth) throw new NotPlain(tooDeep);
-    CanonicalValue.#mark(value, depth + 1, size, isLarge);
+    CanonicalValue.mark(value, depth + 1, size, isLarge);
   }
 
   /**
    * Returns the canonical form of a table by visiting its pages. Pages shared with an earlier canonical table are
    * skipped.
    */
-  static #visitTable(table: Table<unknown, unknown>, pass: CanonicalPass): object {
+  private static visitTable(table: Table<unknown, unknown>, pass: CanonicalPass): object {
     if (pass.origin === 'computed' && !isOwnTable(table)) {
       throw new NotPlain('this Table is from another copy of Flotilla: import it from the same one as defineMachine');
     }
@@ -214,16 +214,16 @@ class CanonicalValue extends IdentityBase {
     const pages = Table.pagesOf(table);
     const passed = CanonicalValue.visit(pages, pass) as typeof pages;
     const copy = passed === pages ? table : Table.ofPages(passed);
-    CanonicalValue.#mark(copy, CanonicalValue.depthOf(passed), pass.size - size);
+    CanonicalValue.mark(copy, CanonicalValue.depthOf(passed), pass.size - size);
     return Object.freeze(copy);
   }
 
   /**
    * Replaces each element with its canonical form, and returns the greatest nesting depth among them. This loop is the
-   * hot path for the pages of large tables. It is separate from `#visitRecord` because V8 would optimize a shared loop
+   * hot path for the pages of large tables. It is separate from `visitRecord` because V8 would optimize a shared loop
    * for only one of the two cases.
    */
-  static #visitElements(elements: unknown[], pass: CanonicalPass): number {
+  private static visitElements(elements: unknown[], pass: CanonicalPass): number {
     let depth = 0;
     let size = elements.length * sizeOfValue;
     for (let i = 0; i < elements.length; i++) {

@@ -246,7 +246,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     this.name = name;
     this.version = version;
     this.#options = options;
-    this.#previous = previous === undefined ? null : Reducer.#adopt(previous);
+    this.#previous = previous === undefined ? null : Reducer.adopt(previous);
     const mixesCopies = isAdopted || this.#previous?.canonical === canonicalMixed;
     const accepted = mixesCopies ? null : tryCanonical(initial);
     this.canonical = accepted === null ? canonicalMixed : canonical;
@@ -255,7 +255,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   }
 
   /** Returns `machine`, defined again if it belongs to another copy, whose private fields are unreadable. */
-  static #adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
+  private static adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
     if (#options in machine) return machine;
     return new Reducer(machine.definedBy as AnyOptions<unknown, unknown, unknown>, true);
   }

@@ -44,7 +44,7 @@ export class BackupFile implements RecordReader {
    */
   static async open(file: Blob): Promise<BackupFile> {
     try {
-      return await BackupFile.#read(await decompressBackup(file));
+      return await BackupFile.read(await decompressBackup(file));
     } catch (cause) {
       const message = cause instanceof Error ? cause.message : String(cause);
       throw new RaftError('INVALID_ARGUMENT', `the file is not a Flotilla backup, or is damaged: ${message}`, {
@@ -53,7 +53,7 @@ export class BackupFile implements RecordReader {
     }
   }
 
-  static async #read(file: Blob): Promise<BackupFile> {
+  private static async read(file: Blob): Promise<BackupFile> {
     const frames = framesOf(file);
     const first = await frames.next();
     if (first.done === true) throw new RangeError('the file is empty');

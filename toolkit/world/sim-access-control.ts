@@ -12,12 +12,10 @@ import { AccessTable } from '../../src/features/access-control/table/access-tabl
 /** The id of the simulated group, which is included in signed statements. */
 export const simGroup = 'group';
 
-const utf8 = new TextEncoder();
-
 /** Returns a fake 32-byte public key that embeds the device name (up to 30 characters). */
 function keyOf(device: HostId): Uint8Array {
   const key = new Uint8Array(32);
-  key.set([device.length, ...utf8.encode(device)]);
+  key.set([device.length, ...new TextEncoder().encode(device)]);
   return key;
 }
 

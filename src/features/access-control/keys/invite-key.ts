@@ -10,7 +10,6 @@ import { derive, type KeyPair, keyPairOf } from '../../../identity/crypto.ts';
 import type { GroupRoom } from '../../../identity/group-room.ts';
 import { type InviteKey, inviteKeyLength } from '../../../identity/stored-keys.ts';
 
-const utf8 = new TextEncoder();
 const seedBytes = 16;
 
 /**
@@ -28,7 +27,7 @@ export async function inviteKeys(group: GroupId, key: InviteKey): Promise<KeyPai
 
 /** Derives the invite key for anyone who knows a room's name. The key changes each time the room is relisted. */
 export async function roomInviteKey(group: GroupId, { access, changes }: GroupRoom): Promise<InviteKey> {
-  const seed = await derive(utf8.encode(access), saltOf(group), `flotilla 3 room ${changes}`, seedBytes);
+  const seed = await derive(new TextEncoder().encode(access), saltOf(group), `flotilla 3 room ${changes}`, seedBytes);
   return toBase64Url(seed) as InviteKey;
 }
 
@@ -43,5 +42,7 @@ export function linkKeys(credentials: Credentials): Promise<KeyPair> {
 }
 
 export async function readOnlyLinkKeys({ group, readOnlyAccess }: Credentials): Promise<KeyPair> {
-  return keyPairOf(await derive(utf8.encode(readOnlyAccess), saltOf(group), 'flotilla 3 read-only link', 32));
+  return keyPairOf(
+    await derive(new TextEncoder().encode(readOnlyAccess), saltOf(group), 'flotilla 3 read-only link', 32),
+  );
 }
