@@ -4,6 +4,7 @@
  * field by field, so that getters, proxies and later mutations cannot cause failures elsewhere.
  */
 import { RaftError } from './errors.ts';
+import { isError } from './realms.ts';
 
 /**
  * An argument validator. Returns the value, or a validated copy of it.
@@ -34,7 +35,7 @@ export function invalid(message: string, cause?: unknown): RaftError {
  */
 export function asInvalid(cause: unknown, what = ''): RaftError {
   if (cause instanceof RaftError) return cause;
-  return invalid(what + (cause instanceof Error ? cause.message : formatValue(cause)), cause);
+  return invalid(what + (isError(cause) ? cause.message : formatValue(cause)), cause);
 }
 
 /**

@@ -13,6 +13,7 @@ import {
 } from '../host/signing-out.ts';
 import { StoredCopy } from '../host/stored-copy.ts';
 import type { Database } from '../storage/database.ts';
+import { withLock } from './with-lock.ts';
 
 /** The name of the channel, the key in `localStorage`, and the prefix of the locks. */
 export const signOutName = 'flotilla.sign-out';
@@ -80,7 +81,7 @@ export class SignOutListener {
         resolve();
       };
     });
-    this.#locks?.request(this.#name, {}, () => closed).catch(() => undefined);
+    if (this.#locks) withLock(this.#locks, this.#name, {}, () => closed).catch(() => undefined);
   }
 
   async #answer(channel: BroadcastChannel, request: SignOutRequest): Promise<void> {

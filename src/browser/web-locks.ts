@@ -8,6 +8,7 @@ import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { StoreLock, StoreLocks } from '../host/platform.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
+import { withLock } from './with-lock.ts';
 
 /** The interval at which a waiting tab pings the lock holder. */
 const pingIntervalMs = 500;
@@ -126,7 +127,7 @@ export class WebLocks implements StoreLocks {
       // The `.relief` lock ensures that only one waiting tab steals. If that tab freezes while holding it, the next
       // attempt steals the `.relief` lock too.
       const request: LockOptions = wasRefused ? { steal: true } : { ifAvailable: true };
-      const relief = this.#locks.request(`${nameOf(group)}.relief`, request, async (granted) => {
+      const relief = withLock(this.#locks, `${nameOf(group)}.relief`, request, async (granted) => {
         wasRefused = granted === null;
         if (granted === null || signal.aborted) return;
         await relieve();
@@ -194,7 +195,7 @@ export function requestLock(
   return new Promise((resolve, reject) => {
     let isHeld = false;
     let lost = (): void => undefined;
-    const request = locks.request(name, options, (lock) => {
+    const request = withLock(locks, name, options, (lock) => {
       if (lock === null) {
         resolve(null);
         return undefined;

@@ -33,10 +33,9 @@ export function propose(replica: RaftState, commands: Uint8Array | readonly Uint
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
   if (role.transfer !== null || role.leavingTicks !== null) return { accepted: false, reason: 'transferring' };
   const firstIndex = log.lastIndex + 1;
-  const entries: Entry[] =
-    commands instanceof Uint8Array
-      ? [{ index: firstIndex, term, kind: 'command', data: commands }]
-      : commands.map((data, i) => ({ index: firstIndex + i, term, kind: 'command', data }));
+  const entries: Entry[] = ArrayBuffer.isView(commands)
+    ? [{ index: firstIndex, term, kind: 'command', data: commands }]
+    : commands.map((data, i) => ({ index: firstIndex + i, term, kind: 'command', data }));
   let added = 0;
   for (const entry of entries) added += entryBytes(entry);
   const limit = replica.options.maxUncommittedBytes;

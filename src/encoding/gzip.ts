@@ -1,4 +1,5 @@
 /** Compresses and decompresses gzip data with the platform's streams, for frames in transfer and backup files. */
+import { ownBytes } from '../realms.ts';
 import { concatenate } from './concatenate.ts';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -69,7 +70,7 @@ async function* piped(chunks: Chunks, stream: CompressionStream | DecompressionS
     reader.cancel().catch(() => undefined);
   });
   try {
-    for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value;
+    for (let next = await reader.read(); !next.done; next = await reader.read()) yield ownBytes(next.value);
     if (failures.length > 0) throw failures[0];
   } finally {
     runningStreams--;

@@ -7,6 +7,7 @@
  * every length is validated first (N3).
  */
 import { DecodeError, Decoder, Encoder, ExtData, ExtensionCodec } from '@msgpack/msgpack';
+import { isBytes, ownBytes } from '../realms.ts';
 import { isTable, PageBuilder, Table } from './immutable-sorted-map.ts';
 
 /** The maximum nesting depth of arrays and objects that `encode` accepts. */
@@ -80,7 +81,8 @@ function writable(value: unknown, depth: number): unknown {
     case 'undefined':
       return undefinedValue;
     case 'object':
-      if (value === null || value instanceof Uint8Array) return value;
+      if (value === null) return value;
+      if (isBytes(value)) return ownBytes(value);
       if (value instanceof Date) return value;
       if (isTable(value)) return writableTable(value, depth);
       if (depth >= maxEncodedDepth)
@@ -196,7 +198,7 @@ export class OverLimit extends RangeError {
  */
 export function decode(bytes: Uint8Array, maxDepth = 32, maxItems: number = Number.POSITIVE_INFINITY): unknown {
   checkShape(bytes, maxDepth, maxItems);
-  return decoder.decode(bytes);
+  return decoder.decode(ownBytes(bytes));
 }
 
 /**

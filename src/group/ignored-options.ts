@@ -9,8 +9,12 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Values that are nested more deeply count as different, which also ends the comparison of cyclic values. */
 const maxDepth = 16;
 
-const isPlain = (value: unknown): value is Fields =>
-  Array.isArray(value) || (value instanceof Object && Object.getPrototypeOf(value) === Object.prototype);
+/** Returns whether `value` is an array or an object literal, of any realm. */
+function isPlain(value: unknown): value is Fields {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return Array.isArray(value) || (prototype !== null && Object.getPrototypeOf(prototype) === null);
+}
 
 /**
  * Compares arrays and plain objects by content, machines by the options that defined them, and all other values

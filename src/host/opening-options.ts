@@ -25,6 +25,7 @@ import {
 } from '../member/member-options.ts';
 import { validatePresenceDefinition, type PresenceDefinition } from '../group/presence.ts';
 import { validateMinimum } from '../group/proposing.ts';
+import { isBlob } from '../realms.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 import type { TokenOptions } from '../transport/transport.ts';
 import { type Logger, validateLogger } from './logger.ts';
@@ -177,7 +178,7 @@ export const validateMove: Validator = callOptions<SignalingMove>(
   'to',
 );
 // These two have no side effects, so that bundlers drop them from pages that restore no backups.
-export const validateFile: Validator = /* @__PURE__ */ validator('a Blob, or a File', (given) => given instanceof Blob);
+export const validateFile: Validator = /* @__PURE__ */ validator('a Blob, or a File', isBlob);
 export const validateRestoreKind: Validator = (given, name) => oneOf(...restoreKinds)(given, name);
 
 const validateSettings: Validator = validator('an object of member settings', (given) => typeof given === 'object');

@@ -6,6 +6,7 @@
  */
 import { encode } from '../encoding/msgpack.ts';
 import { type GroupId, type HostId, hostOf, type NodeId } from '../ids.ts';
+import { bufferBytes } from '../realms.ts';
 import type { AccessKind, Credentials } from './derived-keys.ts';
 import { bufferSource, sign, verify } from './crypto.ts';
 import { subtle } from './subtle.ts';
@@ -57,7 +58,7 @@ export async function claimAdmission(
   const { group, kind, admissionKey, writerKey } = credentials;
   const claimed = { group, right: kind, member, tab };
   const text = bufferSource(statement(context, claimed));
-  const mac = new Uint8Array(await subtle.sign('HMAC', admissionKey, text));
+  const mac = bufferBytes(await subtle.sign('HMAC', admissionKey, text));
   const signature = writerKey === null ? new Uint8Array() : await sign(writerKey, text);
   return { ...claimed, mac, signature, owner: owner.publicKey, ownerSignature: await owner.sign(text) };
 }

@@ -1,5 +1,6 @@
 /** Helpers for WebCrypto, which is the same in browsers, workers and Node. */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
+import { bufferBytes } from '../realms.ts';
 import { subtle } from './subtle.ts';
 
 /** A Web Crypto `CryptoKey`, named so that the type is available in both browsers and Node. */
@@ -18,7 +19,7 @@ export function randomBytes(length: number): Uint8Array {
 }
 
 export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
-  return new Uint8Array(await subtle.digest('SHA-256', bufferSource(bytes)));
+  return bufferBytes(await subtle.digest('SHA-256', bufferSource(bytes)));
 }
 
 /**
@@ -28,18 +29,18 @@ export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
 export async function derive(secret: Uint8Array, salt: Uint8Array, info: string, length: number): Promise<Uint8Array> {
   const key = await subtle.importKey('raw', bufferSource(secret), 'HKDF', false, ['deriveBits']);
   const parameters = { name: 'HKDF', hash: 'SHA-256', salt: bufferSource(salt), info: new TextEncoder().encode(info) };
-  return new Uint8Array(await subtle.deriveBits(parameters, key, 8 * length));
+  return bufferBytes(await subtle.deriveBits(parameters, key, 8 * length));
 }
 
 export const publicKeyBytes = 32;
 export const signatureBytes = 64;
 
 export async function exportPublicKey(key: Key): Promise<Uint8Array> {
-  return new Uint8Array(await subtle.exportKey('raw', key));
+  return bufferBytes(await subtle.exportKey('raw', key));
 }
 
 export async function sign(key: Key, message: Uint8Array): Promise<Uint8Array> {
-  return new Uint8Array(await subtle.sign('Ed25519', key, bufferSource(message)));
+  return bufferBytes(await subtle.sign('Ed25519', key, bufferSource(message)));
 }
 
 /** Verifies an Ed25519 signature. Returns false, instead of throwing, for an invalid public key. */

@@ -3,6 +3,7 @@
  * group with access control, or if their engine rejects some seeds.
  */
 import { etc, getPublicKeyAsync, Point } from '@noble/ed25519';
+import { bufferBytes } from '../realms.ts';
 import { subtle } from './subtle.ts';
 
 export const publicKeyOfSeed = (seed: Uint8Array): Promise<Uint8Array> => getPublicKeyAsync(seed);
@@ -52,7 +53,7 @@ export async function verifyPortably(key: Uint8Array, signature: Uint8Array, mes
   const r = signature.subarray(0, pointBytes);
   const s = littleEndian(signature.subarray(pointBytes));
   if (point === null || signature.byteLength !== 2 * pointBytes || s >= order) return false;
-  const hash = new Uint8Array(await subtle.digest('SHA-512', etc.concatBytes(r, key, message)));
+  const hash = bufferBytes(await subtle.digest('SHA-512', etc.concatBytes(r, key, message)));
   const expected = Point.BASE.multiplyUnsafe(s).subtract(point.multiplyUnsafe(littleEndian(hash) % order));
   return expected.toHex() === etc.bytesToHex(r);
 }

@@ -5,6 +5,7 @@
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { type HostId, hostIdBytes } from '../ids.ts';
+import { bufferBytes } from '../realms.ts';
 import { bufferSource, exportPublicKey, type Key, sign } from './crypto.ts';
 import { subtle } from './subtle.ts';
 
@@ -93,7 +94,7 @@ export function isKeyPair(value: unknown): value is HostKeys {
 }
 
 export async function hostIdOfKey(publicKey: Key): Promise<HostId> {
-  return hostIdOf(new Uint8Array(await subtle.exportKey('raw', publicKey)));
+  return hostIdOf(bufferBytes(await subtle.exportKey('raw', publicKey)));
 }
 
 /** Computes a host id from a raw 32-byte public key: the first 16 bytes of its SHA-256 hash, in base64url. */

@@ -11,6 +11,7 @@ import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
 import type { HostId } from '../ids.ts';
+import { bufferBytes } from '../realms.ts';
 import type { Credentials } from './derived-keys.ts';
 import { bufferSource, publicKeyBytes, randomBytes, signatureBytes, verify } from './crypto.ts';
 import { subtle } from './subtle.ts';
@@ -91,7 +92,7 @@ export class SignalingSeal {
     const signature = await this.#signer.sign(this.#statement(...signedFields));
     const plain = bufferSource(encode([...signedFields, this.#signer.publicKey, signature]));
     const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
-    const sealed = new Uint8Array(await subtle.encrypt(algorithm, this.#key, plain));
+    const sealed = bufferBytes(await subtle.encrypt(algorithm, this.#key, plain));
     const message = new Uint8Array(1 + ivBytes + sealed.byteLength);
     message[0] = sealVersion;
     message.set(iv, 1);
@@ -111,7 +112,7 @@ export class SignalingSeal {
       const iv = bufferSource(message.subarray(1, 1 + ivBytes));
       const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
       const plain = await subtle.decrypt(algorithm, this.#key, bufferSource(message.subarray(1 + ivBytes)));
-      const fields = new FieldReader(decode(new Uint8Array(plain), 1));
+      const fields = new FieldReader(decode(bufferBytes(plain), 1));
       const run = fields.text(isRun);
       const to = fields.textOrNull(isRun);
       const number = fields.integer(1);

@@ -3,6 +3,7 @@
  * memory.
  */
 import { validateFunction, callOptions, invalid, orInvalid, integerInRange, type Validators } from '../arguments.ts';
+import { isBytes, ownBytes } from '../realms.ts';
 import { toConversion } from './command-conversion.ts';
 import {
   validateMay,
@@ -157,7 +158,7 @@ export function byteCodec<State>(
     throw invalid(`the machine ${name}, version ${version}, needs \`mayFrom\`: the first version that has \`may\``);
   }
   const validate = (command: unknown): Uint8Array => {
-    if (command instanceof Uint8Array) return command;
+    if (isBytes(command)) return ownBytes(command);
     throw new TypeError(`a command of the machine ${name} must be a Uint8Array`);
   };
   return {

@@ -9,6 +9,7 @@
 import { recognizeAcrossCopies } from '../copies.ts';
 import { checkShape, decode, encode } from '../encoding/msgpack.ts';
 import { isOwnTable, isTable, Table } from '../encoding/immutable-sorted-map.ts';
+import { isBytes, isDateOfAnyRealm } from '../realms.ts';
 
 /** The maximum nesting depth of states and results. */
 const maxDepth = 128;
@@ -60,6 +61,8 @@ interface CanonicalPass {
    * what a logged command does, and must never change. For the others, see `canonicalMixed` and `canonicalInput`.
    */
   readonly origin: 'decoded' | 'computed' | 'mixed' | 'input';
+  /** Whether dates and byte arrays of other realms are accepted. Never true for what a reducer returns. */
+  readonly anyRealm: boolean;
   /** The ancestors of the value being visited, for detecting cycles and excessive depth. */
   readonly path: object[];
   size: number;
@@ -136,7 +139,7 @@ class CanonicalValue extends IdentityBase {
       grow(pass, known.#size);
       return value;
     }
-    if (value instanceof Uint8Array) {
+    if (value instanceof Uint8Array || (pass.anyRealm && isBytes(value))) {
       grow(pass, value.byteLength);
       // Copy the array: it may be a view into a shared buffer, or a Node `Buffer`, which a snapshot would restore as a
       // plain `Uint8Array`.
@@ -144,7 +147,7 @@ class CanonicalValue extends IdentityBase {
       CanonicalValue.mark(copy, 0, value.byteLength);
       return copy;
     }
-    if (isDate(value)) {
+    if (isDate(value) || (pass.anyRealm && isDateOfAnyRealm(value))) {
       const copy = immutableDate(value);
       CanonicalValue.mark(copy, 0, 0);
       return Object.freeze(copy);
@@ -255,20 +258,25 @@ function grow(pass: CanonicalPass, size: number): void {
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
 export function canonical<Value>(value: Value): Value {
-  return CanonicalValue.visit(value, { origin: 'computed', path: [], size: 0 }) as Value;
+  return CanonicalValue.visit(value, { origin: 'computed', anyRealm: false, path: [], size: 0 }) as Value;
 }
 
 /** Like `canonical`, but also accepts the tables of other copies of Flotilla, and converts them. */
 export function canonicalMixed<Value>(value: Value): Value {
-  return CanonicalValue.visit(value, { origin: 'mixed', path: [], size: 0 }) as Value;
+  return CanonicalValue.visit(value, { origin: 'mixed', anyRealm: false, path: [], size: 0 }) as Value;
 }
 
 /**
  * Like `canonical`, for a value from the application. Omits non-enumerable symbol keys, under which MobX and Solid keep
- * their bookkeeping, and accepts the tables of another bundle.
+ * their bookkeeping, and accepts the tables of another bundle and the dates and byte arrays of another realm.
  */
 export function canonicalInput(value: unknown): unknown {
-  return CanonicalValue.visit(value, { origin: 'input', path: [], size: 0 });
+  return CanonicalValue.visit(value, { origin: 'input', anyRealm: true, path: [], size: 0 });
+}
+
+/** Like `canonical` or `canonicalMixed`, for a machine's `initial`, which may come from another realm. */
+export function canonicalInitial<Value>(value: Value, origin: 'computed' | 'mixed'): Value {
+  return CanonicalValue.visit(value, { origin, anyRealm: true, path: [], size: 0 }) as Value;
 }
 
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
@@ -281,7 +289,7 @@ export function sizeOf(value: unknown): number {
  * containers built from such data.
  */
 export function canonicalInPlace(value: unknown): unknown {
-  return CanonicalValue.visit(value, { origin: 'decoded', path: [], size: 0 });
+  return CanonicalValue.visit(value, { origin: 'decoded', anyRealm: false, path: [], size: 0 });
 }
 
 type Fields = Record<string, unknown>;

@@ -26,7 +26,14 @@ import {
   type Restorer,
 } from './machine.ts';
 import { MissingVersion } from './missing-version.ts';
-import { canonical, canonicalMixed, decodeBounded, decodePlain, encodeBounded } from './plain-data.ts';
+import {
+  canonical,
+  canonicalInitial,
+  canonicalMixed,
+  decodeBounded,
+  decodePlain,
+  encodeBounded,
+} from './plain-data.ts';
 import { encodeDue } from './schedule.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateHasher } from './state-digest.ts';
@@ -251,7 +258,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     const accepted = mixesCopies ? null : tryCanonical(initial);
     this.canonical = accepted === null ? canonicalMixed : canonical;
     const problem = `invalid initial state of the machine ${name}: `;
-    this.initial = accepted === null ? orInvalid(() => canonicalMixed(initial), problem) : accepted.state;
+    this.initial = accepted === null ? orInvalid(() => canonicalInitial(initial, 'mixed'), problem) : accepted.state;
   }
 
   /** Returns `machine`, defined again if it belongs to another copy, whose private fields are unreadable. */
@@ -406,7 +413,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
 /** Returns the canonical form of a state, or null if `canonical` refuses it. */
 function tryCanonical<State>(state: State): { readonly state: State } | null {
   try {
-    return { state: canonical(state) };
+    return { state: canonicalInitial(state, 'computed') };
   } catch {
     return null;
   }

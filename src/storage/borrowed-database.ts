@@ -5,6 +5,7 @@
  */
 import { validator, type Validator } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
+import { isError } from '../realms.ts';
 import type { CommittedState, SharedDatabase } from './cross-tab-database.ts';
 import type { Database } from './database.ts';
 import type { Storage } from './storage.ts';
@@ -23,12 +24,12 @@ export const validateCustomDatabase: Validator = /* @__PURE__ */ validator(
 
 export function asOwnError(cause: unknown): RaftError {
   if (cause instanceof RaftError) return cause;
-  if (cause instanceof Error && cause.name === 'RaftError') {
+  if (isError(cause) && cause.name === 'RaftError') {
     // oxlint-disable-next-line typescript/no-deprecated -- the released name
     const { code, message, outcome, forPeople } = cause as Error & Pick<RaftError, 'code' | 'outcome' | 'forPeople'>;
     return new RaftError(code, message, { outcome, userMessage: forPeople, cause: cause.cause });
   }
-  const text = cause instanceof Error ? cause.message : typeof cause === 'string' ? cause : 'unknown error';
+  const text = isError(cause) ? cause.message : typeof cause === 'string' ? cause : 'unknown error';
   return new RaftError('STORAGE_FAILED', `the custom database failed: ${text}`, { cause });
 }
 
@@ -46,7 +47,7 @@ type Done<Result> = (result: Result | RaftError) => void;
 /** Calls a method of `Storage`, and reports an exception through its callback. */
 function call<Result>(done: Done<Result>, method: (done: Done<Result>) => void): void {
   try {
-    method((result) => done(result instanceof Error ? asOwnError(result) : result));
+    method((result) => done(isError(result) ? asOwnError(result) : result));
   } catch (cause) {
     queueMicrotask(() => done(asOwnError(cause)));
   }

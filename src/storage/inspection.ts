@@ -6,6 +6,7 @@ import type { Configuration, HardState, Index, PersistentState, Term } from '../
 import { checkState } from '../core/initial-state.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
+import { isError } from '../realms.ts';
 import { type GroupRecord, storeOf } from './database.ts';
 import type { RecordReader } from './record-tables.ts';
 import type { RecordDatabase } from './record-storage.ts';
@@ -51,7 +52,7 @@ export interface StoreReport {
 const pieceBytes = 1024 * 1024;
 
 function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }
 
 export async function inspectDatabase(database: RecordDatabase): Promise<StoreReport[]> {

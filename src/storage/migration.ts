@@ -8,6 +8,7 @@
  * To change a record's format, increment `formatVersion` and add a step from the previous version. A new table needs
  * only the version increment, which makes IndexedDB create the missing object store.
  */
+import { isBytes } from '../realms.ts';
 import type { RecordChange, OrderedTable, SingleTable, StoredRecords } from './record-tables.ts';
 import {
   addChecksums,
@@ -83,7 +84,7 @@ function migrated(
   record: unknown,
   steps: MigrationSteps,
 ): { readonly bytes: Uint8Array; readonly difference: number } | null {
-  if (!(record instanceof Uint8Array) || versionOf(record) >= formatVersion) return null;
+  if (!isBytes(record) || versionOf(record) >= formatVersion) return null;
   const before = decodeRecord(`a record of ${table}`, record, (reader) => reader.rest());
   if (before.length === 0) return null;
   let fields = before;

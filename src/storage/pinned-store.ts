@@ -2,6 +2,7 @@
 import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
+import { isBytes } from '../realms.ts';
 import type { RecordDatabase } from './record-storage.ts';
 import type { RecordReader, StoredRecords } from './record-tables.ts';
 import type { SnapshotPin } from './snapshot-readers.ts';
@@ -82,7 +83,7 @@ export class PinnedStore {
       while (offset < snapshot.bytes) {
         const end = Math.min(offset + this.#pieceBytes, snapshot.bytes);
         for (const [at, bytes] of await this.#records.chunks(slot, offset, end)) {
-          if (at !== offset || !(bytes instanceof Uint8Array)) continue;
+          if (at !== offset || !isBytes(bytes)) continue;
           const { data } = decodeChunk(slot, at, bytes);
           offset += data.length;
           checksum = crc32c(data, checksum);

@@ -2,6 +2,7 @@
  * Reads a backup file, for inspection and restore. Snapshots are read in chunks and never held in memory as a whole.
  */
 import { RaftError } from '../errors.ts';
+import { isError } from '../realms.ts';
 import { decompressBackup } from './compressed-backup.ts';
 import type { GroupRecord } from './database.ts';
 import type { RecordReader, StoredRecords } from './record-tables.ts';
@@ -46,7 +47,7 @@ export class BackupFile implements RecordReader {
     try {
       return await BackupFile.read(await decompressBackup(file));
     } catch (cause) {
-      const message = cause instanceof Error ? cause.message : String(cause);
+      const message = isError(cause) ? cause.message : String(cause);
       throw new RaftError('INVALID_ARGUMENT', `the file is not a Flotilla backup, or is damaged: ${message}`, {
         cause,
       });

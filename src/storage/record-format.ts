@@ -12,6 +12,7 @@ import { crc32c } from '../encoding/crc32c.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encodeWithHeadroom } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
+import { isBytes, ownBytes } from '../realms.ts';
 import type { LogChange } from './merged-batches.ts';
 import type { Placement, StoredDigest } from './storage.ts';
 
@@ -42,7 +43,8 @@ export function addChecksums(one: number, other: number): number {
 
 /** Returns the checksum in a record's header, without verifying it. */
 export function checksumOf(record: Uint8Array): number {
-  return new DataView(record.buffer, record.byteOffset, checksumBytes).getUint32(0, true);
+  const { buffer, byteOffset } = ownBytes(record);
+  return new DataView(buffer, byteOffset, checksumBytes).getUint32(0, true);
 }
 
 /** Returns the format version in a record's header, without verifying the record. */
@@ -73,9 +75,9 @@ export function decodeRecord<Content>(
 ): Content {
   const corrupt = (what: string, cause?: unknown): RaftError =>
     new RaftError('STORAGE_CORRUPT', `${name} ${what}; ${advice}`, { cause });
-  if (!(record instanceof Uint8Array) || record.byteLength < headerBytes) throw corrupt('is not a valid record');
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
-  if (view.getUint32(0, true) !== crc32c(record.subarray(checksumBytes))) throw corrupt('fails its checksum');
+  if (!isBytes(record) || record.byteLength < headerBytes) throw corrupt('is not a valid record');
+  const bytes = ownBytes(record);
+  if (checksumOf(bytes) !== crc32c(bytes.subarray(checksumBytes))) throw corrupt('fails its checksum');
   const version = versionOf(record);
   if (version > formatVersion) {
     throw new RaftError(
@@ -84,7 +86,7 @@ export function decodeRecord<Content>(
     );
   }
   try {
-    return read(new FieldReader(decode(record.subarray(headerBytes), 3)));
+    return read(new FieldReader(decode(bytes.subarray(headerBytes), 3)));
   } catch (error) {
     throw corrupt('has invalid content', error);
   }

@@ -6,6 +6,7 @@
  */
 import type { Entry, Index, LogStart } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import { isBytes } from '../realms.ts';
 import type { MergedBatch } from './merged-batches.ts';
 import type { RecordChange } from './record-tables.ts';
 import { addChecksums, checksumOf, decodeEntries, encodeEntries, encodeLogEnd } from './record-format.ts';
@@ -56,7 +57,7 @@ export class StoredEntries {
       for (const entry of decodeEntries(firstIndex, record)) entries.push(entry);
     }
     // Read the checksums only now that decoding has validated the records.
-    this.#checksums = records.map(([, record]) => (record instanceof Uint8Array ? checksumOf(record) : 0));
+    this.#checksums = records.map(([, record]) => (isBytes(record) ? checksumOf(record) : 0));
     this.#sum = this.#checksums.reduce(addChecksums, 0);
     this.#lastIndex = entries.at(-1)?.index ?? 0;
     return entries.filter(({ index }) => index > start.index);

@@ -4,6 +4,7 @@
  * stored in the journal.
  */
 import { RaftError } from '../errors.ts';
+import { isBytes } from '../realms.ts';
 import type { RecordChange } from './record-tables.ts';
 import { addChecksums, checksumOf, decodeRecord, encodeRecord } from './record-format.ts';
 import { emptyOutbox, type OutboxChange, type OutboxContent, type Placement, type StoredProposal } from './storage.ts';
@@ -127,5 +128,5 @@ function decodeStoredProposal(
     expires: fields.integerOrNull(),
     payload: fields.bytes(),
   }));
-  return { command, checksum: record instanceof Uint8Array ? checksumOf(record) : 0 };
+  return { command, checksum: isBytes(record) ? checksumOf(record) : 0 };
 }

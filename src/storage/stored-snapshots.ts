@@ -9,6 +9,7 @@
 import type { Index, Snapshot } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
+import { isBytes } from '../realms.ts';
 import type { RecordChange, RecordReader } from './record-tables.ts';
 import { checksumOf, isStoredNodeId, maxChecksum, decodeRecord, recordBytes, encodeRecord } from './record-format.ts';
 import type { SnapshotPin } from './snapshot-readers.ts';
@@ -73,7 +74,7 @@ export class StoredSnapshots {
    */
   load(record: unknown): RecordChange[] {
     this.#retained = record === undefined ? [] : decodeSnapshotList(record);
-    this.#sum = record instanceof Uint8Array ? checksumOf(record) : 0;
+    this.#sum = isBytes(record) ? checksumOf(record) : 0;
     const listed = this.#retained.map(({ slot }) => slot);
     const pinned = this.pins().flatMap((pin) => (pin.slots === 'all' ? [] : pin.slots));
     this.#abandoned = pinned.filter((slot) => !listed.includes(slot));

@@ -5,6 +5,7 @@
  */
 import type { Entry, HardState, Index, LogStart, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import { isBytes } from '../realms.ts';
 import { startMovedBackError, type LogChange, type MergedBatch, mergeBatches } from './merged-batches.ts';
 import type { RecordChange, StoredRecords } from './record-tables.ts';
 import { WriteAheadLog } from './write-ahead-log.ts';
@@ -81,7 +82,7 @@ export class StoredState {
     }
     this.#startRecord = { start, digest };
     this.digest = digest;
-    this.#startSum = stored.start instanceof Uint8Array ? checksumOf(stored.start) : 0;
+    this.#startSum = isBytes(stored.start) ? checksumOf(stored.start) : 0;
     const entries = this.#log.load(start, stored.entries);
     if (loaded.sum !== addAll(this.#startSum, this.#log.sum, this.snapshots.sum, this.outbox.sum)) {
       const message =

@@ -16,6 +16,7 @@ import { copiedFrom, generationFields, readGeneration } from '../identity/group-
 import { noKeys } from '../identity/stored-keys.ts';
 import { isAccessSecret } from '../identity/derived-keys.ts';
 import { validateGroupId, type GroupId, isGroupId, isMemberId } from '../ids.ts';
+import { bufferBytes, isBytes } from '../realms.ts';
 import { type GroupRecord, storeOf } from './database.ts';
 import { decodeRecord, encodeRecord } from './record-format.ts';
 import { RaftError } from '../errors.ts';
@@ -112,7 +113,7 @@ function lengthIn(header: Uint8Array): number {
 
 /** Reads `length` bytes of a file at `offset`, or fewer at its end. */
 export async function bytesOf(file: Blob, offset: number, length: number): Promise<Uint8Array> {
-  return new Uint8Array(await file.slice(offset, offset + length).arrayBuffer());
+  return bufferBytes(await file.slice(offset, offset + length).arrayBuffer());
 }
 
 function openPiece<Content>(name: string, piece: Uint8Array, read: (fields: FieldReader) => Content): Content {
@@ -189,7 +190,6 @@ export async function* exportGroup(
 }
 
 async function* recordsOf(stored: StoredRecords, store: PinnedStore): AsyncGenerator<FileRecord> {
-  const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
   if (isBytes(stored.start)) yield { table: 'starts', key: [], bytes: stored.start };
   if (isBytes(stored.snapshots)) yield { table: 'snapshots', key: [], bytes: stored.snapshots };
   for (const table of ['hardStates', 'entries', 'commands'] as const) {

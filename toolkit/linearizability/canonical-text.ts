@@ -1,4 +1,5 @@
 /** Serializes the states, inputs and outputs of a model, so that the checker can compare them as strings. */
+import { isArrayBuffer, isMap, isSet } from '../../src/realms.ts';
 
 /**
  * Serializes a value as JSON with sorted properties, extended with `Map`, `Set`, `ArrayBuffer`, `bigint` and non-finite
@@ -20,11 +21,11 @@ function serialize(given: unknown, sortsEntries: boolean): string | undefined {
     for (const item of value) parts.push(serialize(item, sortsEntries) ?? 'null');
     return `[${parts.join(',')}]`;
   }
-  if (value instanceof Map || value instanceof Set) {
+  if (isMap(value) || isSet(value)) {
     for (const entry of value) parts.push(serialize(entry, sortsEntries) ?? 'null');
-    return `${value instanceof Map ? 'Map' : 'Set'}(${(sortsEntries ? parts.sort() : parts).join(',')})`;
+    return `${isMap(value) ? 'Map' : 'Set'}(${(sortsEntries ? parts.sort() : parts).join(',')})`;
   }
-  if (value instanceof ArrayBuffer) return `ArrayBuffer(${new Uint8Array(value).join(',')})`;
+  if (isArrayBuffer(value)) return `ArrayBuffer(${new Uint8Array(value).join(',')})`;
   for (const name of Object.keys(value).sort()) {
     const text = serialize((value as Readonly<Record<string, unknown>>)[name], sortsEntries);
     if (text !== undefined) parts.push(`${JSON.stringify(name)}:${text}`);

@@ -4,6 +4,7 @@
  * validators choose.
  */
 import { validateFunction, anything, flag, invalid, object, validator, type Validator } from '../../src/arguments.ts';
+import { isBytes } from '../../src/realms.ts';
 import { canonicalText } from './canonical-text.ts';
 import { type HistoryForm, type Json, type NamedInput, type Operation, readOperation } from './history.ts';
 import { keyValueModel } from './key-value-model.ts';
@@ -43,7 +44,7 @@ const otherNames: Readonly<Record<string, string>> = {
 };
 
 const aText = validator('text', (given) => typeof given === 'string');
-const textOrBytes = validator('text or bytes', (given) => typeof given === 'string' || given instanceof Uint8Array);
+const textOrBytes = validator('text or bytes', (given) => typeof given === 'string' || isBytes(given));
 const readForm: Validator = object<Form>({ isInput: validateFunction, isOutput: validateFunction, initial: anything });
 
 /**

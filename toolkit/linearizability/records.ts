@@ -81,7 +81,7 @@ function readData(text: string): FileRecord[] {
         throw asInvalid(cause, `${name} is not valid ${cursor.isEdn ? 'EDN' : 'JSON'}: `);
       }
       if (fields === discarded) continue;
-      if (!(fields instanceof Object) || Array.isArray(fields) || fields instanceof LongNumber) {
+      if (typeof fields !== 'object' || fields === null || Array.isArray(fields) || fields instanceof LongNumber) {
         throw invalid(`${name} is not a JSON object`);
       }
       records.push({ name, fields: fields as FileRecord['fields'] });

@@ -6,8 +6,8 @@ import type { Index, NodeId, Term } from '../../core/types.ts';
 import { ByteReader, ByteWriter } from '../../encoding/byte-fields.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
+import { isBytes } from '../../realms.ts';
 import type { Checkpoint } from './persistent-machine.ts';
-import { isBytes } from './streaming-instance.ts';
 
 /** The writer of a checkpoint. */
 export interface CheckpointOwner {

@@ -11,6 +11,7 @@ import { RaftError } from '../../errors.ts';
 import type { ApplyContext, CommandResult, MachineDefinition, Restorer } from '../../machine/machine.ts';
 import type { MachineStore, MemberComponents } from '../../member/member-components.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../member/member-options.ts';
+import { isPromise } from '../../realms.ts';
 import {
   type CheckpointContent,
   type CheckpointOwner,
@@ -215,7 +216,7 @@ export class CheckpointedStore<State, Command, Result>
     this.#stored = { index, checksum: checksumIn(checkpoint) };
     const written = this.#access(() => database.commit(checkpoint));
     this.#isInTransaction = false;
-    if (!(written instanceof Promise)) return;
+    if (!isPromise(written)) return;
     written.catch((error: unknown) => {
       this.failure ??= storageFailure(error);
       this.#member?.driver.schedule();

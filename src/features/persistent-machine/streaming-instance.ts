@@ -17,6 +17,7 @@ import {
 } from '../../machine/machine.ts';
 import { encodeDue } from '../../machine/schedule.ts';
 import type { DigestWork } from '../../machine/state-digest.ts';
+import { isBytes } from '../../realms.ts';
 import type { SnapshotWriter, StreamingMachine } from './persistent-machine.ts';
 
 /** The parts of a machine's definition that its instances need. */
@@ -198,9 +199,4 @@ export class StreamingInstance<State, Result> implements MachineInstance<State, 
       this.failure ??= storageFailure(error);
     }
   }
-}
-
-/** Like `instanceof Uint8Array`, but also for arrays of another realm, such as a `Buffer` under Jest. */
-export function isBytes(value: unknown): value is Uint8Array {
-  return Object.prototype.toString.call(value) === '[object Uint8Array]';
 }

@@ -13,6 +13,7 @@ import { subtle } from '../../identity/subtle.ts';
 import { fullAccess } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import { type GroupId, groupIdBytes } from '../../ids.ts';
+import { bufferBytes } from '../../realms.ts';
 
 /** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */
 const iterations = 600_000;
@@ -45,7 +46,7 @@ export async function deriveRoomKey(name: string, password?: string): Promise<Ro
   const salt = new TextEncoder().encode(`flotilla room ${composed}`);
   const material = await subtle.importKey('raw', known, 'PBKDF2', false, ['deriveBits']);
   const slow = { name: 'PBKDF2', hash: 'SHA-256', salt, iterations };
-  const secret = new Uint8Array(await subtle.deriveBits(slow, material, 8 * keyBytes));
+  const secret = bufferBytes(await subtle.deriveBits(slow, material, 8 * keyBytes));
   const [id, access] = await Promise.all([
     derive(secret, salt, 'flotilla 2 room', groupIdBytes),
     derive(secret, salt, 'flotilla 2 room secret', keyBytes),

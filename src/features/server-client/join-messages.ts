@@ -12,6 +12,7 @@ import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
 import type { DecodedInvite } from '../../identity/invite.ts';
 import { isInviteKey } from '../../identity/stored-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId, type NodeId, type PersonId } from '../../ids.ts';
+import { bufferBytes } from '../../realms.ts';
 import { openFromPage, sealForServer, type ServerKey } from './server-public-key.ts';
 
 export interface JoinRequest {
@@ -65,7 +66,7 @@ export async function sealJoinRequest(
     const iv = bufferSource(sealed.slice(0, ivBytes));
     const bytes = bufferSource(sealed.slice(ivBytes));
     const plain = await subtle.decrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), bytes);
-    const fields = new FieldReader(decode(new Uint8Array(plain), 1));
+    const fields = new FieldReader(decode(bufferBytes(plain), 1));
     const group = fields.text(isGroupId);
     const access = fields.text(isAccessSecret);
     const key = fields.textOrNull(isInviteKey);

@@ -10,6 +10,7 @@
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
 import { subtle } from '../../identity/subtle.ts';
+import { bufferBytes } from '../../realms.ts';
 
 /** A server's key pair. Anyone who has the private key can decrypt the invites that pages send to the server. */
 export interface ServerKey {
@@ -89,9 +90,9 @@ export async function sealForServer(publicKey: string, bytes: Uint8Array): Promi
   const jwk = { kty: 'EC', crv: curve.namedCurve, x: publicKey, y: evenY(publicKey) };
   const server = await subtle.importKey('jwk', jwk, curve, false, []);
   const fresh = await subtle.generateKey(curve, false, ['deriveBits']);
-  const point = new Uint8Array(await subtle.exportKey('raw', fresh.publicKey));
+  const point = bufferBytes(await subtle.exportKey('raw', fresh.publicKey));
   const key = await sealingKey(fresh.privateKey, server, point, publicKey, 'encrypt');
-  const sealed = new Uint8Array(await subtle.encrypt({ name: 'AES-GCM', iv: onlyIv }, key, bufferSource(bytes)));
+  const sealed = bufferBytes(await subtle.encrypt({ name: 'AES-GCM', iv: onlyIv }, key, bufferSource(bytes)));
   const message = new Uint8Array(pointBytes + sealed.byteLength);
   message.set(point);
   message.set(sealed, pointBytes);
@@ -115,7 +116,7 @@ export async function openFromPage(serverKey: ServerKey, sealed: Uint8Array): Pr
     const fresh = await subtle.importKey('raw', point, curve, false, []);
     const key = await sealingKey(own, fresh, point, publicKey, 'decrypt');
     const bytes = bufferSource(sealed.subarray(pointBytes));
-    return new Uint8Array(await subtle.decrypt({ name: 'AES-GCM', iv: onlyIv }, key, bytes));
+    return bufferBytes(await subtle.decrypt({ name: 'AES-GCM', iv: onlyIv }, key, bytes));
   } catch (cause) {
     throw new RangeError("the message was not encrypted for this server's key", { cause });
   }

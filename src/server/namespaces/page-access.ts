@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { type AllowedOrigins, originCheck } from '../../../signaling-server/origins.ts';
 import { bearerToken } from '../../../signaling-server/operations/tokens.ts';
 import type { Clock } from '../../clock.ts';
+import { isError } from '../../realms.ts';
 import { type Account, readAccount } from './account.ts';
 import { notNow } from './not-now.ts';
 
@@ -155,7 +156,7 @@ function secretsOf({ url, headers }: Request, token: string | null): readonly st
 
 /** Describes an error without the request's secrets, or the parts of them that a parser's message may quote. */
 function describeThrown(error: unknown, secrets: readonly string[]): string {
-  if (!(error instanceof Error)) return `a value of type ${typeof error}`;
+  if (!isError(error)) return `a value of type ${typeof error}`;
   const text = secrets
     .reduce((rest, secret) => rest.replaceAll(secret, '...'), `${error.name}: ${error.message}`)
     .replace(/[\w-]{8,}/g, (word) => (secrets.some((secret) => secret.includes(word)) ? '...' : word));

@@ -17,6 +17,7 @@ import { pause } from '../../clock.ts';
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
+import { isError } from '../../realms.ts';
 import { retry } from '../../retry.ts';
 import { systemClock } from '../../system-clock.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
@@ -54,7 +55,7 @@ export type IdbDatabase = IDBPDatabase<Schema>;
 const lostConnection = ['InvalidStateError', 'AbortError', 'UnknownError'];
 
 function nameOf(error: unknown): string {
-  return error instanceof Error || error instanceof DOMException ? error.name : '';
+  return isError(error) ? error.name : '';
 }
 
 /** The error text for a transaction that aborts without an error, as happens in WebKit when the disk is full. */
@@ -156,7 +157,7 @@ export function writeAtOnce(
     } catch (error) {
       // Without the abort, the browser would auto-commit the requests issued so far.
       transaction.abort();
-      reject(error instanceof Error ? error : new Error(String(error)));
+      reject(isError(error) ? error : new Error(String(error)));
     }
   });
 }

@@ -5,6 +5,7 @@
  * a time, so waiting writes are merged into one batch with one sync (group commit), as they are inside LevelDB.
  */
 import { RaftError } from '../../errors.ts';
+import { isError } from '../../realms.ts';
 import { overlay } from './level-overlay.ts';
 import type { Level, LevelOperation, LevelReader } from './level.ts';
 
@@ -27,7 +28,7 @@ const defaultDiskFullRetryMs = 1000;
 const diskFullPattern = /no space left|quota exceeded|file too large|not enough space/i;
 
 function textOf(error: unknown): string {
-  return error instanceof Error ? `${error.message} ${textOf(error.cause)}` : '';
+  return isError(error) ? `${error.message} ${textOf(error.cause)}` : '';
 }
 
 export const isDiskFull = (error: unknown): boolean => diskFullPattern.test(textOf(error));

@@ -5,6 +5,7 @@
  */
 import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
+import { isError } from '../../realms.ts';
 import {
   type RecordChange,
   type ClaimedRecords,
@@ -65,7 +66,7 @@ export async function inLevelDb<Result>(what: string, action: () => Promise<Resu
 
 export function levelDbError(what: string, cause: unknown): RaftError {
   if (cause instanceof RaftError) return cause;
-  const reasons = [cause, cause instanceof Error ? cause.cause : undefined].filter((reason) => reason instanceof Error);
+  const reasons = [cause, isError(cause) ? cause.cause : undefined].filter((reason) => isError(reason));
   const codes = reasons.map((reason) => ('code' in reason ? reason.code : undefined));
   const text = reasons.map(({ message }) => message).join(': ');
   if (codes.includes('LEVEL_LOCKED')) {

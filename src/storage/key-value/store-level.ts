@@ -7,6 +7,7 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 import { SerialQueue } from '../../queue.ts';
+import { isError } from '../../realms.ts';
 import type { Level, LevelRange, LevelOperation } from './leveldb-connection.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 
@@ -17,7 +18,7 @@ const lastKey = '\x7f';
 
 /** Converts what a store has thrown to an error that `levelDbError` and `isDiskFull` understand. */
 function storeError(cause: unknown): Error {
-  if (!(cause instanceof Error)) return new Error(typeof cause === 'string' ? cause : 'the store threw', { cause });
+  if (!isError(cause)) return new Error(typeof cause === 'string' ? cause : 'the store threw', { cause });
   return cause.name === 'QuotaExceededError' ? new Error('quota exceeded', { cause }) : cause;
 }
 

@@ -7,6 +7,7 @@
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { concatenate } from '../../encoding/concatenate.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
+import { bufferBytes, isArrayBuffer, isBlob, isError } from '../../realms.ts';
 
 /** The sending side of a channel, which the application supplies. */
 export interface ChannelOptions {
@@ -60,16 +61,11 @@ const isThenable = (value: unknown): value is PromiseLike<unknown> =>
 /** Copies a binary message, because the application may reuse its buffer. Returns null for any other value. */
 function copyOf(message: unknown): Uint8Array | Promise<Uint8Array> | null {
   if (ArrayBuffer.isView(message)) {
-    return new Uint8Array(message.buffer, message.byteOffset, message.byteLength).slice();
+    return new Uint8Array(new Uint8Array(message.buffer, message.byteOffset, message.byteLength));
   }
-  // Compare the tag, because the value may come from another realm, such as an iframe.
-  const tag = Object.prototype.toString.call(message);
-  if (tag === '[object ArrayBuffer]') return new Uint8Array(message as ArrayBuffer).slice();
-  if (tag !== '[object Blob]') return null;
-  return (message as Blob).arrayBuffer().then(
-    (buffer) => new Uint8Array(buffer),
-    () => new Uint8Array(),
-  );
+  if (isArrayBuffer(message)) return bufferBytes(message).slice();
+  if (!isBlob(message)) return null;
+  return message.arrayBuffer().then(bufferBytes, () => new Uint8Array());
 }
 
 export class PacketChannel {
@@ -155,7 +151,7 @@ export class PacketChannel {
 
   #fail(error: unknown): void {
     this.#waiting = null;
-    const text = error instanceof Error ? error.message : typeof error === 'string' ? error : 'unknown error';
+    const text = isError(error) ? error.message : typeof error === 'string' ? error : 'unknown error';
     this.#setFailure(`sending failed: ${text}`);
   }
 

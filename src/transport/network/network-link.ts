@@ -4,6 +4,7 @@
  * the bytes it receives, and each lane's `SendWindow` limits the bytes in flight.
  */
 import type { Clock } from '../../clock.ts';
+import { bufferBytes, isArrayBuffer, ownBytes } from '../../realms.ts';
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
   type ChannelBinding,
@@ -211,12 +212,13 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
 }
 
 /**
- * Converts a received message to a plain `Uint8Array`, without copying.
+ * Converts a received message to a plain `Uint8Array` of this realm, without copying if possible.
  * @throws RangeError if the message is not binary
  */
 function plainBytes(message: unknown): Uint8Array {
-  if (message instanceof ArrayBuffer) return new Uint8Array(message);
+  if (isArrayBuffer(message)) return bufferBytes(message);
   // simple-peer delivers a `Buffer`, some of whose methods behave differently from those of `Uint8Array`.
-  if (ArrayBuffer.isView(message)) return new Uint8Array(message.buffer, message.byteOffset, message.byteLength);
+  if (ArrayBuffer.isView(message))
+    return ownBytes(new Uint8Array(message.buffer, message.byteOffset, message.byteLength));
   throw new RangeError('received a non-binary message on a data channel');
 }

@@ -18,6 +18,7 @@ import {
 } from '../../../signaling-server/protocol.ts';
 import type { Clock } from '../../clock.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
+import { bufferBytes } from '../../realms.ts';
 import { Backoff } from '../../retry.ts';
 import type { NetworkEvent } from '../network-events.ts';
 import type { ConnectionProblem, SignalingControl, SignalingExtension, SignalingState } from '../transport.ts';
@@ -185,7 +186,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
     socket.onmessage = ({ data }) => {
       this.#hasReceived = true;
       this.#dropSpare();
-      if (typeof data !== 'string') this.shared?.channel?.receive(new Uint8Array(data as ArrayBuffer));
+      if (typeof data !== 'string') this.shared?.channel?.receive(bufferBytes(data as ArrayBuffer));
       else if (this.#state !== 'closed') this.#receive(data);
     };
     socket.onclose = ({ reason }) => {

@@ -11,6 +11,7 @@ import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
 import { subtle } from '../../identity/subtle.ts';
+import { bufferBytes } from '../../realms.ts';
 import type { ChannelBinding } from '../link.ts';
 
 /** The side of a WebSocket link: the client that opens it (`page`), or the `server` that accepts it. */
@@ -66,7 +67,7 @@ export class LinkKey {
 
   static async make(): Promise<LinkKey> {
     const { publicKey, privateKey } = await subtle.generateKey(curve, false, ['deriveBits']);
-    return new LinkKey(toBase64Url(new Uint8Array(await subtle.exportKey('raw', publicKey))), privateKey);
+    return new LinkKey(toBase64Url(bufferBytes(await subtle.exportKey('raw', publicKey))), privateKey);
   }
 
   /**
@@ -77,9 +78,7 @@ export class LinkKey {
    */
   async sealWith(end: SocketEnd, theirs: string, cipher: LinkCipher = chacha20poly1305): Promise<MessageSeal> {
     const other = await subtle.importKey('raw', bufferSource(fromBase64Url(theirs)), curve, false, []);
-    const secret = new Uint8Array(
-      await subtle.deriveBits({ name: 'ECDH', public: other }, this.#privateKey, secretBits),
-    );
+    const secret = bufferBytes(await subtle.deriveBits({ name: 'ECDH', public: other }, this.#privateKey, secretBits));
     const [page, server] = end === 'page' ? [this.publicKey, theirs] : [theirs, this.publicKey];
     const keys = await derive(secret, new Uint8Array(0), `flotilla socket ${page} ${server}`, 2 * keyBytes);
     const byPage = keys.subarray(0, keyBytes);

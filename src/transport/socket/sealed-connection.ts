@@ -7,6 +7,7 @@
  * Only the encrypted close message counts as a graceful departure, for which a voter is demoted immediately (rule V5).
  * A closed WebSocket counts as a failure, because a proxy may have closed it.
  */
+import { bufferBytes } from '../../realms.ts';
 import { noBinding } from '../link.ts';
 import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
 import type { LaneChannel } from '../network/send-queue.ts';
@@ -167,7 +168,7 @@ export class SealedConnection implements Connection {
     if (this.#isOver) return;
     let message: Uint8Array;
     try {
-      message = seal.open(new Uint8Array(data as ArrayBuffer));
+      message = seal.open(bufferBytes(data as ArrayBuffer));
     } catch {
       this.#ended('a message failed decryption: it was modified in transit');
       return;

@@ -5,6 +5,7 @@
  * nothing until it holds that lock, because the other end would never notice a crash before then.
  */
 import type { Clock } from '../../clock.ts';
+import { isBytes, ownBytes } from '../../realms.ts';
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
   type ChannelBinding,
@@ -188,8 +189,8 @@ function readMessage(data: unknown): ChannelMessage | null {
   if (typeof to !== 'string') return null;
   if (kind === 'bye') return { to, isHeld, kind };
   if (lane !== 'control' && lane !== 'bulk') return null;
-  if (kind === 'frame' && frame instanceof Uint8Array && frame.byteLength <= maxFrameBytes) {
-    return { to, isHeld, kind, lane, frame };
+  if (kind === 'frame' && isBytes(frame) && frame.byteLength <= maxFrameBytes) {
+    return { to, isHeld, kind, lane, frame: ownBytes(frame) };
   }
   if (kind === 'taken' && typeof bytes === 'number' && Number.isSafeInteger(bytes) && bytes >= 0) {
     return { to, isHeld, kind, lane, bytes };

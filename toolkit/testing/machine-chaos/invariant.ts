@@ -1,5 +1,6 @@
 /** Checks the `invariant` option of `runChaos`. It finds the reducer's own bugs, which the model shares. */
 import { reasonOf } from '../../../src/machine/committed-command.ts';
+import { isPromise } from '../../../src/realms.ts';
 import { shortText } from '../../linearizability/explanation.ts';
 import { describeCall, describeCommand } from './findings.ts';
 import type { MachineHistory } from './machine-history.ts';
@@ -32,7 +33,7 @@ export function checkInvariant<State>(
 
 /** Accepts `undefined` and objects too, because assertions return them. */
 function assertHolds(returned: unknown): void {
-  if (returned instanceof Promise) {
+  if (isPromise(returned)) {
     returned.catch(() => undefined);
     throw new Error('it returned a promise, but must be synchronous');
   }

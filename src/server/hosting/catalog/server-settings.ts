@@ -1,5 +1,6 @@
 /** The settings of a server that do not concern HTTP. `command.ts` derives them from the command line. */
 import type { TimingOptions } from '../../../member/timing-option.ts';
+import { isError } from '../../../realms.ts';
 
 /** Reports a problem about `subject` that needs an operator's attention. Null reports that it is resolved. */
 export type ProblemLog = (subject: string, advice: string | null) => void;
@@ -58,4 +59,4 @@ export function suggestCommand(
   return suggest?.(operation, argument, name) ?? command;
 }
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const messageOf = (error: unknown): string => (isError(error) ? error.message : String(error));

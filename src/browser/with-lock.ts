@@ -1,0 +1,23 @@
+/** Requests a Web Lock in a page, a worker or an extension's content script. */
+
+type WhileHeld = (lock: Lock | null) => Promise<void> | undefined;
+
+/** The global object of a content script in Firefox, which is not its `window`. */
+interface ContentScript {
+  readonly window?: { readonly Promise: PromiseConstructor };
+  readonly exportFunction?: (callback: WhileHeld, target: object) => WhileHeld;
+}
+
+/**
+ * Like `locks.request`. Firefox awaits the callback's promise with the page's privileges, and releases the lock at once
+ * if a content script owns that promise or the callback. Both are therefore created in the page's realm.
+ */
+export function withLock(locks: LockManager, name: string, options: LockOptions, held: WhileHeld): Promise<unknown> {
+  const { window: page, exportFunction } = globalThis as ContentScript;
+  if (page === undefined || Object.is(page, globalThis) || exportFunction === undefined) {
+    return locks.request(name, options, held);
+  }
+  const heldInPage: WhileHeld = (lock) =>
+    new page.Promise<void>((resolve, reject) => void Promise.resolve(held(lock)).then(resolve, reject));
+  return locks.request(name, options, exportFunction(heldInPage, page));
+}
