@@ -89,6 +89,11 @@ export class Firefox {
     return tab;
   }
 
+  /** Installs the unpacked extension in the folder `path`, until Firefox quits. */
+  async installExtension(path: string): Promise<void> {
+    await this.#call('webExtension.install', { extensionData: { type: 'path', path } });
+  }
+
   /** Quits Firefox gracefully, as a user would, so pages receive their unload events. */
   async quit(): Promise<void> {
     const exited = once(this.#process, 'exit');

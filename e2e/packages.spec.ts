@@ -1,7 +1,17 @@
 /** The packages as npm packs them, installed in blank projects outside this repository. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -16,6 +26,8 @@ import { expect, test } from './fixtures.ts';
 const root = at('');
 
 interface Manifest {
+  readonly alias: Readonly<Record<string, string>>;
+  readonly exports: Readonly<Record<string, { readonly default: string }>>;
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
@@ -231,15 +243,34 @@ const bundlers: Readonly<Record<string, (project: string) => void>> = {
     const options = ['--mode', 'production', '--output-public-path', '/', '--no-performance', '--fail-on-warnings'];
     run(project, join(project, 'node_modules/.bin/webpack'), './main.js', ...options);
   },
+  Rspack(project) {
+    // Version 1 emits invalid code for a `static #method` of a class that the page does not use.
+    run(project, 'npm', 'install', ...quickly, '@rspack/core@1', '@rspack/cli@1');
+    const config = { mode: 'production', entry: './main.js', output: { publicPath: '/' } };
+    writeFileSync(join(project, 'rspack.config.js'), `export default ${JSON.stringify(config)};`);
+    run(project, join(project, 'node_modules/.bin/rspack'), 'build');
+  },
+  Parcel(project) {
+    // Parcel crashes at start with a newer @lezer/lr.
+    run(project, 'npm', 'install', ...quickly, 'parcel@2', '@lezer/lr@1.4.2');
+    // Parcel ignores `exports`, so it finds the other entries through `alias`.
+    appendFileSync(
+      join(project, 'main.js'),
+      "import * as machines from 'flotilla/machines'; window.machines = machines;",
+    );
+    run(project, join(project, 'node_modules/.bin/parcel'), 'build', 'index.html', '--no-source-maps');
+  },
 };
 
 for (const [name, bundle] of Object.entries(bundlers)) {
   test(`tabs of a blank ${name} project form a group @long`, async ({ browserContext }) => {
     const project = install(name, 'flotilla');
     const [markup = '', script = ''] = readmeExample().split(/<\/?script.*>/);
-    writeFileSync(join(project, 'main.js'), script);
+    writeFileSync(join(project, 'main.js'), script.replace('{ machine,', '{ iceServers: [], machine,'));
+    writeFileSync(join(project, 'index.html'), `${markup}<script type="module" src="main.js"></script>`);
     bundle(project);
-    writeFileSync(join(project, 'dist/index.html'), `${markup}<script type="module" src="main.js"></script>`);
+    // Only Parcel writes the page itself.
+    cpSync(join(project, 'index.html'), join(project, 'dist/index.html'), { force: false });
     const server = await preview({ ...quiet, root: project });
     try {
       const first = await browserContext.newPage();
@@ -255,6 +286,26 @@ for (const [name, bundle] of Object.entries(bundlers)) {
     }
   });
 }
+
+test('every browser entry has an alias for Parcel, and loads in Jest with jsdom @long', () => {
+  const { alias, exports } = JSON.parse(readFileSync(at('package.json'), 'utf8')) as Manifest;
+  const notForPages = /^\.(\/(node|server|edge|signaling-worker|vite|testing|playwright))?$/;
+  const entries = Object.entries(exports).filter(([path]) => !notForPages.test(path));
+  expect(alias).toEqual(Object.fromEntries(entries.map(([path, entry]) => [path, entry.default])));
+
+  const project = install('jest', 'flotilla', 'react', 'svelte', 'vue');
+  run(project, 'npm', 'install', ...quickly, 'jest@30', 'jest-environment-jsdom@30');
+  const imports = Object.keys(alias).map((path) => `import 'flotilla${path.slice(1)}';`);
+  const source = `${imports.join('')} import { defineMachine } from 'flotilla';
+    const machine = defineMachine({ name: 'n', initial: 7, apply: (state) => ({ state, result: null }) });
+    test('defines a machine', () => expect(machine.initial).toBe(7));`;
+  writeFileSync(join(project, 'entries.test.js'), source);
+  // Vue itself needs these conditions in Jest.
+  const config = { transform: {}, testEnvironmentOptions: { customExportConditions: ['node', 'node-addons'] } };
+  const options = ['--env=jsdom', '--json', '--config', JSON.stringify(config)];
+  const report = run(project, 'node', '--experimental-vm-modules', 'node_modules/jest/bin/jest.js', ...options);
+  expect(JSON.parse(report)).toMatchObject({ numPassedTests: 1 });
+});
 
 test('a Node project without native packages compiles, and creates and joins a group on a server @long', async () => {
   const project = install('backend', 'flotilla', '@types/node');
