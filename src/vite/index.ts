@@ -9,14 +9,24 @@ import { developmentStore, previewStore, vitestStore } from './stores.ts';
 interface ViteServer {
   readonly httpServer: Server | null;
   readonly config?: {
+    readonly mode?: string;
     readonly plugins?: readonly { readonly name: string }[];
     readonly logger?: { warn(message: string): void };
   };
 }
 
-/** Looks for Vitest's plugins. `VITEST` is no evidence: a dev server that a test starts inherits that variable. */
-const isVitest = ({ config }: ViteServer): boolean =>
-  config?.plugins?.some(({ name }) => /^vitest(:project|:browser)?$/.test(name)) === true;
+/**
+ * Recognizes Vitest's server by either of two signs, because a miss would let tests change the development data.
+ * - Vitest documents `VITEST` and the mode `test`. The variable alone is no evidence: a dev server that a test starts
+ *   inherits it.
+ * - The prefix of its plugins is undocumented, but also covers `vitest --mode`.
+ *
+ * The `configureVitest` hook is too late: Vitest 5 calls it after its server listens.
+ */
+function isVitest({ config }: ViteServer): boolean {
+  if (process.env.VITEST !== undefined && config?.mode === 'test') return true;
+  return config?.plugins?.some(({ name }) => /^vitest(:|$)/.test(name)) === true;
+}
 
 /** A plugin for Vite. It has a type of its own, so that it fits every version of Vite. */
 export interface FlotillaPlugin {

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { createLogger, createServer as createVite, preview } from 'vite';
+import { createLogger, createServer as createVite, type InlineConfig, preview } from 'vite';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../scripts/shared/free-port.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
@@ -149,4 +149,21 @@ test.each([
   });
   expect(readdirSync(root).filter((name) => !before.includes(name))).toEqual(folders);
   expect(readdirSync(temporary).filter((name) => name.startsWith('flotilla'))).toEqual([]);
+});
+
+test.each<[string, InlineConfig, string | undefined, boolean]>([
+  ['Vitest with unknown plugins', { mode: 'test' }, 'true', false],
+  ['Vitest 5 in a custom mode', { mode: 'staging', plugins: [{ name: 'vitest:config' }] }, 'true', false],
+  ['a dev server that a test starts', {}, 'true', true],
+  ['`vite --mode test`', { mode: 'test', plugins: [{ name: 'vitest-preview' }] }, undefined, true],
+])('only a dev server opens the development store: %s', async (_, config, variable, isOpened) => {
+  enterProject();
+  vi.stubEnv('VITEST', variable);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const plugins = [config.plugins, flotilla()];
+  const server = { port: await freePort() };
+  const vite = await createVite({ ...config, configFile: false, logLevel: 'silent', plugins, server });
+  onTestFinished(() => vite.close());
+  await vite.listen();
+  expect(existsSync('flotilla-data')).toBe(isOpened);
 });
