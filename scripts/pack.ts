@@ -13,6 +13,7 @@ import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
 import { bundleLibrary, libraryFolder } from './pack/library.ts';
 import { licenceTexts, packagesOf } from './pack/licences.ts';
+import { redirectPlaywrightTypes } from './pack/playwright-types.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
 
 const pageFile = 'dist/flotilla.js';
@@ -20,6 +21,7 @@ const pageFile = 'dist/flotilla.js';
 async function writeDeclarations(): Promise<void> {
   const options = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly'];
   await promisify(execFile)(process.execPath, ['node_modules/typescript7/bin/tsc', ...options]);
+  redirectPlaywrightTypes(`${libraryFolder}/toolkit/playwright`);
 }
 
 /** Builds the single-file bundle. It is built last, so its timestamp marks a complete build. */

@@ -5,6 +5,8 @@
  */
 
 const oldestVersions = {
+  // Has the same version numbers as `playwright`.
+  '@playwright/test': '1.60.0',
   '@redis/client': '5.0.0',
   'classic-level': '2.0.0',
   'node-datachannel': '0.33.4',
@@ -47,7 +49,7 @@ export function versionProblem(name: OptionalPeer): string | null {
   const oldest = oldestVersions[name];
   if (release === '0.0.0' || release.localeCompare(oldest, 'en', { numeric: true }) >= 0) return null;
   // Most projects get `playwright` through `@playwright/test`, and a second copy would break all their tests.
-  const update = name === 'playwright' ? '-D @playwright/test' : name;
+  const update = name.includes('playwright') ? '-D @playwright/test' : name;
   return `${name} ${oldest} or newer is required, but ${version} is installed: npm install ${update}@latest`;
 }
 

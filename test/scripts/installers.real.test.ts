@@ -2,7 +2,7 @@
  * Installs the package with pinned installers from the registry. `e2e/packages.spec.ts` covers the local npm.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -64,4 +64,36 @@ test('Yarn 1 installs a working package from the tarball', { timeout }, async ()
   const cache = join(folder, 'yarn-cache');
   await run(project, 'npx', '--yes', 'yarn@1.22.22', 'add', '--cache-folder', cache, `./${tarball}`);
   await expectWorkingPackage(project);
+});
+
+const kitTest = `import { expect, test } from 'flotilla/playwright';
+  test('has the fixture', ({ cluster }) => expect(typeof cluster).toBe('function'));`;
+
+test("the Playwright kit has its fixtures and types under Yarn 4's Plug'n'Play", { timeout }, async () => {
+  const project = createProject();
+  const tarball = await run(at(''), 'npm', 'pack', '--silent', '--pack-destination', project);
+  const playwright = JSON.parse(readFileSync(at('node_modules/playwright/package.json'), 'utf8')) as {
+    version: string;
+  };
+  const npmRegistryServer = await run(project, 'npm', 'config', 'get', 'registry');
+  const settings = { npmRegistryServer, enableTelemetry: false, globalFolder: join(folder, 'yarn-4') };
+  writeFileSync(join(project, '.yarnrc.yml'), JSON.stringify(settings));
+  writeFileSync(join(project, 'yarn.lock'), '');
+  writeFileSync(join(project, 'kit.spec.mjs'), kitTest);
+  const yarn = (...args: readonly string[]): Promise<string> =>
+    run(project, 'npx', '--yes', '--package', '@yarnpkg/cli-dist@4.19.0', 'yarn', ...args);
+  await yarn('add', `flotilla@file:${tarball}`, `@playwright/test@${playwright.version}`, 'typescript@5.7.2');
+  expect(await yarn('playwright', 'test')).toContain('1 passed');
+  // Without Playwright's types, `cluster` would be an implicit `any`.
+  await yarn('tsc', 'kit.spec.mjs', ...'--checkJs --strict --noEmit --skipLibCheck --module nodenext'.split(' '));
+});
+
+test('the Playwright kit uses the running one of two versions, in a CommonJS project', { timeout }, async () => {
+  const project = createProject();
+  const tarball = await run(at(''), 'npm', 'pack', '--silent', '--pack-destination', project);
+  await run(project, 'npm', 'install', '--no-audit', `./${tarball}`, '@playwright/test@1.60.0', 'playwright@1.66.1');
+  writeFileSync(join(project, 'kit.spec.ts'), kitTest);
+  for (const runner of ['@playwright/test', 'playwright']) {
+    expect(await run(project, process.execPath, `node_modules/${runner}/cli.js`, 'test')).toContain('1 passed');
+  }
 });

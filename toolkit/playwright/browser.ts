@@ -7,10 +7,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
+import type { BrowserContext, CDPSession, Page } from 'playwright';
 import { ChromiumProcess } from './chromium-process.ts';
 import { beforeDeadline, waitUntil } from './deadline.ts';
 import { type ExecutableOptions, findExecutable } from './executable.ts';
+import { playwright } from './installed-playwright.ts';
 
 export interface BrowserOptions extends ExecutableOptions {
   /** Whether to enable Chromium's sandbox, which many containers and CI runners cannot provide. Default: false. */
@@ -81,7 +82,7 @@ export class TestBrowser {
    * @param address the browser's DevTools endpoint
    */
   static async connect(address: string): Promise<TestBrowser> {
-    const browser = await chromium.connectOverCDP(address, { noDefaults: true, isLocal: true });
+    const browser = await playwright.chromium.connectOverCDP(address, { noDefaults: true, isLocal: true });
     const [page] = browser.contexts()[0]?.pages() ?? [];
     if (page === undefined) throw new Error('the browser has no open page');
     const storage = await page.context().newCDPSession(page);

@@ -1,6 +1,6 @@
 /** Finds the browser that Playwright itself would launch. Used by `browser.ts`. */
 import { existsSync } from 'node:fs';
-import { chromium } from 'playwright';
+import { playwright } from './installed-playwright.ts';
 
 /** The launch options that select a browser. */
 export interface ExecutableOptions {
@@ -18,6 +18,7 @@ export interface ExecutableOptions {
 export async function findExecutable({ executablePath, channel, headless = true }: ExecutableOptions): Promise<string> {
   const given = executablePath ?? process.env.CHROMIUM_PATH;
   if (given !== undefined && given !== '') return given;
+  const { chromium } = playwright;
   if (channel === undefined && existsSync(chromium.executablePath())) return chromium.executablePath();
   // Playwright reveals the path of a channel, or of the headless shell, only by launching it.
   const launched = await chromium.launchServer({ headless, host: '127.0.0.1', ...(channel && { channel }) });

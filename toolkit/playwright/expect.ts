@@ -1,15 +1,12 @@
 /** Playwright matchers for clusters and histories. */
-import { expect as base, type Expect, type MatcherReturnType } from 'playwright/test';
-import { checkPackageVersion } from '../../src/optional-package.ts';
+import type { Expect, MatcherReturnType } from 'playwright/test';
 import { explainVerdict } from '../linearizability/explanation.ts';
 import { type KeyValueOperation, keyValueModel } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
 import type { Cluster, WaitOptions } from '../testing/cluster.ts';
 import { checkMachineHistory, type MachineVerdict } from '../testing/machine-chaos/check-history.ts';
 import type { MachineHistory } from '../testing/machine-chaos/machine-history.ts';
-
-// This is the first module of `flotilla/playwright` that calls Playwright.
-checkPackageVersion('playwright');
+import { playwright } from './installed-playwright.ts';
 
 /** The part of a `Cluster` that the matchers use. */
 type AnyCluster = Pick<Cluster<unknown, unknown, unknown>, 'untilLeader' | 'untilConverged'>;
@@ -58,7 +55,9 @@ async function within(wait: Promise<unknown>, otherwise: string): Promise<Matche
 }
 
 /** Playwright's `expect`, extended with `toHaveOneLeader`, `toAgree` and `toBeLinearizable`. */
-export const expect: Expect<ClusterMatchers & HistoryMatchers> = base.extend<ClusterMatchers & HistoryMatchers>({
+export const expect: Expect<ClusterMatchers & HistoryMatchers> = playwright.expect.extend<
+  ClusterMatchers & HistoryMatchers
+>({
   toHaveOneLeader: (cluster: AnyCluster, options?: MatcherOptions) =>
     within(cluster.untilLeader(undefined, waitOptions(options)), 'the members follow one leader'),
   toAgree: (cluster: AnyCluster, options?: MatcherOptions) =>

@@ -1,12 +1,11 @@
 /** The `cluster` fixture, which opens groups for a test and closes them afterwards. */
 import type { BrowserContextOptions } from 'playwright';
-import {
-  type PlaywrightTestArgs,
-  type PlaywrightTestOptions,
-  type PlaywrightWorkerArgs,
-  type PlaywrightWorkerOptions,
-  test as base,
-  type TestType,
+import type {
+  PlaywrightTestArgs,
+  PlaywrightTestOptions,
+  PlaywrightWorkerArgs,
+  PlaywrightWorkerOptions,
+  TestType,
 } from 'playwright/test';
 import type { KeyValueOutput } from '../linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../simulation/clients/register-machine.ts';
@@ -14,6 +13,7 @@ import type { WaitOptions } from '../testing/cluster.ts';
 import { attachDiagnostics, attachScreenshots, snapshotPages } from './attachments.ts';
 import { BrowserPool } from './browser.ts';
 import { TabCluster } from './cluster.ts';
+import { playwright } from './installed-playwright.ts';
 import type { TabMember } from './member.ts';
 import type { ClusterOptions } from './options.ts';
 import { ignoredOptions } from './project-options.ts';
@@ -80,7 +80,7 @@ const storageStateWarning =
 export const test: TestType<
   PlaywrightTestArgs & PlaywrightTestOptions & ClusterFixtures,
   PlaywrightWorkerArgs & PlaywrightWorkerOptions & ClusterWorkerFixtures
-> = (base as BaseTest).extend<ClusterFixtures, ClusterWorkerFixtures>({
+> = (playwright.test as BaseTest).extend<ClusterFixtures, ClusterWorkerFixtures>({
   clusterBrowsers: [
     async ({ launchOptions: { executablePath, args, chromiumSandbox, env }, headless, channel }, use) => {
       const browsers = new BrowserPool({ executablePath, args, chromiumSandbox, env, headless, channel });
@@ -97,6 +97,7 @@ export const test: TestType<
       connectOptions,
       video,
       screenshot,
+      contextOptions: explicitOptions,
       _combinedContextOptions: contextOptions,
     },
     use,
@@ -110,11 +111,8 @@ export const test: TestType<
     const open = async (
       options: ClusterOptions<never, never, never> = {},
     ): Promise<TabCluster<never, never, never>> => {
-      for (const name of ignoredOptions(
-        contextOptions,
-        { launchOptions, connectOptions, video },
-        testInfo.project.use,
-      )) {
+      const configured = { ...explicitOptions, ...testInfo.project.use };
+      for (const name of ignoredOptions(contextOptions, { launchOptions, connectOptions, video }, configured)) {
         warn(testInfo, `the option \`${name}\` does not apply to the members of a cluster`);
       }
       if (options.storageState === undefined && !isEmptyState(contextOptions.storageState)) {
@@ -124,7 +122,7 @@ export const test: TestType<
         browsers,
         // Playwright's 0 means no timeout, as with `--debug`.
         timeoutMs: testInfo.timeout === 0 ? Infinity : testInfo.timeout / 2,
-        step: (name, act) => base.step(name, act),
+        step: (name, act) => playwright.test.step(name, act),
         contextOptions,
         warn: (message) => warn(testInfo, message),
         pageOpened: (page) => skipDefaultScreenshot(page, testInfo),

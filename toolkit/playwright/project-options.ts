@@ -22,19 +22,29 @@ const appliedLaunchOptions: ReadonlySet<string> = new Set([
   'channel',
 ]);
 
-/** Playwright's defaults for the other context options. They need no warning. */
-const defaults: Readonly<Record<string, unknown>> = { offline: false, javaScriptEnabled: true, acceptDownloads: true };
+/** Playwright's documented defaults for the other context options that `test.use` accepts. */
+const defaults: Readonly<Record<string, unknown>> = {
+  acceptDownloads: true,
+  clientCertificates: undefined,
+  javaScriptEnabled: true,
+  locateOnlyVisible: false,
+  offline: false,
+  proxy: undefined,
+};
 
 /**
- * Returns the names of the options that are set, but do not apply to members.
- * @param configured the options as the configuration file states them, without defaults
+ * Returns the names of the options that are set, but do not apply to members. An option without a known default counts
+ * only if it is in `configured`, because each release of Playwright can add defaults to `context`.
+ * @param configured the options as the configuration file and `contextOptions` state them, without defaults
  */
 export function ignoredOptions(
   context: BrowserContextOptions,
   { launchOptions, connectOptions, video }: Pick<PlaywrightWorkerOptions, 'launchOptions' | 'connectOptions' | 'video'>,
-  configured: Pick<BrowserContextOptions, 'acceptDownloads'>,
+  configured: Readonly<Record<string, unknown>>,
 ): readonly string[] {
-  const names = namesIn(context, (name, value) => !appliedOptions.has(name) && value !== defaults[name]);
+  const isSet = (name: string, value: unknown): boolean =>
+    name in defaults ? value !== defaults[name] : configured[name] !== undefined;
+  const names = namesIn(context, (name, value) => !appliedOptions.has(name) && isSet(name, value));
   if (configured.acceptDownloads === true) names.push('acceptDownloads');
   if (isLimitedToOrigin(context.httpCredentials)) names.push('httpCredentials.origin');
   if ((typeof video === 'string' ? video : video.mode) !== 'off') names.push('video');
