@@ -27,13 +27,13 @@ jobs:
         with:
           node-version: 24
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: npm ci && npm run docs
         env:
           SITE_URL: ${{ steps.pages.outputs.base_url }}
           # Optional: the wss:// address of a signaling server. Without one, other devices cannot join.
           VITE_SIGNALING: ${{ vars.SIGNALING_URL }}
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: dist/site
 
@@ -49,4 +49,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
