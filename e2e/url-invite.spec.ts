@@ -59,6 +59,65 @@ test('openFromUrl shares the fragment and the history with a router', async ({ p
   expect(await open(page)).not.toBe(id);
 });
 
+test('a shared link to a heading scrolls there, also if the page renders it later', async ({ page, harness }) => {
+  await page.goto(`${harness}library.html?{}#règles`);
+  await open(page);
+  const link = page.url();
+  await page.goto('about:blank');
+  await page.goto(link);
+  await open(page);
+  await page.evaluate(() => (document.body.innerHTML = '<p style="height: 3000px"></p><h2 id="règles">Rules</h2>'));
+  await expect(page.getByRole('heading')).toBeInViewport();
+});
+
+test('closing the group, clearing the fragment and reloading gives a new group', async ({ page, harness }) => {
+  await page.goto(`${harness}library.html?{}`);
+  const loaded = page.waitForEvent('load');
+  const id = await page.evaluate(async () => {
+    const group = await flotilla.openFromUrl(options);
+    setTimeout(() => {
+      group.close();
+      location.hash = '';
+      location.reload();
+    });
+    return group.id;
+  });
+  await loaded;
+  expect(await open(page)).not.toBe(id);
+});
+
+test('the invite waits for a navigation that a router has intercepted', async ({ page, harness }) => {
+  await page.goto(`${harness}library.html?{}`);
+  await page.evaluate(`{
+    const handler = () => flotilla.openFromUrl(options);
+    navigation.addEventListener('navigate', (event) => event.intercept({ handler }), { once: true });
+    navigation.navigate('#/board', { state: 7 }).finished;
+  }`);
+  await expect(page).toHaveURL(/#\/board\?flotilla=/);
+  expect(await page.evaluate('navigation.currentEntry.getState()')).toBe(7);
+});
+
+for (const origin of ['the same', 'another']) {
+  test(`a frame in a page of ${origin} origin keeps its group until a link to the bare address @long`, async ({
+    page,
+    harness,
+  }) => {
+    const address = `${harness}library.html?{}`;
+    const openInFrame = async (navigate: () => Promise<unknown>): Promise<string> => {
+      const [frame] = await Promise.all([page.waitForEvent('framenavigated'), navigate()]);
+      await frame.waitForFunction('globalThis.flotilla');
+      return frame.evaluate(async () => (await flotilla.openFromUrl(options)).id);
+    };
+    const embed = () => page.evaluate((src) => (document.body.innerHTML = `<iframe src="${src}"></iframe>`), address);
+    await page.goto(origin === 'another' ? address.replace('//', '//outer.') : `${address}%20`);
+    const id = await openInFrame(embed);
+    await page.reload();
+    expect(await openInFrame(embed)).toBe(id);
+    const followLink = async () => page.frames()[1]?.evaluate((bare) => location.assign(bare), address);
+    expect(await openInFrame(followLink)).not.toBe(id);
+  });
+}
+
 test('a route finds the open group at once, also after a call that was aborted', async ({ page, harness }) => {
   await page.goto(`${harness}library.html?{}#/board`);
   const id = await open(page);

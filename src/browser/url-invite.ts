@@ -4,8 +4,10 @@
  */
 import { RaftError } from '../errors.ts';
 import { hasInvite } from '../identity/invite.ts';
-import { type GroupId, isGroupId } from '../ids.ts';
+import type { GroupId } from '../ids.ts';
 import { SerialQueue } from '../queue.ts';
+import { currentInvite, inviteField, scrollToHeading, withInvite } from './invite-address.ts';
+import { clearRememberedGroup, rememberedGroup, rememberGroup } from './remembered-group.ts';
 
 interface OpenedGroup {
   readonly id: GroupId;
@@ -20,26 +22,18 @@ interface OpeningCalls<Opened> {
   open(id: GroupId): Promise<Opened>;
 }
 
-const invitePattern = /\bflotilla=[\w.-]*/;
 const restoreDelayMs = 50;
 
-/** Returns a fragment with the page's own part of `fragment`, and with `invite` in place of any other. */
-export function withInvite(fragment: string, invite: string): string {
-  const field = invite.slice(1);
-  if (invitePattern.test(fragment)) return fragment.replace(invitePattern, field);
-  // A mail program may have encoded the old invite.
-  if (fragment.length <= 1 || hasInvite(fragment)) return invite;
-  // A route can end in a fragment of its own.
-  const [route = '', ...rest] = fragment.slice(1).split('#');
-  return ['', `${route}${route.includes('?') ? '&' : '?'}${field}`, ...rest].join('#');
+interface NavigationApi extends EventTarget {
+  readonly transition: object | null;
+  readonly currentEntry: { getState(): unknown } | null;
+  updateCurrentEntry(options: { readonly state: unknown }): void;
 }
 
-/** Returns the invite in the page's URL, or a text that contains it; null if there is none. */
-function currentInvite(): string | null {
-  return [location.hash, location.href].find((text) => hasInvite(text)) ?? null;
-}
+/** Some browsers lack the Navigation API. */
+const page = globalThis as { readonly navigation?: NavigationApi };
 
-const fieldOf = (text: string): string => invitePattern.exec(text)?.[0] ?? text;
+const fieldOf = (text: string): string => inviteField(text) ?? text;
 
 /** In the order of their calls. Only the last one acts, so an earlier one resumes if a later call fails. */
 const watches = /* @__PURE__ */ new Set<UrlWatch>();
@@ -65,13 +59,14 @@ class UrlWatch {
     const { signal } = this.#ending;
     addEventListener('hashchange', ({ newURL }) => this.#fragmentChanged(newURL), { signal });
     // A router's `pushState` causes no `hashchange`.
-    const { navigation } = globalThis as { navigation?: EventTarget };
-    navigation?.addEventListener('currententrychange', () => this.#restoreLater(), { signal });
+    for (const type of ['currententrychange', 'navigatesuccess', 'navigateerror']) {
+      page.navigation?.addEventListener(type, () => this.#restoreLater(), { signal });
+    }
   }
 
   opened(group: OpenedGroup): void {
     // With access control, `group.invite` is right only once the group's invites have loaded.
-    const given = invitePattern.exec(this.#fragment)?.[0];
+    const given = inviteField(this.#fragment);
     this.#show(given === undefined ? group.invite : `#${given}`);
     group.barrier({ timeoutMs: Infinity }).then(
       () => this.#show(group.invite),
@@ -79,6 +74,7 @@ class UrlWatch {
     );
     group.on('stopped', ({ code }) => {
       if (code === 'CLOSED') {
+        if (!isUnloading()) clearRememberedGroup(group.id);
         this.restoreInRoute();
         this.#end();
       } else this.failed();
@@ -95,7 +91,7 @@ class UrlWatch {
 
   /** Puts the invite back at once, for the component of a new route that opens the group as it mounts. */
   restoreInRoute(): void {
-    if (location.hash !== '') this.#restore();
+    if (location.hash !== '') this.#write();
   }
 
   #show(invite: string): void {
@@ -127,11 +123,16 @@ class UrlWatch {
     setTimeout(() => this.#restore(), restoreDelayMs);
   }
 
+  /** `replaceState` would abort a router's navigation that is in progress. The end of that navigation calls again. */
   #restore(): void {
+    if (!page.navigation?.transition) this.#write();
+  }
+
+  #write(): void {
     if (this.#invite === null || !this.#isActive || this.#hasOtherInvite(location.hash)) return;
     const url = new URL(location.href);
     url.hash = withInvite(url.hash, this.#invite);
-    if (url.href !== location.href) history.replaceState(history.state, '', url);
+    if (url.href !== location.href) replaceAddress(url);
   }
 
   #end(): void {
@@ -140,26 +141,18 @@ class UrlWatch {
   }
 }
 
-const storageKey = (): string => `flotilla group at ${location.pathname}`;
-
-function rememberGroup(id: GroupId): void {
-  try {
-    sessionStorage.setItem(storageKey(), id);
-  } catch {
-    // The URL alone then names the group.
-  }
+/** A page that unloads closes its groups too, but must find them after the reload. */
+function isUnloading(): boolean {
+  // oxlint-disable-next-line typescript/no-deprecated -- a listener of our own could run after the one that closes
+  return ['beforeunload', 'pagehide', 'unload'].includes(window.event?.type ?? '');
 }
 
-/** Returns this tab's group after a reload or Back that came before its invite was put back. A new visit has none. */
-function rememberedGroup(): GroupId | null {
-  const [load] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
-  if (load?.type !== 'reload' && load?.type !== 'back_forward') return null;
-  try {
-    const id = sessionStorage.getItem(storageKey());
-    return isGroupId(id) ? id : null;
-  } catch {
-    return null;
-  }
+/** Replaces the address, and preserves what routers have stored in the history entry. */
+function replaceAddress(url: URL): void {
+  const { navigation } = page;
+  const state = navigation?.currentEntry?.getState();
+  history.replaceState(history.state, '', url);
+  if (state !== undefined) navigation?.updateCurrentEntry({ state });
 }
 
 async function reopenOrCreate<Opened>(calls: OpeningCalls<Opened>, id: GroupId | null): Promise<Opened> {
@@ -194,8 +187,12 @@ export async function openByUrl<Opened extends OpenedGroup>(calls: OpeningCalls<
 
 async function watchWhile<Opened extends OpenedGroup>(opening: Promise<Opened>): Promise<Opened> {
   const watch = new UrlWatch();
+  const isSharedLink = !hasOpened && currentInvite() !== null;
   try {
+    if (isSharedLink) scrollToHeading();
     const group = await opening;
+    // The page may render the heading from the group's state.
+    if (isSharedLink) scrollToHeading();
     hasOpened = true;
     watch.opened(group);
     return group;
