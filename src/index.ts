@@ -1,7 +1,7 @@
 /**
  * The browser entry of Flotilla: one consistent state, replicated across tabs and browsers with Raft. Define a state
- * machine with `defineMachine`, then open a group with `openFromUrl`, `openRoom`, `createGroup`, `joinGroup` or
- * `openGroup`.
+ * machine with `defineMachine`, then open a group with `openFromUrl`, `openInApp`, `openRoom`, `createGroup`,
+ * `joinGroup` or `openGroup`.
  */
 import {
   validateSignal,
@@ -12,9 +12,13 @@ import {
   type Validators,
   integerInRange,
   invalid,
+  validateFunction,
   validateObject,
+  validator,
 } from './arguments.ts';
+import { openAppGroup } from './browser/app-group.ts';
 import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './browser/browser-host.ts';
+import { discardInvitesOf } from './browser/pending-invites.ts';
 import { preload } from './browser/preload.ts';
 import { signOutOfTabs } from './browser/sign-out.ts';
 import { type ExportOptions, exportWithApplied } from './browser/storage-inspection.ts';
@@ -51,6 +55,8 @@ import type { IceServer } from './transport/network/connection.ts';
 import { validateTransport } from './transport/transport-option.ts';
 import { validateIceServers } from './transport/webrtc/ice-servers.ts';
 
+export { inviteLink } from './browser/app-group.ts';
+export { captureInvite, discardInvites } from './browser/pending-invites.ts';
 export type { MemberKind } from './core/configuration.ts';
 export type { RoleName } from './core/trace.ts';
 export type { NodeId } from './core/types.ts';
@@ -173,6 +179,16 @@ export type JoinOptions<State, Command, Result, Value = unknown> = TabOptions &
 /** Options of `openFromUrl`. */
 export type UrlOptions<State, Command, Result, Value = unknown> = CreateOptions<State, Command, Result, Value> &
   WaitOptions;
+
+/** Options of `openInApp`. */
+export type AppOptions<State, Command, Result, Value = unknown> = UrlOptions<State, Command, Result, Value> & {
+  /** The group's public id, for example from your route. With an id, no other group is opened or created. */
+  readonly id?: string | undefined;
+  /** Whether to create a group if there is no `id`, no invite, and no stored group of this machine. Default: false. */
+  readonly create?: boolean;
+  /** Called and awaited if this call has created the group. If it throws, the call rejects; the group stays stored. */
+  readonly onCreate?: (group: Group<State, Command, Result, Value>) => unknown;
+};
 
 /** Options of `openRoom`. */
 export type RoomOptions<State, Command, Result, Value = unknown> = TabOptions &
@@ -302,7 +318,8 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
 /**
  * Joins the group whose invite is in the page's URL, or else creates a group and puts its invite there, without a
  * history entry. While the group is open, the invite stays in the fragment beside a heading or a route, as in
- * `#/route?flotilla=...`. If the user pastes another invite, the page reloads.
+ * `#/route?flotilla=...`. If the user pastes another invite, the page reloads. In an application with a router, a
+ * sign-in or monitoring, use `openInApp`.
  * @throws RaftError any error of `createGroup` and `joinGroup`; NOT_SUPPORTED outside a page
  */
 export async function openFromUrl<State, Command, Result, Value = unknown>(
@@ -313,6 +330,37 @@ export async function openFromUrl<State, Command, Result, Value = unknown>(
     create: () => createGroup(read),
     join: (invite) => joinGroup({ ...read, invite }),
     open: (id) => openGroup({ ...read, id }),
+  });
+}
+
+/**
+ * Opens a group in an application that owns its address, and never puts an invite there. Joins with the invite that
+ * `captureInvite` has taken from a link, or else reopens the stored group. Without `id`, it prefers this tab's link,
+ * then this tab's group, then a pending invite of another tab, and then this browser's last group. Share the group with
+ * `inviteLink`.
+ * @throws RaftError NO_SUCH_GROUP, and any error of `createGroup` and `joinGroup`
+ */
+export async function openInApp<State, Command, Result, Value = unknown>(
+  options: AppOptions<State, Command, Result, Value>,
+): Promise<Group<State, Command, Result, Value>> {
+  // A user can mistype the id in a route, so a malformed one is NO_SUCH_GROUP too.
+  const validateId = validator('a string', (given) => typeof given === 'string');
+  const validate = callOptions<AppOptions<unknown, unknown, unknown>>(
+    { ...openValidators, id: validateId, create: flag, onCreate: validateFunction },
+    'machine',
+  );
+  const { id, create = false, onCreate, ...read } = validate(options);
+  preload(read, signalingIn(read));
+  return openAppGroup({
+    machine: read.machine.name,
+    id,
+    mayCreate: create,
+    signal: read.signal,
+    onCreate,
+    list: () => listGroups(read),
+    create: () => createGroup({ ...read, signal: undefined }),
+    join: (invite) => joinGroup({ ...read, invite }),
+    open: (stored) => openGroup({ ...read, id: stored }),
   });
 }
 
@@ -500,6 +548,7 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
 export async function forgetGroup(id: GroupId, options: TabCallOptions = {}): Promise<void> {
   validateGroupId(id, 'id');
   await changeStores(validateTabCallOptions(options), (host) => host.forget(id));
+  discardInvitesOf({ group: id, serverKey: null });
 }
 
 /** Options of `signOut`. Pass either `id` or `server`. */
@@ -540,4 +589,5 @@ export async function signOut(options: SignOutOptions): Promise<void> {
   const storages = new Set([database, ...hosts.opened.map((host) => host.options.storage)]);
   const customDatabases = [...storages].filter((storage) => typeof storage === 'object');
   await unlessAborted(signal, signOutOfTabs({ group, serverKey, discard, customDatabases, signal }), 'unknown');
+  discardInvitesOf({ group, serverKey });
 }

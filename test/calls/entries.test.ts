@@ -38,6 +38,10 @@ const file = new Blob(['no store']);
 const calls: Readonly<Record<string, Call>> = {
   createGroup: { right: [{ ...opening, signaling }], isAsync: true },
   openFromUrl: { right: [{ ...opening, signaling }], isAsync: true },
+  openInApp: { right: [{ ...opening, signaling, id, create: true, onCreate: () => undefined }], isAsync: true },
+  captureInvite: { right: [] },
+  discardInvites: { right: [] },
+  inviteLink: { right: [invite, 'https://example.com/boards'] },
   joinGroup: {
     right: [
       {

@@ -1,0 +1,153 @@
+/** Chooses the group for `openInApp`, and builds the links that share it. */
+import { invalid, orInvalid } from '../arguments.ts';
+import { RaftError, type RaftErrorCode } from '../errors.ts';
+import { openUnlessAborted, throwIfAborted } from '../group/calls.ts';
+import { decodeInvite, encodeInvite } from '../identity/invite.ts';
+import { type GroupId, isGroupId } from '../ids.ts';
+import { SerialQueue } from '../queue.ts';
+import { scrollToHeading, withInvite, withoutInvite } from './invite-address.ts';
+import {
+  captureInvite,
+  clearFollowedLink,
+  discardInvite,
+  followedLink,
+  type PendingInvite,
+  pendingInvites,
+} from './pending-invites.ts';
+import { usableLocks } from './required-features.ts';
+import { originStorage, tabStorage } from './web-storage.ts';
+
+interface OpenedGroup {
+  readonly id: GroupId;
+  readonly control: { whenLoaded(waiting: () => void): Promise<unknown> };
+  close(): void;
+}
+
+interface AppRequest<Opened> {
+  readonly machine: string;
+  readonly id: string | undefined;
+  readonly mayCreate: boolean;
+  readonly signal: AbortSignal | undefined;
+  readonly onCreate: ((group: Opened) => unknown) | undefined;
+  /** Lists the stored groups, most recently used first. */
+  list(): Promise<readonly { readonly id: GroupId; readonly machine: string }[]>;
+  /** Ignores `signal`, so that no group is created without a call of `onCreate`. */
+  create(): Promise<Opened>;
+  join(invite: string): Promise<Opened>;
+  open(id: GroupId): Promise<Opened>;
+}
+
+/** After these errors, the same invite would fail again. */
+const refusals: readonly RaftErrorCode[] = ['INVALID_INVITE', 'INVITE_ENDED', 'BANNED', 'REMOVED', 'WRONG_MACHINE'];
+
+const tabKey = (machine: string): string => `flotilla.tab-group.${machine}`;
+const lastKey = (machine: string): string => `flotilla.last-group.${machine}`;
+
+function remember(machine: string, id: GroupId): void {
+  tabStorage.set(tabKey(machine), id);
+  originStorage.set(lastKey(machine), id);
+  clearFollowedLink(id);
+}
+
+const noSuchGroup = (remedy: string): RaftError =>
+  new RaftError('NO_SUCH_GROUP', `this browser has neither the group nor an invite to it: ${remedy}`, {
+    userMessage: 'This is not on this device. Ask for an invite link.',
+  });
+
+/** Returns the group to open; null if nothing names one. */
+async function choose<Opened>(request: AppRequest<Opened>): Promise<GroupId | null> {
+  const { machine, id, signal } = request;
+  const link = followedLink();
+  // Read before the stored groups, because another tab may complete a join in between.
+  const pending = pendingInvites().map(({ group }) => group);
+  const all = await request.list();
+  throwIfAborted(signal);
+  clearFollowedLink('damaged');
+  const isStored = (group: string): boolean => all.some((stored) => stored.id === group);
+  if (isGroupId(id) && (isStored(id) || pending.includes(id))) return id;
+  if (link === 'damaged') {
+    throw new RaftError('INVALID_INVITE', 'the invite is damaged or needs a newer release: copy the whole link again');
+  }
+  if (id !== undefined) throw noSuchGroup('share the result of `inviteLink`, not the address');
+
+  const stored = all.filter((group) => group.machine === machine).map((group) => group.id);
+  // The machine of an invite is unknown until its group is stored.
+  const invited = pending.filter((group) => stored.includes(group) || !isStored(group));
+  const preferred = [link, tabStorage.get(tabKey(machine)), ...invited, originStorage.get(lastKey(machine)), ...stored];
+  return preferred.filter(isGroupId).find((group) => stored.includes(group) || invited.includes(group)) ?? null;
+}
+
+async function join<Opened extends OpenedGroup>(request: AppRequest<Opened>, invite: PendingInvite): Promise<Opened> {
+  const failed = (error: unknown): void => {
+    if (error instanceof RaftError && refusals.includes(error.code)) discardInvite(invite);
+  };
+  const joined = (): void => {
+    discardInvite(invite);
+    remember(request.machine, invite.group);
+  };
+  const hasFollowedLink = followedLink() === invite.group;
+  try {
+    const group = await request.join(encodeInvite(invite));
+    // With `immediate`, the group has yet to admit this browser.
+    group.control.whenLoaded(() => undefined).then(joined, failed);
+    if (hasFollowedLink) scrollToHeading();
+    return group;
+  } catch (error) {
+    failed(error);
+    throw error;
+  }
+}
+
+async function openChosen<Opened extends OpenedGroup>(request: AppRequest<Opened>, id: GroupId): Promise<Opened> {
+  const invite = pendingInvites().find(({ group }) => group === id);
+  if (invite !== undefined) return join(request, invite);
+  const group = await request.open(id);
+  remember(request.machine, id);
+  return group;
+}
+
+/** Replaces the lock in a page that has no Web Locks. */
+const creations = /* @__PURE__ */ new SerialQueue();
+
+/** Creates a group, unless a concurrent call in any tab has done so. */
+async function createOnce<Opened extends OpenedGroup>(request: AppRequest<Opened>): Promise<Opened> {
+  const chooseOrCreate = async (): Promise<GroupId | Opened> => (await choose(request)) ?? request.create();
+  const locks = await usableLocks();
+  const found: GroupId | Opened = await (locks === null
+    ? creations.run(chooseOrCreate)
+    : locks.request(`flotilla.create.${request.machine}`, chooseOrCreate));
+  if (typeof found === 'string') return openChosen(request, found);
+  remember(request.machine, found.id);
+  try {
+    await request.onCreate?.(found);
+    return found;
+  } catch (error) {
+    found.close();
+    throw error;
+  }
+}
+
+/** See `openInApp` in `index.ts`. */
+export async function openAppGroup<Opened extends OpenedGroup>(request: AppRequest<Opened>): Promise<Opened> {
+  captureInvite();
+  const id = await choose(request);
+  if (id !== null) return openChosen(request, id);
+  if (!request.mayCreate) throw noSuchGroup('open an invite link, or pass `create: true`');
+  return openUnlessAborted(request.signal, () => createOnce(request), 'unknown');
+}
+
+/**
+ * Returns an absolute link that invites others, and leaves the page's address as it is.
+ * @param invite `group.invite`, `group.readOnlyInvite`, or the result of `group.invites.create`
+ * @param address where the link leads, such as `/boards/7` or `#/boards/7`. Default: the current address.
+ * @throws RaftError INVALID_INVITE; INVALID_ARGUMENT, also for a relative address outside a page
+ */
+export function inviteLink(invite: string, address?: string): string {
+  const fragment = encodeInvite(decodeInvite(invite));
+  const page = typeof location === 'undefined' ? undefined : location.href;
+  const target = address ?? page;
+  if (typeof target !== 'string') throw invalid('`address` must be a string, and is required outside a page');
+  const url = orInvalid(() => withoutInvite(new URL(target, page).href), '`address` is not a URL: ');
+  url.hash = withInvite(url.hash, fragment);
+  return url.href;
+}
