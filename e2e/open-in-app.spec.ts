@@ -1,0 +1,110 @@
+/** Which group `openInApp` opens, and how long a captured invite is stored. */
+import type { Page } from 'playwright/test';
+import { expect, test } from './fixtures.ts';
+import type { Flotilla, Options, Refusal } from './pages/offer.ts';
+
+declare const flotilla: Flotilla;
+declare const options: Options;
+declare const refusal: Refusal;
+
+const open = (page: Page, given: { id?: string; create?: boolean } = {}): Promise<string> =>
+  page.evaluate((more) => flotilla.openInApp({ ...options, ...more }).then(({ id }) => id, refusal), given);
+
+const create = (page: Page) =>
+  page.evaluate(async () => {
+    const { id, invite } = await flotilla.createGroup(options);
+    return { id, link: flotilla.inviteLink(invite) };
+  });
+
+const storedInvites = (page: Page): Promise<number> =>
+  page.evaluate(() => JSON.stringify([localStorage, sessionStorage]).split('flotilla=').length - 1);
+
+test('concurrent calls in two tabs create one group, and only if they may', async ({ openTab, harness }) => {
+  const address = `${harness}library.html?{}`;
+  const one = await openTab(address);
+  const other = await openTab(`${address}#flotilla=2.cut`);
+  expect(await open(one)).toBe('NO_SUCH_GROUP not-done');
+  expect(await open(one, { id: 'mistyped', create: true })).toBe('NO_SUCH_GROUP not-done');
+  expect(await open(other, { create: true })).toBe('INVALID_INVITE not-done');
+  const start = (page: Page) =>
+    page.evaluate(async () => {
+      let isNew = false;
+      const { id } = await flotilla.openInApp({ ...options, create: true, onCreate: () => (isNew = true) });
+      return { id, isNew };
+    });
+  const results = await Promise.all([one, one, other].map(start));
+  expect(results.filter(({ isNew }) => isNew)).toHaveLength(1);
+  expect([...new Set(results.map(({ id }) => id))]).toEqual([await open(await openTab(address))]);
+  expect(one.url() + other.url()).not.toContain('#');
+});
+
+test('each tab keeps the group of its own link, until another is pasted @long', async ({ openTab, harness }) => {
+  const host = await openTab(`${harness}library.html?{}#/board`);
+  const first = await create(host);
+  const second = await create(host);
+  const one = await openTab(first.link);
+  const other = await openTab(second.link);
+  for (const page of [one, other]) await page.evaluate(() => flotilla.captureInvite());
+  expect(await storedInvites(host)).toBe(2);
+  for (let round = 0; round < 2; round++) {
+    await one.reload();
+    expect([await open(one), await open(other)]).toEqual([first.id, second.id]);
+  }
+  await expect.poll(() => storedInvites(host)).toBe(0);
+  await Promise.all([one.waitForEvent('load'), one.evaluate((link) => location.assign(link), second.link)]);
+  await expect(one).toHaveURL(host.url());
+  expect(await open(one)).toBe(second.id);
+});
+
+test('signOut and discardInvites delete the pending invites of other tabs @long', async ({ openTab, harness }) => {
+  const host = await openTab(`${harness}library.html?{}`);
+  const first = await create(host);
+  for (const { link } of [first, await create(host)]) {
+    await (await openTab(link)).evaluate(() => flotilla.captureInvite());
+  }
+  await host.evaluate(({ id }) => flotilla.signOut({ id, discard: true }), first);
+  expect(await storedInvites(host)).toBe(1);
+  await host.evaluate(() => flotilla.discardInvites());
+  expect(await storedInvites(host)).toBe(0);
+});
+
+test('a link opens its group although Web Storage refuses writes @long', async ({ openTab, harness }) => {
+  const host = await openTab(`${harness}library.html?{}`);
+  const { id, link } = await create(host);
+  await create(host);
+  const page = await openTab(link);
+  await page.evaluate(() => {
+    Storage.prototype.setItem = () => {
+      throw new DOMException('full', 'QuotaExceededError');
+    };
+    flotilla.captureInvite();
+  });
+  await expect(page).toHaveURL(host.url());
+  expect(await open(page)).toBe(id);
+});
+
+test('a revoked invite fails, is deleted, and leaves the previous group in place @long', async ({
+  openTab,
+  page,
+  harness,
+  signaling,
+}) => {
+  const address = `${harness}library.html?${encodeURIComponent(JSON.stringify({ signaling: signaling.url }))}`;
+  const guard = `options.machine = flotilla.defineMachine({
+    name: 'guarded', initial: 0, may: () => true, apply: (state) => ({ state, result: 0 }) })`;
+  const host = await openTab(address);
+  await host.evaluate(guard);
+  const link = await host.evaluate(async () => {
+    const { invites } = await flotilla.createGroup(options);
+    const invite = await invites.create();
+    for (const { id } of invites.list) await invites.revoke(id);
+    return flotilla.inviteLink(invite);
+  });
+  await page.goto(address);
+  await page.evaluate(guard);
+  const own = await open(page, { create: true });
+  await page.evaluate((url) => history.pushState(null, '', url), link);
+  expect(await open(page, { create: true })).toContain('INVITE_ENDED');
+  expect(await storedInvites(page)).toBe(0);
+  expect(await open(page)).toBe(own);
+});
