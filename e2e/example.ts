@@ -7,7 +7,7 @@ import type { Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
 
 /** Returns the first code block in the given language from a Markdown file. */
-function blockOf(page: string, language: string): string {
+export function blockOf(page: string, language: string): string {
   const text = readFileSync(at(page), 'utf8');
   const [, block] = new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``).exec(text) ?? [];
   if (block === undefined) throw new Error(`${page} has no example in ${language}`);
@@ -43,7 +43,9 @@ function roomModule(): string {
 }
 
 const boundComponent = (language: string): string =>
-  blockOf('docs/guides/vue-and-svelte.md', language).replace('./machine.js', '../count-machine.ts');
+  blockOf('docs/guides/vue-and-svelte.md', language)
+    .replace('./machine.js', '../count-machine.ts')
+    .replace('({ machine,', '({ machine, iceServers: [],');
 
 const modules: Readonly<Record<string, () => string>> = {
   'Counter.svelte': () => blockOf('docs/guides/react.md', 'svelte'),

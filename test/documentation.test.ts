@@ -117,6 +117,7 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
     './README.md',
     'docs/guides/react.md',
     'docs/guides/rooms.md',
+    'docs/guides/routing.md',
     'docs/guides/vue-and-svelte.md',
     'docs/teaching.md',
     'docs/tutorial.md',

@@ -34,6 +34,7 @@ const sidebar = [
     guides(
       'state-machines',
       'scheduled-commands',
+      'routing',
       'react',
       'vue-and-svelte',
       'rooms',
