@@ -37,6 +37,7 @@ const sidebar = [
       'routing',
       'react',
       'vue-and-svelte',
+      'angular',
       'rooms',
       'meetings',
       'access-control',
