@@ -197,7 +197,11 @@ test('V10 a tab hands over its vote before it stops', async () => {
   onTestFinished(() => listener.close());
   // The handover runs in virtual time, which a busy machine slows down.
   vi.spyOn(AbortSignal, 'timeout').mockReturnValue(new AbortController().signal);
-  await tabs.outcome(signOut({ id: leaver.id }));
+  const signedOut = signOut({ id: leaver.id });
+  // The call renews its announcement in real time. Virtual time must not run so far ahead that it expires in between.
+  const hasStopped = (): Promise<boolean> => tabs.pass(50).then(() => leaver.status().stopped !== null);
+  await vi.waitUntil(hasStopped, { interval: 10, timeout: 30_000 });
+  await tabs.outcome(signedOut);
   expect(leaver.status().stopped?.code).toBe('SIGNED_OUT');
   expect(await tabs.outcome(other.propose('later'))).toBe(1);
 });
