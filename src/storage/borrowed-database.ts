@@ -92,7 +92,7 @@ export function borrowDatabase(database: Database & Partial<SharedDatabase>): Da
     groups: () => inDatabase(() => database.groups()),
     group: (group) => inDatabase(() => database.group(group)),
     addGroup: (record) => inDatabase(() => database.addGroup(record)),
-    updateGroup: (group, change) => inDatabase(() => database.updateGroup(group, change)),
+    updateGroup: (...update) => inDatabase(() => database.updateGroup(...update)),
     removeGroup: (group) => inDatabase(() => database.removeGroup(group)),
     waiting: (group, store) => inDatabase(() => database.waiting(group, store)),
     storage: (store) => {

@@ -14,7 +14,7 @@ import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { RetainedLog } from './retained-log.ts';
-import type { Storage } from './storage.ts';
+import type { Storage, WriteOptions } from './storage.ts';
 
 /** What a host remembers about the last time it was connected to another member. */
 export interface Sighting {
@@ -168,7 +168,7 @@ export interface Database extends HostIdentity {
    */
   addGroup(record: GroupRecord): Promise<void>;
   /** Updates fields of a group's record. Has no effect if the group is not stored. */
-  updateGroup(group: GroupId, change: GroupChange): Promise<void>;
+  updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void>;
   /** Deletes a group's record and the store named after its id. */
   removeGroup(group: GroupId): Promise<void>;
   /**

@@ -22,6 +22,7 @@ import type {
   SnapshotRange,
   SnapshotRetention,
   Storage,
+  WriteOptions,
 } from './storage.ts';
 import { SnapshotReaders } from './snapshot-readers.ts';
 import type { PlannedOutbox } from './stored-outbox.ts';
@@ -42,7 +43,7 @@ type BatchJob = Extract<Job, { kind: 'batch' }>;
 type PartJob = Extract<Job, { kind: 'part' }>;
 
 /** The snapshot chunks and outbox changes of a commit, as opposed to its batches. */
-interface MoreChanges {
+interface MoreChanges extends WriteOptions {
   readonly chunks?: readonly RecordChange[];
   readonly outbox?: PlannedOutbox;
 }
@@ -151,7 +152,9 @@ export class RecordStorage implements Storage {
       if (first?.kind === 'outbox') {
         this.#queue.shift();
         const outbox = this.#stored.outbox.plan(first.change);
-        first.done(await this.#commit('updating the outbox', [], { outbox }));
+        first.done(
+          await this.#commit('updating the outbox', [], { outbox, isRelaxed: first.change.isRelaxed === true }),
+        );
       } else if (first?.kind === 'part') await this.#storeParts(this.#takeParts());
       else await this.#writeBatches(this.#takeBatches());
     }
@@ -221,7 +224,7 @@ export class RecordStorage implements Storage {
   async #commit(
     what: string,
     batches: readonly Batch[],
-    { chunks = [], outbox }: MoreChanges = {},
+    { chunks = [], outbox, isRelaxed = false }: MoreChanges = {},
   ): Promise<RaftError | null> {
     try {
       if (this.#failure !== null) throw this.#failure;
@@ -233,7 +236,7 @@ export class RecordStorage implements Storage {
         return null;
       }
       const { changes, done } = this.#stored.plan(merged, chunks, outbox);
-      await this.#records.commit(changes);
+      await this.#records.commit(changes, { isRelaxed });
       done();
       return null;
     } catch (cause) {
@@ -244,10 +247,9 @@ export class RecordStorage implements Storage {
   }
 
   #commitBatches(jobs: readonly BatchJob[]): Promise<RaftError | null> {
-    return this.#commit(
-      'writing to the storage',
-      jobs.map(({ batch }) => batch),
-    );
+    const batches = jobs.map(({ batch }) => batch);
+    const isRelaxed = batches.every((batch) => batch.isRelaxed === true);
+    return this.#commit('writing to the storage', batches, { isRelaxed });
   }
 
   async #storeParts(jobs: readonly PartJob[]): Promise<void> {
@@ -329,7 +331,7 @@ export abstract class RecordDatabase implements Database {
   abstract readonly host: HostId;
   abstract readonly keys: HostKeys;
   abstract addGroup(record: GroupRecord): Promise<void>;
-  abstract updateGroup(group: GroupId, change: GroupChange): Promise<void>;
+  abstract updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void>;
   abstract removeGroup(group: GroupId): Promise<void>;
   /**
    * Closes the database. Implementations must await `flush` first, so that recently closed members finish their last

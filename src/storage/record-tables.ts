@@ -2,7 +2,7 @@
  * The `RecordTables` interface, which a storage backend implements so that `RecordStorage` can build a store on it:
  * tables of ordered records, updated atomically by one owner at a time. The records are opaque to the backend.
  */
-import type { Durability } from './storage.ts';
+import type { Durability, WriteOptions } from './storage.ts';
 
 export const singleTables = ['starts', 'snapshots'] as const;
 
@@ -70,7 +70,7 @@ export interface RecordTables extends RecordReader {
    * @throws RaftError STORAGE_LOST if another owner has claimed the store; QUOTA_EXCEEDED if storage is full and
    *   nothing was written; STORAGE_FAILED if the result is unknown
    */
-  commit(changes: readonly RecordChange[]): Promise<void>;
+  commit(changes: readonly RecordChange[], options?: WriteOptions): Promise<void>;
 
   /**
    * Verifies that no other owner has claimed the store.

@@ -14,8 +14,21 @@ export type Durability = 'strict' | 'relaxed' | 'memory' | 'unknown';
 
 export type KnownDurability = Exclude<Durability, 'unknown'>;
 
+/** How a single write is persisted. */
+export interface WriteOptions {
+  /**
+   * Allows the store to skip the sync, because nothing is acknowledged on the basis of this write. It must still be
+   * atomic and survive a crash of the browser or process. A power failure may lose it, but no other write with it
+   * unless that is relaxed too. It does not affect `Storage.durability`. A store may ignore this option.
+   */
+  readonly isRelaxed?: boolean;
+}
+
+/** The options for writing a hint: a value whose loss in a power failure breaks no promise (D19). */
+export const relaxedWrite: WriteOptions = { isRelaxed: true };
+
 /** One atomic write to a `Storage`. Its fields are applied in the order in which they are declared. */
-export interface Batch {
+export interface Batch extends WriteOptions {
   /**
    * Promotes this staged snapshot to be the latest. The previous snapshot is retained for members that are still
    * reading it; older snapshots, including staged ones, are deleted.
@@ -91,7 +104,7 @@ export interface OutboxContent {
 }
 
 /** One atomic update of the outbox. */
-export interface OutboxChange {
+export interface OutboxChange extends WriteOptions {
   /** The commands to add. */
   readonly add: readonly StoredProposal[];
   /** The `number` of each command to remove. Unknown numbers are ignored. */

@@ -21,7 +21,7 @@ import {
   readAtOnce,
   writeAtOnce,
 } from './indexeddb-connection.ts';
-import type { Durability } from '../storage.ts';
+import type { Durability, WriteOptions } from '../storage.ts';
 
 /** All tables of a store except the snapshot chunks. */
 const stateTables = ['starts', 'hardStates', 'snapshots', 'entries', 'commands'] as const;
@@ -113,7 +113,7 @@ export class IndexedDbRecords implements RecordTables {
     };
   }
 
-  async commit(changes: readonly RecordChange[]): Promise<void> {
+  async commit(changes: readonly RecordChange[], options?: WriteOptions): Promise<void> {
     let isRetry = false;
     await this.#connection.use('writing to the storage', async (database) => {
       if (isRetry && (await this.#wasCommitted(database, changes))) return;
@@ -123,7 +123,9 @@ export class IndexedDbRecords implements RecordTables {
         for (const change of changes) request(transaction, change, this.#group);
       };
       try {
-        this.durability = acceptedDurability(await writeAtOnce(database, tables, write, this.#requestedDurability));
+        if (options?.isRelaxed === true) await writeAtOnce(database, tables, write, 'relaxed');
+        else
+          this.durability = acceptedDurability(await writeAtOnce(database, tables, write, this.#requestedDurability));
       } catch (cause) {
         throw isDuplicateKey(cause) ? storageLostError() : cause;
       }

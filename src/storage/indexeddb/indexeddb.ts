@@ -25,7 +25,7 @@ import { encodeFencingRecord } from '../record-format.ts';
 import { corruptGroupError, RecordDatabase } from '../record-storage.ts';
 import type { SnapshotReaders } from '../snapshot-readers.ts';
 import { outboxNumbers, type SharedDatabase } from '../cross-tab-database.ts';
-import type { Durability } from '../storage.ts';
+import type { Durability, WriteOptions } from '../storage.ts';
 
 export interface IndexedDbOptions {
   /**
@@ -147,12 +147,17 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     });
   }
 
-  override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
+  override async updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void> {
     await this.#connection.use(`updating the record of group ${group}`, (database) =>
-      writeAtOnce(database, ['groups'], (transaction) => {
-        const groups = transaction.objectStore('groups');
-        for (const [field, value] of Object.entries(change)) groups.put(value, [group, field]);
-      }),
+      writeAtOnce(
+        database,
+        ['groups'],
+        (transaction) => {
+          const groups = transaction.objectStore('groups');
+          for (const [field, value] of Object.entries(change)) groups.put(value, [group, field]);
+        },
+        options?.isRelaxed === true ? 'relaxed' : 'strict',
+      ),
     );
   }
 

@@ -32,7 +32,7 @@ import { encodeGroup, readGroup } from './leveldb-group-record.ts';
 import { callOptions, flag } from '../../arguments.ts';
 import { gzip } from '../../encoding/gzip.ts';
 import type { CompressionOption } from '../compressed-backup.ts';
-import type { KnownDurability } from '../storage.ts';
+import type { KnownDurability, WriteOptions } from '../storage.ts';
 import { exportGroup } from '../write-backup.ts';
 
 /** A host's persistent data in the LevelDB format: its identity and the stores of all its groups. */
@@ -140,14 +140,14 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
     });
   }
 
-  override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
+  override async updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void> {
     validateGroupId(group, 'group');
     // Serialize updates, because each one reads and rewrites the whole record.
     const { queue } = this.#ownership(group);
     const update = inLevelDb(`updating the record of group ${group}`, () =>
       queue.run(async () => {
         const record = await this.group(group);
-        if (record !== null) await this.#putGroup({ ...record, ...change }, this.#isDerived(record, change));
+        if (record !== null) await this.#putGroup({ ...record, ...change }, this.#isDerived(record, change), options);
       }),
     );
     this.#updates.set(update, { group, change });
@@ -168,13 +168,17 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
     return before.length === after.length && before.every((byte, i) => byte === after[i]);
   }
 
-  #putGroup(record: GroupRecord, isPostponed: boolean): Promise<void> {
+  #putGroup(record: GroupRecord, isPostponed: boolean, options?: WriteOptions): Promise<void> {
     if (!isPostponed) this.#ownership(record.group).batchEnd = null;
-    return this.#write([{ type: 'put', key: groupKey(record.group), value: encodeGroup(record) }], isPostponed);
+    return this.#write(
+      [{ type: 'put', key: groupKey(record.group), value: encodeGroup(record) }],
+      isPostponed,
+      options,
+    );
   }
 
-  #write(operations: readonly LevelOperation[], isPostponed: boolean): Promise<void> {
-    if (!isPostponed) return this.#connection.write(operations);
+  #write(operations: readonly LevelOperation[], isPostponed: boolean, options?: WriteOptions): Promise<void> {
+    if (!isPostponed) return this.#connection.write(operations, options?.isRelaxed !== true);
     this.#connection.postpone(operations);
     return Promise.resolve();
   }

@@ -15,7 +15,7 @@ import {
   singleTables,
   type StoredRecords,
 } from '../record-tables.ts';
-import type { Durability, KnownDurability } from '../storage.ts';
+import type { Durability, KnownDurability, WriteOptions } from '../storage.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isDiskFull, type LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 
@@ -141,13 +141,14 @@ export class LevelRecords implements RecordTables {
     return records.map(([key, value]) => [lastNumber(key), plain(value)] as const);
   }
 
-  #write(operations: readonly LevelOperation[]): Promise<void> {
-    if (this.#ownership.batchEnd === null) return this.#connection.write(operations, this.durability === 'strict');
+  #write(operations: readonly LevelOperation[], options?: WriteOptions): Promise<void> {
+    const isSynced = this.durability === 'strict' && options?.isRelaxed !== true;
+    if (this.#ownership.batchEnd === null) return this.#connection.write(operations, isSynced);
     this.#connection.postpone(operations);
     return Promise.resolve();
   }
 
-  commit(changes: readonly RecordChange[]): Promise<void> {
+  commit(changes: readonly RecordChange[], options?: WriteOptions): Promise<void> {
     return this.#do('writing to the storage', async () => {
       this.#ownership.check(this);
       const operations: LevelOperation[] = [];
@@ -163,7 +164,7 @@ export class LevelRecords implements RecordTables {
           operations.push({ type: 'put', key, value: bytes });
         }
       }
-      await this.#write(operations);
+      await this.#write(operations, options);
     });
   }
 

@@ -22,6 +22,8 @@ export interface Counts {
   readonly sentByKind: Record<string, Volume>;
   /** Storage transactions that a browser syncs: log, hard state, snapshots, outbox and the group record. */
   syncedWrites: number;
+  /** Storage transactions that hold only hints, and are not synced. */
+  relaxedWrites: number;
   /** WebRTC connections that have opened. Both ends count a connection. */
   connectionsOpened: number;
 }
@@ -37,6 +39,7 @@ export const noCounts = (): Counts => ({
   socketReceived: noVolume(),
   sentByKind: {},
   syncedWrites: 0,
+  relaxedWrites: 0,
   connectionsOpened: 0,
 });
 
@@ -51,6 +54,7 @@ function add(sum: Counts, counts: Counts, sign: number): void {
     addVolume((sum.sentByKind[kind] ??= noVolume()), volume, sign);
   }
   sum.syncedWrites += sign * counts.syncedWrites;
+  sum.relaxedWrites += sign * counts.relaxedWrites;
   sum.connectionsOpened += sign * counts.connectionsOpened;
 }
 

@@ -4,6 +4,7 @@ import type { GroupId } from '../../../../src/ids.ts';
 import type { GroupChange, GroupRecord } from '../../../../src/storage/database.ts';
 import { MemoryDatabase, type MemoryStores } from '../../../../src/storage/memory.ts';
 import type { RecordTables } from '../../../../src/storage/record-tables.ts';
+import type { WriteOptions } from '../../../../src/storage/storage.ts';
 import type { Connect, ConnectionListener } from '../../../../src/transport/network/connection.ts';
 import { confirmedBytes, isCloseMessage, Reassembler } from '../../../../src/transport/wire/fragments.ts';
 import { decodeFrame, decodeLinkFrame, isLinkFrame } from '../../../../src/transport/wire/frame-codec.ts';
@@ -143,8 +144,9 @@ class MeteredDatabase extends MemoryDatabase {
     this.#counts = counts;
   }
 
-  #counted<Result>(write: Result): Result {
-    this.#counts.syncedWrites++;
+  #counted<Result>(write: Result, options?: WriteOptions): Result {
+    if (options?.isRelaxed === true) this.#counts.relaxedWrites++;
+    else this.#counts.syncedWrites++;
     return write;
   }
 
@@ -152,8 +154,8 @@ class MeteredDatabase extends MemoryDatabase {
     return this.#counted(super.addGroup(record));
   }
 
-  override updateGroup(group: GroupId, change: GroupChange): Promise<void> {
-    return this.#counted(super.updateGroup(group, change));
+  override updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void> {
+    return this.#counted(super.updateGroup(group, change), options);
   }
 
   override removeGroup(group: GroupId): Promise<void> {
@@ -165,7 +167,7 @@ class MeteredDatabase extends MemoryDatabase {
     const claim = records.claim.bind(records);
     const commit = records.commit.bind(records);
     records.claim = (fence) => this.#counted(claim(fence));
-    records.commit = (changes) => this.#counted(commit(changes));
+    records.commit = (changes, options) => this.#counted(commit(changes, options), options);
     return records;
   }
 }
