@@ -5,9 +5,12 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { type Code, deployed, reload } from './group/score-machines.ts';
 import { Tabs } from './host/tabs.ts';
+import { counter } from 'flotilla/machines';
+import { createGroup, joinGroup } from 'flotilla/node';
+import type { CustomTransport } from 'flotilla/transport';
 import { decodeInvite } from '../src/identity/invite.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { refusalReasons } from '../src/identity/refusals.ts';
@@ -144,6 +147,7 @@ test.each([
   ['state-machines.md', 'new Table'],
   ['state-machines.md', 'class Tape'],
   ['simulation.md', 'new SimulatedCluster'],
+  ['recipes.md', 'const hashOf'],
   ['custom-storage.md', 'const values = new Map'],
   ['custom-transport.md', 'function transportOn'],
 ])('the code block in %s that contains "%s" runs', async (page, words) => {
@@ -189,6 +193,26 @@ test('the counter in the guide to persistent machines resumes from its file, and
   host.close();
 });
 
+test('the broker example connects members through one topic that echoes every message', async () => {
+  const { brokerTransport } = (await run('custom-transport.md', 'function brokerTransport')) as {
+    brokerTransport: (topic: object) => CustomTransport;
+  };
+  const listeners: ((message: Uint8Array) => void)[] = [];
+  const topic = {
+    publish(message: Uint8Array) {
+      for (const listener of listeners) setImmediate(listener, message.slice());
+    },
+    subscribe: (listener: (message: Uint8Array) => void) => listeners.push(listener),
+  };
+  const options = { machine: counter(), storage: 'memory' } as const;
+  const first = await createGroup({ ...options, transport: brokerTransport(topic) });
+  onTestFinished(() => first.close());
+  const second = await joinGroup({ ...options, transport: brokerTransport(topic), invite: first.invite });
+  onTestFinished(() => second.close());
+  await second.propose({ add: 2 });
+  expect((await first.read()).value).toBe(2);
+});
+
 test('the simulator finds the nondeterminism in the raffle example of simulation.md', async () => {
   await expect(run('simulation.md', 'raffle')).rejects.toThrow(
     'reached a different state than the first member that applied it',
@@ -225,8 +249,8 @@ test('every CLI option and npm script used in a documentation code block exists'
   expect(missing).toEqual([]);
 });
 
-test('the security design explains every refusal reason', () => {
-  const page = readFileSync('docs/internals/security-design.md', 'utf8');
+test('the security page explains every refusal reason', () => {
+  const page = readFileSync('docs/security.md', 'utf8');
   expect(refusalReasons.filter((reason) => !page.includes(`| \`${reason}\``))).toEqual([]);
 });
 

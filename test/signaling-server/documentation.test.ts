@@ -18,8 +18,8 @@ test('docs/signaling.md lists every limit with its default and description', () 
   }
 });
 
-test('docs/internals/signaling-protocol.md lists every error code', () => {
-  const rows = rowsOf('docs/internals/signaling-protocol.md');
+test('docs/signaling.md lists every error code', () => {
+  const rows = rowsOf('docs/signaling.md');
   const protocol = readFileSync('signaling-server/protocol.ts', 'utf8');
   const [, union = ''] = /export type MessageErrorCode =([^;]*);/.exec(protocol) ?? [];
   const codes = [...union.matchAll(/\| '([\w-]+)'/g)].map(([, code]) => code);
