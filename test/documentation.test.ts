@@ -92,6 +92,13 @@ const files = {
   'context.d.ts': context,
   // One recipe imports Immer, which is not a dependency.
   'immer.d.ts': "declare module 'immer' { export function produce<T>(base: T, recipe: (draft: T) => void): T; }",
+  // Nor is Angular, so its guide is checked only for its use of Flotilla.
+  'angular.d.ts': `declare module '@angular/core' {
+    export function Injectable(options: { providedIn: 'root' }): (target: unknown, context?: unknown) => void;
+    export function inject<T>(token: new () => T): T;
+    export function signal<T>(initial: T): { (): T; set(value: T): void };
+    export class NgZone { run<T>(action: () => T): T; runOutsideAngular<T>(action: () => T): T }
+  }`,
   'poker.ts': "export * from '../../examples/planning-poker/poker.ts';",
   'shopping-list.ts': "export { list as shoppingList } from '../../examples/shopping-list/list.ts';",
   'tsconfig.json': JSON.stringify({ extends: '../../tsconfig.json', compilerOptions, include: ['.'], exclude: [] }),

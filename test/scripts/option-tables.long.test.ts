@@ -12,6 +12,7 @@ const described: Readonly<Record<string, string>> = {
   'api.md#API reference': 'flotilla CallOptions',
   'api.md#`defineMachine`': 'flotilla MachineOptions',
   'api.md#Opening a group': 'flotilla CreateOptions',
+  'api.md#`openInApp`': 'flotilla AppOptions - flotilla UrlOptions',
   'api.md#`joinGroup`': 'flotilla JoinOptions - flotilla CreateOptions',
   'api.md#`group.invites.create`': 'flotilla NewInviteOptions - flotilla CallOptions',
   'api.md#Node.js': 'flotilla/node NodeHostOptions - flotilla CreateOptions',
