@@ -7,7 +7,7 @@ import type { GroupChange, GroupRecord } from './database.ts';
 import { MemoryRecords, MemoryTables } from './memory-records.ts';
 import { RecordDatabase } from './record-storage.ts';
 import type { RecordTables } from './record-tables.ts';
-import type { Durability } from './storage.ts';
+import type { Durability, WriteOptions } from './storage.ts';
 
 /** The contents of a `MemoryDatabase`. They can outlive it, and be shared between several instances. */
 export class MemoryStores {
@@ -45,7 +45,7 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
     return Promise.resolve();
   }
 
-  override updateGroup(group: GroupId, change: GroupChange): Promise<void> {
+  override updateGroup(group: GroupId, change: GroupChange, _options?: WriteOptions): Promise<void> {
     const { groups } = this.#stores;
     const record = groups.get(group);
     if (record !== undefined) groups.set(group, { ...record, ...change });

@@ -235,7 +235,7 @@ export class RecordStorage implements Storage {
         await this.#records.check(this.#stored.lastNumber);
         return null;
       }
-      const { changes, done } = this.#stored.plan(merged, chunks, outbox);
+      const { changes, done } = this.#stored.plan(merged, chunks, outbox, isRelaxed);
       await this.#records.commit(changes, { isRelaxed });
       done();
       return null;

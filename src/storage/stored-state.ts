@@ -116,13 +116,20 @@ export class StoredState {
    * @throws RaftError STORAGE_FAILED if a snapshot was not staged completely, or the start of the log would move
    *   backwards
    */
-  plan(merged: MergedBatch, more: readonly RecordChange[], outbox: PlannedOutbox = this.outbox.unchanged): Commit {
+  plan(
+    merged: MergedBatch,
+    more: readonly RecordChange[],
+    outbox: PlannedOutbox = this.outbox.unchanged,
+    isRelaxed = false,
+  ): Commit {
     const snapshots = this.snapshots.promote(merged.snapshots);
     const hardState = withCommit(merged.hardState ?? this.#hardState, merged);
     const before = [...this.#leftovers, ...more, ...snapshots.changes, ...outbox.changes];
     const start = this.#planStart(merged.start);
     const record = { hardState, placement: outbox.placement, sum: addAll(start.sum, snapshots.sum, outbox.sum) };
-    const isSmall = merged.start === null && this.#journal.hasCapacityFor(merged);
+    // A checkpoint deletes records, so a hint leaves it to the next synced commit.
+    const isHint = isRelaxed && merged.entries.length === 0;
+    const isSmall = merged.start === null && (isHint || this.#journal.hasCapacityFor(merged));
     const { changes, done } = isSmall ? this.#addToJournal(merged, record) : this.#checkpoint(merged, record);
     return {
       changes: [...before, ...start.changes, ...changes],

@@ -6,7 +6,7 @@
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';
 import { entry, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
@@ -75,6 +75,32 @@ test.each([...writes, ...changesOfGroups])('D12 %s is synced before it is report
   const place = await openUnsyncable('strict');
   await expect(write(place)).rejects.toMatchObject(unsynced);
   await place.database.close();
+});
+
+const hint = { hardState: { term: 1, vote: null, commit: 2 }, isRelaxed: true };
+
+test('D19 a relaxed write waits for a sync only if it shares a commit with a strict one', async () => {
+  const { database, store } = await openUnsyncable('strict');
+  await store.write(hint);
+  await store.keep({ add: [], remove: [], isRelaxed: true });
+  await database.updateGroup(group, { timeOffset: 1 }, { isRelaxed: true });
+  expect(store.storage.durability).toBe('strict');
+  const together = [store.write(hint), store.write({ entries: range(4, 4, 1) }), store.write(hint)];
+  await expect(Promise.all(together)).rejects.toMatchObject(unsynced);
+  await database.close();
+});
+
+test.each([1, 70])('D19 a synced write survives the loss of %i earlier relaxed writes', async (count) => {
+  const database = await LevelDatabase.open(join(root, String(++directories)));
+  const store = await Store.open(() => Promise.resolve(database.storage(group)));
+  await store.write({ ...founding, entries: range(1, 3, 1) });
+  await store.write({ entries: range(4, 4, 1) });
+  const dropping = vi.spyOn(database.connection, 'write').mockResolvedValue();
+  for (let i = 0; i < count; i++) await store.write(hint);
+  dropping.mockRestore();
+  await store.write({ entries: range(5, 5, 1) });
+  expect(await store.reopen()).toMatchObject({ hardState: hint.hardState, entries: range(1, 5, 1) });
+  await database.close();
 });
 
 test('D12 with relaxed durability, only changes to the group list wait for a sync', async () => {

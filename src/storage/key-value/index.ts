@@ -34,6 +34,7 @@ export type {
   SnapshotPart,
   Storage,
   StoredProposal,
+  WriteOptions,
 } from '../storage.ts';
 
 /** @deprecated Renamed to `RecordChange`. */

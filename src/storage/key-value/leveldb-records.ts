@@ -16,6 +16,7 @@ import {
   type StoredRecords,
 } from '../record-tables.ts';
 import type { Durability, KnownDurability, WriteOptions } from '../storage.ts';
+import { UnsyncedRecords } from '../unsynced-records.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isDiskFull, type LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 
@@ -96,6 +97,7 @@ export class LevelRecords implements RecordTables {
   readonly #connection: LevelConnection;
   readonly #group: GroupId;
   readonly #ownership: Ownership;
+  readonly #unsynced = new UnsyncedRecords();
   durability: Durability;
 
   constructor(connection: LevelConnection, group: GroupId, ownership: Ownership, durability: KnownDurability) {
@@ -152,7 +154,7 @@ export class LevelRecords implements RecordTables {
     return this.#do('writing to the storage', async () => {
       this.#ownership.check(this);
       const operations: LevelOperation[] = [];
-      for (const change of changes) {
+      for (const change of [...this.#unsynced.toRepeatWith(changes), ...changes]) {
         if ('from' in change) {
           const range = orderedRange(change.table, this.#group, change.from, change.to);
           const keys = await this.#connection.read((level) => level.keys(range).all());
@@ -165,6 +167,7 @@ export class LevelRecords implements RecordTables {
         }
       }
       await this.#write(operations, options);
+      this.#unsynced.committed(changes, options);
     });
   }
 

@@ -293,6 +293,20 @@ describe('the IndexedDB store with damaged records', () => {
     }
   });
 
+  test('D19 a hint uses a relaxed transaction, and does not change the reported durability', async () => {
+    const database = await IndexedDbDatabase.open(`corrupt-${++databases}`);
+    const store = await Store.open(() => Promise.resolve(database.storage(group)));
+    await store.write(founding);
+    const transactions = vi.spyOn(IDBDatabase.prototype, 'transaction');
+    onTestFinished(() => transactions.mockRestore());
+    await database.updateGroup(group, { timeOffset: 1 }, { isRelaxed: true });
+    await store.keep({ add: [], remove: [], isRelaxed: true });
+    expect(store.storage.durability).toBe('strict');
+    await store.write({ hardState: { term: 7, vote: null, commit: 0 } });
+    expect(transactions.mock.calls.map((call) => call[2]?.durability)).toEqual(['relaxed', 'relaxed', 'strict']);
+    expect((await store.reopen())?.hardState.term).toBe(7);
+  });
+
   test('D12 before any write, the database reports the durability that the browser grants, not the requested one', async () => {
     const open = (): Promise<IndexedDbDatabase> => IndexedDbDatabase.open(`corrupt-${++databases}`);
     expect((await open()).durability).toBe('strict');
