@@ -15,6 +15,7 @@ import type { Databases } from './application.ts';
 import type { SimServer } from './server.ts';
 import { Computer, SimProcess } from '../../toolkit/world/scheduler.ts';
 import { SimChannels, SimLocks } from '../../toolkit/world/tab-apis.ts';
+import { BrowserDatabase, losePower } from './world/browser-database.ts';
 import type { SimSocket } from './world/web-socket.ts';
 import type { SimWebRtc } from './world/webrtc.ts';
 
@@ -41,6 +42,7 @@ export class Browser {
   /** The users who have signed in here, in order. */
   readonly users: string[] = [];
   tabsOpened = 0;
+  #runningTabs = 0;
   /** The number of WebSockets that its tabs have dialed. */
   dials = 0;
 
@@ -76,6 +78,8 @@ export class Browser {
   newTab(): SimProcess {
     const tab = new SimProcess(this.#webRtc.network.scheduler, this.computer);
     this.tabsOpened++;
+    this.#runningTabs++;
+    tab.atExit(() => this.#runningTabs--);
     tab.environment = {
       fetch: (request, signal) => this.#server.fetch(tab, request, signal),
       openChannel: (name) => this.#channels.open(tab, name),
@@ -84,8 +88,14 @@ export class Browser {
     return tab;
   }
 
+  /** Kills a tab. If it was the last one, this simulates the worst case: a power cut. */
+  crash(tab: SimProcess): void {
+    tab.exit();
+    if (this.#runningTabs === 0) losePower(this.stores);
+  }
+
   protected openDatabase(): MemoryDatabase {
-    return new MemoryDatabase(this.identity, this.stores);
+    return new BrowserDatabase(this.identity, this.stores);
   }
 
   /** Assembles a host as `openBrowserHost` does. Call it in an event of the tab. */

@@ -475,7 +475,7 @@ export class Page {
     const { process } = this;
     this.#stage.report.tell(`${this.name} ${manner}`);
     if (manner === 'crashes' || process.isStalled) {
-      process.exit();
+      this.browser.crash(process);
       return;
     }
     if (this.#isOnlyTab && this.#lastAcknowledged !== null) this.#visitor.closedAfter = this.#lastAcknowledged;

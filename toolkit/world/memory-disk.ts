@@ -10,6 +10,7 @@ import type {
   Placement,
   StoredProposal,
   StoredDigest,
+  WriteOptions,
 } from '../../src/storage/storage.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 
@@ -22,9 +23,26 @@ export class MemoryDisk {
   /** @internal */
   digest: StoredDigest | null = null;
   #owner: unknown = null;
+  /** The hints as of the last synced write; null if no relaxed write has followed it. */
+  #syncedHints: { readonly hardState: HardState | null; readonly digest: StoredDigest | null } | null = null;
+
+  /** Called before each write. A member's relaxed writes change only the hard state and the digest. @internal */
+  beforeWrite({ isRelaxed = false }: WriteOptions = {}): void {
+    if (isRelaxed) this.#syncedHints ??= { hardState: this.hardState, digest: this.digest };
+    else this.#syncedHints = null;
+  }
+
+  /** Loses the relaxed writes since the last synced one. @internal */
+  losePower(): void {
+    if (this.#syncedHints === null) return;
+    this.hardState = this.#syncedHints.hardState;
+    this.digest = this.#syncedHints.digest;
+    this.#syncedHints = null;
+  }
 
   /** Makes `owner` the only store that may write to this disk, which fences the previous owner. */
   claim(owner: unknown): void {
+    this.beforeWrite();
     this.#owner = owner;
   }
 
@@ -37,7 +55,9 @@ export class MemoryDisk {
     return start && hardState && { start, hardState, entries: [...entries], snapshot: snapshots.newest };
   }
 
-  perform({ snapshot, start, hardState, truncateFrom, entries }: Batch): void {
+  perform({ snapshot, start, hardState, truncateFrom, entries, isRelaxed = false }: Batch): void {
+    // An empty batch writes nothing, and so syncs nothing.
+    if (snapshot || start || hardState || truncateFrom !== null || entries.length > 0) this.beforeWrite({ isRelaxed });
     if (snapshot) this.snapshots.promote(snapshot);
     this.start = start ?? this.start;
     const { commit = 0, ...kept } = hardState ?? this.hardState ?? { term: 0, vote: null };

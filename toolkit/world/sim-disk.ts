@@ -56,6 +56,7 @@ export class SimDisk extends MemoryDisk implements DiskView {
 
   /** Deletes everything. */
   wipe(): void {
+    this.beforeWrite();
     this.hardState = { term: 0, vote: null, commit: 0 };
     this.start = this.#founding;
     this.entries = [];

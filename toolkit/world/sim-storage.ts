@@ -155,6 +155,7 @@ export class SimStorage implements Storage {
     const { disk, mutant, reached } = this.#init;
     const { digest } = this.digestSlot;
     const perform = (): null => {
+      disk.beforeWrite(change);
       disk.outbox.change(mutant?.keeps?.(change) ?? change);
       disk.digest = digest;
       return null;
@@ -328,6 +329,11 @@ export class SimStorage implements Storage {
     for (const operation of this.#pending.splice(0).slice(0, count)) {
       if (this.#refusal(operation) === null) operation.perform();
     }
+  }
+
+  /** Turns the preceding `crash` into a power cut, unless another process is running on the disk. @internal */
+  losePower(): void {
+    if (this.#init.disk.isOwnedBy(this)) this.#init.disk.losePower();
   }
 
   close(): void {

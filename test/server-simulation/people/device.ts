@@ -9,6 +9,7 @@ import type { GroupChange, GroupRecord } from '../../../src/storage/database.ts'
 import type { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
 import { RecordDatabase } from '../../../src/storage/record-storage.ts';
 import type { RecordTables } from '../../../src/storage/record-tables.ts';
+import type { WriteOptions } from '../../../src/storage/storage.ts';
 import { Browser } from '../browser.ts';
 import { exposePageGlobals } from '../world/globals.ts';
 import { copyOf } from '../year/disk.ts';
@@ -72,8 +73,8 @@ class DiskDatabase extends RecordDatabase implements SharedDatabase {
     return this.#contents.addGroup(record);
   }
 
-  override updateGroup(group: GroupId, change: GroupChange): Promise<void> {
-    return this.#contents.updateGroup(group, change);
+  override updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void> {
+    return this.#contents.updateGroup(group, change, options);
   }
 
   override removeGroup(group: GroupId): Promise<void> {

@@ -162,7 +162,8 @@ export class Person {
 
   crash(): void {
     this.#tell('crashes');
-    this.#detach()?.process.exit();
+    const tab = this.#detach();
+    if (tab !== null) this.device.crash(tab.process);
   }
 
   #detach(): Tab | null {

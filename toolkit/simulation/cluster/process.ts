@@ -72,6 +72,8 @@ export interface CrashOptions {
   readonly reached: (pending: number) => number;
   /** Whether the page closes its links gracefully, so that peers need not wait for a timeout. */
   readonly isAnnounced: boolean;
+  /** Whether the disk also loses its relaxed writes. Default: false. */
+  readonly isPowerCut?: boolean;
 }
 
 type Life = 'down' | 'loading' | 'up';
@@ -492,7 +494,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.crash({ ...options, isAnnounced: true });
   }
 
-  crash({ reached, isAnnounced }: CrashOptions): void {
+  crash({ reached, isAnnounced, isPowerCut = false }: CrashOptions): void {
     if (this.#life === 'down') return;
     const wasUp = this.#life === 'up';
     this.#life = 'down';
@@ -501,6 +503,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.crashes++;
     this.#lastEffects.spare();
     this.#storage?.crash(reached);
+    if (isPowerCut) this.#storage?.losePower();
     const member = this.#member;
     const watched = this.#watched;
     this.#member = null;

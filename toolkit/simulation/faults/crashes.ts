@@ -10,7 +10,8 @@ export function restartLater({ group, choose, after }: FaultContext, process: An
 
 export function crash(context: FaultContext, process: AnyProcess, share: number): void {
   const reached = (pending: number): number => Math.floor((pending * share) / 100);
-  process.crash({ reached, isAnnounced: context.choose(3) === 0 });
+  const manner = context.choose(3);
+  process.crash({ reached, isAnnounced: manner === 0, isPowerCut: manner === 1 });
   restartLater(context, process);
 }
 

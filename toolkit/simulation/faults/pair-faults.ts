@@ -90,7 +90,7 @@ function takeInThird(context: FaultContext, leader: AnyProcess, id: NodeId): voi
       ({ raft }) => raft?.configuration.voters.includes(id) === true,
       () => {
         isolate(context, leader);
-        leader.crash({ reached: () => 0, isAnnounced: false });
+        leader.crash({ reached: () => 0, isAnnounced: false, isPowerCut: true });
         leader.start();
       },
     );
