@@ -13,7 +13,7 @@ import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { ReportPace } from '../member/report-pace.ts';
 import type { Sighting, Sightings } from '../storage/database.ts';
-import type { Durability } from '../storage/storage.ts';
+import { type Durability, relaxedWrite, type WriteOptions } from '../storage/storage.ts';
 import type { MemberReport } from '../transport/messages.ts';
 import type { PeerLink } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
@@ -51,7 +51,7 @@ export interface LastSeenInit {
   /** Returns the term of an entry in this member's log. */
   readonly termAt?: (index: Index) => Term | undefined;
   readonly signOutOf?: (id: NodeId) => SignOutPhase | undefined;
-  readonly save: (seen: Sightings) => void;
+  readonly save: (seen: Sightings, options?: WriteOptions) => void;
 }
 
 export class LastSeen {
@@ -75,6 +75,8 @@ export class LastSeen {
   readonly #stopSaving: () => void;
   /** Whether a report has arrived since the last periodic save. */
   #hasNewReports = false;
+  /** The members whose watermark has advanced since its last synced save. Times and progress alone are hints. */
+  readonly #unsyncedWatermarks = new Set<NodeId>();
   /** The scheduled save, and the last command when it was scheduled. */
   #nextSave: { readonly index: Index; readonly cancel: () => void } | null = null;
 
@@ -85,7 +87,8 @@ export class LastSeen {
       const linked = [...init.links];
       // A server shows no last-seen times to users, so its idle groups need not write to the disk.
       const isServer = init.member.status().members.some((one) => one.isSelf && isLogOnly(one.machineVersion));
-      if (linked.length > 0 && (this.#hasNewReports || !isServer)) this.#save(linked);
+      const isRelaxed = !linked.some(({ admission }) => this.#unsyncedWatermarks.has(admission.member));
+      if (linked.length > 0 && (this.#hasNewReports || !isServer)) this.#save(linked, { isRelaxed });
       this.#hasNewReports = false;
     });
   }
@@ -124,6 +127,7 @@ export class LastSeen {
     if (known && known.mark !== point.mark && known.mark !== this.#sentWatermarks.get(admitted.link)?.mark) return;
     const isKnown = known?.mark === point.mark;
     this.#watermarks.set(member, { mark: point.mark, commit: Math.max((isKnown ? known : point).commit, commit) });
+    if (!isKnown || commit > known.commit) this.#unsyncedWatermarks.add(member);
     const isNewTerm = ledTerm !== null && ledTerm !== this.termLedBy(member);
     if (isNewTerm) this.#ledTerms.set(member, ledTerm);
     if (!isKnown || isNewTerm) this.#save([admitted]);
@@ -195,7 +199,8 @@ export class LastSeen {
     this.#nextSave?.cancel();
     const cancel = clock.after(saveSoonMs, () => {
       this.#nextSave = null;
-      this.save();
+      // If this write is lost, `signOut` only counts fewer copies.
+      this.#save([...this.#init.links], relaxedWrite);
     });
     this.#nextSave = { index: member.lastCommand, cancel };
   }
@@ -220,7 +225,7 @@ export class LastSeen {
     return link.hasLeft ? ours.lastCommand : known;
   }
 
-  #save(links: readonly AdmittedLink[]): void {
+  #save(links: readonly AdmittedLink[], options?: WriteOptions): void {
     const { clock, isMember, save, member: ours } = this.#init;
     const { members, leader } = ours.status();
     const reports = new Map(members.map(({ id, report }) => [id, report]));
@@ -232,6 +237,7 @@ export class LastSeen {
       const report = reports.get(member) ?? null;
       const kept = report?.isInMemory === true ? -1 : this.#progressOf(peer, report, leader);
       const point = this.watermarkOf(member);
+      if (options?.isRelaxed !== true) this.#unsyncedWatermarks.delete(member);
       const electedIn = this.#electedTerms.get(member) ?? this.#seen.get(member)?.electedIn;
       const progress = { kept, ...(point && { point }), ...(electedIn !== undefined && { electedIn }) };
       const sighting = { name, at, isSameBrowser: link.isSameBrowser, ...progress };
@@ -244,7 +250,7 @@ export class LastSeen {
       const isLinkedServer = isServer && links.some(({ admission }) => admission.member === id);
       if (!isLinkedServer && !isMember(id as NodeId)) this.#seen.delete(id);
     }
-    save(Object.fromEntries(this.#seen));
+    save(Object.fromEntries(this.#seen), options);
   }
 
   /** Computes two status fields: the offline members, and the estimated number of persistent copies of the data. */

@@ -7,6 +7,7 @@
 import type { RaftError } from '../errors.ts';
 import type { CarriedTime } from '../member/leader-time.ts';
 import type { GroupRecord, IdleTime } from '../storage/database.ts';
+import { relaxedWrite } from '../storage/storage.ts';
 import type { GroupFeature, OpeningGroup } from './feature.ts';
 
 /** The most that a crash can postpone a scheduled command. */
@@ -79,8 +80,9 @@ export class OpenTime implements GroupFeature {
 
   #store(idleTime: IdleTime): void {
     const { record, platform } = this.#group;
-    // A failed write only postpones deadlines.
-    if (!this.#visible().isSecondary) platform.database.updateGroup(record.group, { idleTime }).catch(() => undefined);
+    // A failed or lost write only postpones deadlines.
+    if (!this.#visible().isSecondary)
+      platform.database.updateGroup(record.group, { idleTime }, relaxedWrite).catch(() => undefined);
   }
 
   onSuspended(): void {

@@ -14,6 +14,7 @@ function start(stored: Sightings = {}, machineVersion = 1) {
   const clock = new VirtualClock();
   const links: AdmittedLink[] = [];
   const saves: Sightings[] = [];
+  const synced: Sightings[] = [];
   const members = [
     { isSelf: true, machineVersion },
     { id: server, machineVersion: anyVersion },
@@ -25,7 +26,10 @@ function start(stored: Sightings = {}, machineVersion = 1) {
     isMember: () => true,
     paceWith: () => 'every-command',
     member: { lastCommand: 0, status: () => ({ members }) } as unknown as LastSeenInit['member'],
-    save: (seen) => saves.push(seen),
+    save: (seen, options) => {
+      saves.push(seen);
+      if (options?.isRelaxed !== true) synced.push(seen);
+    },
   });
   const connect = (point: Point | null, member = server): AdmittedLink => {
     const link = { link: {}, admission: { member, machineVersion: anyVersion, point } } as AdmittedLink;
@@ -33,8 +37,8 @@ function start(stored: Sightings = {}, machineVersion = 1) {
     lastSeen.connected(link);
     return link;
   };
-  const afterCrash = (): LastSeen => start(saves.at(-1)).lastSeen;
-  return { clock, lastSeen, saves, connect, afterCrash };
+  const afterCrash = (): LastSeen => start(synced.at(-1)).lastSeen;
+  return { clock, lastSeen, saves, synced, connect, afterCrash };
 }
 
 test('I2 a watermark never decreases within an incarnation, and a link without one does not change it', () => {
@@ -44,6 +48,17 @@ test('I2 a watermark never decreases within an incarnation, and a link without o
   lastSeen.reported(link, 5);
   lastSeen.reported(connect(null), 20);
   expect(lastSeen.watermarkOf(server)).toEqual({ mark: 1, commit: 9 });
+});
+
+test('I2 D19 the periodic save is synced only if a watermark has advanced', () => {
+  const { clock, lastSeen, saves, synced, connect, afterCrash } = start();
+  const link = connect({ mark: 1, commit: 3 });
+  for (const commit of [3, 9, 9]) {
+    lastSeen.reported(link, commit);
+    clock.pass(60_000);
+  }
+  expect([saves.length, synced.length]).toEqual([4, 2]);
+  expect(afterCrash().watermarkOf(server)).toEqual({ mark: 1, commit: 9 });
 });
 
 test('I2 of two clones that connect at once, only the first to report is recorded', () => {

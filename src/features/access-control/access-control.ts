@@ -102,7 +102,7 @@ export class AccessControl {
       ...common,
       stampedAt: () => stampedAtIn(replica.member),
       stored: record.times,
-      save: (times) => platform.database.updateGroup(group, { times }),
+      save: (times, writeOptions) => platform.database.updateGroup(group, { times }, writeOptions),
     });
     this.#secrets = new GroupSecrets({
       random,

@@ -17,6 +17,7 @@ import type { Member } from '../../member/member.ts';
 import type { UserRecord } from './table/records.ts';
 import type { AccessTable } from './table/access-table.ts';
 import type { GroupTimes, TimeAnchor } from '../../storage/group-times.ts';
+import type { WriteOptions } from '../../storage/storage.ts';
 import { InviteDeadlines } from './invite-deadlines.ts';
 
 const minuteMs = 60_000;
@@ -44,7 +45,7 @@ export interface CalendarInit {
   /** In a group with `due`, returns the leader's wall-clock time in the last applied command; otherwise null. */
   readonly stampedAt?: () => number | null;
   readonly stored: GroupTimes | undefined;
-  readonly save: (times: GroupTimes) => Promise<void>;
+  readonly save: (times: GroupTimes, options?: WriteOptions) => Promise<void>;
 }
 
 /** See `CalendarInit.stampedAt`. */
@@ -205,18 +206,20 @@ export class Calendar implements MissedTime {
   #saveIfDue(): void {
     const { clock } = this.#init;
     const waitMs = Math.round(Math.min(...this.#saveAt.values()) - clock.now());
+    // The owner's anchor is a hint (D19): if it is lost, `update` dates the command again, delaying a takeover.
+    const isRelaxed = this.#saveAt.size === 1 && this.#saveAt.has('lastOwnerCommand');
     if (waitMs > 0) this.#cancelSave = clock.after(waitMs, () => this.#saveIfDue());
-    else this.#save();
+    else this.#save({ isRelaxed });
   }
 
-  #save(): void {
+  #save(options?: WriteOptions): void {
     this.#cancelSave?.();
     this.#cancelSave = null;
     this.#saveAt.clear();
     this.#savedCommand = this.#lastCommand;
     const anchors = { lastCommand: this.#lastCommand, lastOwnerCommand: this.#lastOwnerCommand };
     // Ignore a failed write: it has the same effect as a crash before the write.
-    this.#init.save({ ...anchors, inviteDeadlines: this.#deadlines.stored }).catch(() => undefined);
+    this.#init.save({ ...anchors, inviteDeadlines: this.#deadlines.stored }, options).catch(() => undefined);
   }
 
   close(): void {

@@ -32,6 +32,7 @@ test("the date of an owner's last command is written once, after the commands ha
   expect(writes()).toBe(0);
   await browsers.pass(2000);
   expect(writes()).toBe(1);
+  expect(updates.mock.calls.find(([, change]) => 'times' in change)?.[2]).toEqual({ isRelaxed: true });
 });
 
 test('a server writes the date of the last command when the commands pause, and when it closes', () => {
