@@ -50,27 +50,27 @@ export function endQuiet(replica: RaftState): void {
 }
 
 export function heartbeatTicks(replica: RaftState): number {
-  const { role, isIdle, options } = replica;
+  const { role, isResting, options } = replica;
   const isSlow = role.name === 'leader' && slowPeriodOf(replica, role) !== null;
-  const timeouts = isSlow ? (role.isQuiet ? slowIntervalTimeouts : 0.5) : isIdle ? 1 : 0;
+  const timeouts = isSlow ? (role.isQuiet ? slowIntervalTimeouts : 0.5) : isResting ? 1 : 0;
   return Math.max(ownHeartbeatTicks(replica), Math.floor(timeouts * options.electionTicks));
 }
 
 /**
- * Enters or leaves idle mode; see `Raft.rest`. A leader sends a heartbeat immediately, so that followers adjust their
- * timeouts before the interval changes. A follower that leaves idle mode restarts its election timer with the normal
+ * Starts or ends a rest; see `Raft.rest`. A leader sends a heartbeat immediately, so that followers adjust their
+ * timeouts before the interval changes. A follower that ends its rest restarts its election timer with the normal
  * timeout.
  */
-export function setIdle(replica: RaftState, isResting: boolean): void {
-  if (replica.isIdle === isResting) return;
-  replica.isIdle = isResting;
+export function setResting(replica: RaftState, isResting: boolean): void {
+  if (replica.isResting === isResting) return;
+  replica.isResting = isResting;
   const { role } = replica;
   if (role.name === 'leader') {
     announceTiming(replica);
     sendHeartbeats(replica, role);
   } else if (!isResting) {
     replica.ticksSinceContact = 0;
-    // Discard the round-trip time that idle mode inflated. A value above `electionTicks` is a real measurement, so keep
+    // Discard the round-trip time that a rest inflated. A value above `electionTicks` is a real measurement, so keep
     // it.
     if (replica.roundTrip <= replica.options.electionTicks) replica.adoptRoundTrip(baselineRoundTrip(replica.options));
   }
@@ -118,7 +118,7 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
 
 /**
  * Updates `replica.roundTrip` to the time in which a quorum responds to heartbeats (E21). Until a quorum has responded,
- * the previous estimate is retained. In idle mode the value is at least `idleRoundTrip`, so that followers wait
+ * the previous estimate is retained. During a rest the value is at least `restRoundTrip`, so that followers wait
  * longer. The leader's own timing can raise it too (E24).
  */
 function measureRoundTrip(replica: RaftState, { progress }: Leader, isSlow: boolean): void {
@@ -126,11 +126,11 @@ function measureRoundTrip(replica: RaftState, { progress }: Leader, isSlow: bool
   const ticksOf = (id: NodeId): number => (id === replica.id ? 0 : (progress.get(id)?.roundTrip.ticks ?? Infinity));
   const slowest = 0 - quorumIndex(replica.configuration, (id) => -ticksOf(id));
   if (Number.isFinite(slowest)) replica.roundTrip = slowest;
-  const idle = replica.isIdle ? Math.max(replica.idleRoundTrip, options.timing?.heartbeatTicks ?? 0) : 0;
+  const resting = replica.isResting ? Math.max(replica.restRoundTrip, options.timing?.heartbeatTicks ?? 0) : 0;
   replica.roundTrip = Math.max(
     replica.roundTrip,
     leaderRoundTrip(options),
-    idle,
+    resting,
     isSlow ? baselineRoundTrip(options) : 0,
   );
 }

@@ -3,7 +3,7 @@
 export interface RaftOptions {
   /**
    * The minimum election timeout, n, in ticks. The actual timeout is drawn from [n, 2n), plus `campaignDelayTicks`. On
-   * high-latency connections and in idle mode, n grows by up to a factor of ten (E21).
+   * high-latency connections and during a rest, n grows by up to a factor of ten (E21).
    */
   readonly electionTicks: number;
   /** Ticks between heartbeats; less than `electionTicks`. */

@@ -10,8 +10,8 @@ import type { RaftOptions } from './options.ts';
 import type { RaftState } from './raft-state.ts';
 
 /**
- * Returns the round-trip time that raises a shortened election timeout to the baseline. Slow heartbeats (E22) and the
- * idle mode assume at least that timeout.
+ * Returns the round-trip time that raises a shortened election timeout to the baseline. Slow heartbeats (E22) and
+ * a rest assume at least that timeout.
  */
 export function baselineRoundTrip({ timing, electionTicks }: RaftOptions): number {
   return timing ? electionTicks >> 2 : 0;

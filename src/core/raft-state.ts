@@ -77,7 +77,7 @@ export class RaftState {
   tickNumber = 0;
   /**
    * The round-trip time to a quorum in ticks, measured locally or reported by a leader or candidate; 0 if unknown. The
-   * election timeout scales with it (E21), so idle mode raises it on purpose.
+   * election timeout scales with it (E21), so a rest raises it on purpose.
    */
   roundTrip = 0;
   /**
@@ -91,10 +91,10 @@ export class RaftState {
    * The current randomized election timeout in ticks (E6). The replica campaigns when `ticksSinceContact` reaches it.
    */
   electionTimeout = 0;
-  /** Whether the replica is in idle mode, with fewer heartbeats. See `Raft.rest`. */
-  isIdle = false;
-  /** The round-trip time that an idle leader reports, in ticks. */
-  idleRoundTrip = 0;
+  /** Whether the replica is resting, with fewer heartbeats. See `Raft.rest`. */
+  isResting = false;
+  /** The round-trip time that a resting leader reports, in ticks. */
+  restRoundTrip = 0;
   /** The tick at which a leader returns to its own heartbeat interval. See `announceTiming`. */
   announcesUntil = 0;
   /** See `Raft.allowSlowHeartbeats`. */

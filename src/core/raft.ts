@@ -9,7 +9,7 @@ import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.
 import { InvariantViolation } from './invariant-violation.ts';
 import type { LinkActivity } from './link-activity.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
-import { endQuiet, heartbeatTicks, reportReachable, sendHeartbeats, setIdle, tickLeader } from './heartbeats.ts';
+import { endQuiet, heartbeatTicks, reportReachable, sendHeartbeats, setResting, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { electionTicksFor, type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
@@ -217,15 +217,15 @@ export class Raft {
   }
 
   /**
-   * Enters or leaves idle mode, for when the group has no work. An idle leader sends one heartbeat every
+   * Starts or ends a rest, for when the group has no work. A resting leader sends one heartbeat every
    * `electionTicks` ticks, and its followers wait longer for it (E21). Entries and reads are not delayed. A follower
-   * that leaves idle mode returns to its normal timeout without waiting for a heartbeat.
-   * @param roundTrip the round-trip time that an idle leader reports, in ticks. Followers wait for at least four, so it
-   *   must exceed a quarter of `electionTicks`. Default: `electionTicks`.
+   * that ends its rest returns to its normal timeout without waiting for a heartbeat.
+   * @param roundTrip the round-trip time that a resting leader reports, in ticks. Followers wait for at least four, so
+   *   it must exceed a quarter of `electionTicks`. Default: `electionTicks`.
    */
   rest(isResting: boolean, roundTrip?: number): void {
-    this.#replica.idleRoundTrip = roundTrip ?? this.#replica.options.electionTicks;
-    this.#run(setIdle, isResting);
+    this.#replica.restRoundTrip = roundTrip ?? this.#replica.options.electionTicks;
+    this.#run(setResting, isResting);
   }
 
   /**

@@ -217,7 +217,7 @@ export interface Heartbeat extends MessageHeader {
   readonly round: number;
   /**
    * The greater of the leader's round-trip times to a quorum and to the receiver, in ticks; 0 if not measured. The
-   * receiver scales its election timeout to it (E21). An idle leader raises it to at least its heartbeat interval.
+   * receiver scales its election timeout to it (E21). A resting leader raises it to at least its heartbeat interval.
    */
   readonly roundTrip: number;
   /**

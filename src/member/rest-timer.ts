@@ -1,5 +1,5 @@
 /**
- * Decides when the leader of a visible group rests (E25): after a while without a new entry, a read or an imminent due
+ * Tracks when the leader of a visible group may rest (E25): after a while without an entry, a read or an imminent due
  * command. A rest delays failover, so it needs the consent of every connected voter. A member with its own `timing`
  * withholds it, by sending its leader `OwnTiming`, and so does a member of a release before 0.5.
  */
@@ -27,9 +27,16 @@ export class RestTimer {
     this.#init = init;
   }
 
-  get isDue(): boolean {
-    const { raft, peers, restAfterTicks, hasOwnTiming } = this.#init;
-    if (raft.role !== 'leader' || hasOwnTiming || this.#unusedTicks < (restAfterTicks ?? Infinity)) return false;
+  /** Whether this member leads a group that has not been used for `restAfterTicks`. */
+  get isUnusedLeader(): boolean {
+    const { raft, restAfterTicks } = this.#init;
+    return raft.role === 'leader' && this.#unusedTicks >= (restAfterTicks ?? Infinity);
+  }
+
+  /** Whether this member and every connected voter accept a rest. */
+  get hasConsent(): boolean {
+    const { raft, peers, hasOwnTiming } = this.#init;
+    if (hasOwnTiming) return false;
     return peers.linked.every((id) => !isVoter(raft.configuration, id) || this.#consents(id));
   }
 

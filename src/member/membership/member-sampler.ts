@@ -4,6 +4,7 @@ import { isVoter, membersOf } from '../../core/configuration.ts';
 import type { NodeId } from '../../core/types.ts';
 import type { PageFacts } from '../../transport/messages.ts';
 import type { AttachedPolicy } from '../member-policy.ts';
+import { mayBeResting } from '../pace.ts';
 import { type PeerDeps, visiblePage } from '../peer-reports.ts';
 import type { Resignations } from './resignations.ts';
 import type { MemberFacts, Liveness } from './member-facts.ts';
@@ -117,7 +118,7 @@ export class MemberSampler {
   #kindOf(id: NodeId, silentMs: number): Liveness['kind'] {
     const { peers, raft, tickMs, electionTicks } = this.#init;
     // A resting leader takes one sample per heartbeat. CheckQuorum can clear `recentlyActive` before two in a row.
-    const sampledTicks = raft.baselineTicks > electionTicks ? 2.5 * electionTicks : 0;
+    const sampledTicks = mayBeResting(raft.baselineTicks, electionTicks) ? 2.5 * electionTicks : 0;
     const timeoutMs = Math.max(raft.electionTicks, raft.baselineTicks, sampledTicks) * tickMs;
     if (peers.isConnected(id)) return silentMs > timeoutMs ? 'vanished' : 'here';
     return peers.hasLeft(id) ? 'left' : 'vanished';
