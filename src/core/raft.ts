@@ -10,6 +10,7 @@ import { InvariantViolation } from './invariant-violation.ts';
 import type { LinkActivity } from './link-activity.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
 import { endQuiet, heartbeatTicks, reportReachable, sendHeartbeats, setResting, tickLeader } from './heartbeats.ts';
+import { ticksUntilDeadline } from './next-deadline.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { electionTicksFor, type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
@@ -573,6 +574,11 @@ export class Raft {
   /** The replica's logical clock: the number of ticks that it has processed. */
   get ticks(): number {
     return this.#replica.ticks;
+  }
+
+  /** The number of ticks until one that must be on time. Earlier ones can wait until the next input. @internal */
+  get ticksUntilDeadline(): number {
+    return this.pendingReads > 0 ? 1 : ticksUntilDeadline(this.#replica);
   }
 
   /** The current minimum election timeout in ticks: the `electionTicks` option, or more under high latency (E21). */

@@ -223,8 +223,9 @@ export class Driver<State, Command, Result> implements TickTarget {
     this.schedule();
   }
 
-  /** Like `react`, but does not count as activity. Used for heartbeats and ticks, which also occur in an idle group. */
+  /** Like `react`, but does not count as activity. Used for heartbeats, which also occur in an idle group. */
   reactPassively(action: () => void): void {
+    this.#pacer.catchUp();
     this.guard(action);
     this.workLater();
   }

@@ -1,13 +1,17 @@
 /**
  * Decides when a member ticks, on behalf of its `Driver`. A busy member ticks its core and its other components on
- * every tick. An idle or dormant member uses a slower timer, ticks the other components less often, and may allow slow
- * heartbeats (E22).
+ * every tick. At any other pace (`pace.ts`), it ticks the other components less often, and saves timer wake-ups:
+ *
+ * - With the usual timeouts, it sleeps until the core's next deadline. It delivers the skipped ticks one by one before
+ *   the next input, so the core sees ticks and inputs in the same order as without the sleep.
+ * - With the long timeouts of a rest or of slow heartbeats (E22), no tick needs to be on time, and the timer is slower.
  */
 import type { Clock } from '../clock.ts';
 import type { Applier } from './applier.ts';
 import { PaceConditions, type PaceDeps } from './pace-conditions.ts';
 import { hasRestingTimeouts, paceOf } from './pace.ts';
-import { Ticker } from './ticker.ts';
+import { TickTimer } from './tick-timer.ts';
+import { pauseTicks, Ticker } from './ticker.ts';
 
 export interface TickPacerDeps extends PaceDeps {
   readonly clock: Clock;
@@ -19,7 +23,6 @@ export interface TickPacerDeps extends PaceDeps {
 export interface TickTarget {
   guard(action: () => void): void;
   workLater(): void;
-  reactPassively(action: () => void): void;
   tickComponents(ticks: number, isSlowLeader: boolean): void;
 }
 
@@ -34,15 +37,13 @@ export class TickPacer {
   readonly #driver: TickTarget;
   readonly #conditions: PaceConditions;
   readonly #ticker: Ticker;
-  #stopTicking: () => void = () => undefined;
-  /** The current timer interval in ticks: 1 normally, more while the group is idle. */
-  #timerTicks = 0;
+  readonly #timer: TickTimer;
   /**
    * The number of ticks delivered to the core but not yet to the other components, which are ticked less often when
    * idle.
    */
   #deferredTicks = 0;
-  #isStopped = false;
+  #isCatchingUp = false;
 
   /** Starts the timer. */
   constructor(deps: TickPacerDeps, driver: TickTarget) {
@@ -52,43 +53,76 @@ export class TickPacer {
     this.#conditions = new PaceConditions(deps);
     // E20: a pause of the process counts as a bounded number of ticks, here half an election timeout.
     this.#ticker = new Ticker(tickMs, Math.max(1, Math.floor(electionTicks / 2)), clock.now());
-    this.#tickEvery(1);
-  }
-
-  /** Sets the timer interval to `ticks` ticks. Idle members use a longer one: wakeups are a hidden page's main cost. */
-  #tickEvery(ticks: number): void {
-    if (ticks === this.#timerTicks || this.#isStopped) return;
-    const { clock, tickMs } = this.#deps;
-    this.#stopTicking();
-    this.#timerTicks = ticks;
-    this.#stopTicking = clock.every(ticks * tickMs, () => this.#tick());
+    this.#timer = new TickTimer(clock, tickMs, () => this.#timerFired());
+    this.#timer.repeat(1);
   }
 
   /** Stops the timer permanently. */
   stop(): void {
-    this.#isStopped = true;
-    this.#stopTicking();
+    this.#timer.stop();
   }
 
   /** Ends the idle state. */
   wake(): void {
     this.#conditions.inactiveTicks = 0;
-    this.#adjustTimer();
+    if (this.#timer.isSleeping) this.#timer.interrupt();
+    else this.#timer.repeat(this.#intervalTicks);
   }
 
-  /** Slows the timer down while nothing depends on single ticks: the timeouts are long, and no read is waiting. */
-  #adjustTimer(): void {
+  /** Delivers the ticks that a sleep has skipped so far. Called before every input to the core. */
+  catchUp(): void {
+    if (!this.#timer.isSleeping || this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    try {
+      for (let at = this.#timer.takeSkipped(); at !== null; at = this.#timer.takeSkipped()) this.#tick(at);
+    } finally {
+      this.#isCatchingUp = false;
+    }
+    if (paceOf(this.#conditions) === 'busy') this.#timer.interrupt();
+  }
+
+  #timerFired(): void {
+    try {
+      this.catchUp();
+      this.#tick(this.#deps.clock.now());
+    } finally {
+      // An interrupted sleep leaves no repeating timer, so even a tick that throws must set the next one.
+      const interval = this.#intervalTicks;
+      const sleep = interval === 1 ? this.#sleepTicks : null;
+      if (sleep === null) this.#timer.repeat(interval);
+      else this.#timer.sleep(sleep);
+    }
+  }
+
+  /** The timer's interval. It exceeds 1 while nothing depends on single ticks: timeouts are long, and no read waits. */
+  get #intervalTicks(): number {
     const { raft, electionTicks } = this.#deps;
     const pace = paceOf(this.#conditions);
     const hasLongTimeouts = raft.slowPeriod !== null || hasRestingTimeouts(raft.baselineTicks, electionTicks);
     const isSlow = (this.#conditions.isSlowLeader && raft.pendingReads === 0) || (hasLongTimeouts && pace !== 'busy');
-    this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / (pace === 'dormant' ? 2 : 4))) : 1);
+    return isSlow ? Math.max(1, Math.floor(electionTicks / (pace === 'dormant' ? 2 : 4))) : 1;
   }
 
-  #tick(): void {
-    const { raft, clock, applier, electionTicks } = this.#deps;
+  /**
+   * The number of ticks for which this member can sleep now; null if it needs the next one. Each role has one length,
+   * so that the groups of a host share a timer. A closer deadline is approached in single ticks.
+   */
+  get #sleepTicks(): number | null {
+    const { raft, electionTicks } = this.#deps;
+    if (this.#ticker.hasPaused || paceOf(this.#conditions) === 'busy') return null;
+    // E20: a pause within a sleep goes unnoticed. It must neither count for more ticks than a noticed one, nor reach
+    // the election timeout before queued heartbeats are processed.
+    const longest = (Math.min(electionTicks, raft.timing.electionTicks) >> 1) - pauseTicks;
+    const isLeader = raft.role === 'leader';
+    const ticks = isLeader ? Math.min(longest, raft.timing.heartbeatTicks) : longest;
+    const margin = isLeader ? 0 : pauseTicks;
+    return ticks > 1 && ticks + margin <= raft.ticksUntilDeadline ? ticks : null;
+  }
+
+  #tick(now: number): void {
+    const { raft, applier, electionTicks } = this.#deps;
     // E20 also holds for an election timeout that is shorter than the baseline.
-    const ticks = Math.min(this.#ticker.advance(clock.now(), this.#timerTicks), raft.electionTicks >> 1);
+    const ticks = Math.min(this.#ticker.advance(now, this.#timer.ticksPerCall), raft.electionTicks >> 1);
     if (ticks === 0 || applier.isStarting) return;
     this.#driver.guard(() => {
       raft.allowSlowHeartbeats(this.#conditions.allowsSlowHeartbeats);
@@ -96,7 +130,6 @@ export class TickPacer {
     });
     this.#conditions.inactiveTicks += ticks;
     this.#deferredTicks += ticks;
-    this.#adjustTimer();
     // A host may have a hundred mostly unused groups open, so only a busy member ticks all components every time.
     const pace = paceOf(this.#conditions);
     if (pace === 'busy' || this.#deferredTicks >= (pace === 'dormant' ? 2 : 1) * electionTicks) this.#tickComponents();
@@ -108,8 +141,9 @@ export class TickPacer {
    * components see the current time. A busy server skips this, and ticks them only from its timer.
    */
   deliverDeferredTicks(): void {
+    this.catchUp();
     if (this.#conditions.isSlowLeader && this.#deferredTicks === 0) return;
-    if (this.#timerTicks !== 1) this.#tick();
+    if (this.#timer.ticksPerCall !== 1) this.#tick(this.#deps.clock.now());
     this.#tickComponents();
   }
 
@@ -119,10 +153,11 @@ export class TickPacer {
     const ticks = this.#deferredTicks;
     this.#deferredTicks = 0;
     this.#conditions.wasHidden = peers.isHidden;
-    this.#driver.reactPassively(() => {
+    this.#driver.guard(() => {
       this.#driver.tickComponents(ticks, this.#conditions.isSlowLeader);
       this.#updateRest();
     });
+    this.#driver.workLater();
   }
 
   #updateRest(): void {

@@ -4,7 +4,7 @@
  * an election before reading what its leader has sent.
  */
 /** A timer that fires at least this many ticks late indicates a pause, during which messages may have queued up. */
-const pauseTicks = 2;
+export const pauseTicks = 2;
 
 export class Ticker {
   readonly #tickMs: number;
@@ -21,6 +21,11 @@ export class Ticker {
     this.#tickMs = tickMs;
     this.#maxTicks = maxTicks;
     this.#last = now - (now % tickMs);
+  }
+
+  /** Whether the ticks of a pause are waiting for the next `advance`. */
+  get hasPaused(): boolean {
+    return this.#deferredTicks > 0;
   }
 
   /** The number of the latest tick, counted from the clock's origin. It is the same for all members on a host. */
