@@ -20,6 +20,12 @@ const isolation: Plugin = {
   }),
 };
 
+/** The arguments with which browsers connect to each other over loopback. */
+export const onLoopback: readonly string[] = [
+  '--disable-features=WebRtcHideLocalIpsWithMdns',
+  '--allow-loopback-in-peer-connection',
+];
+
 /** Opens a tab with a page that defines the global `bench`. */
 export type OpenTab = (browser: BrowserContext) => Promise<Page>;
 

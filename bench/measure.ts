@@ -12,6 +12,7 @@ export type Measure = (
     readonly only?: string | undefined;
     readonly sizes?: readonly number[] | undefined;
     readonly seconds?: number | undefined;
+    readonly against?: string | undefined;
     readonly quietSeconds?: number | undefined;
   },
 ) => Promise<void> | void;

@@ -1,15 +1,17 @@
 /**
- * Measures the CPU time of three visible pages in Chromium, idle and at one command a second. The baselines are Yjs
- * with y-webrtc and y-indexeddb, and blank pages. All three run at once, so that background load affects them equally.
+ * Measures the CPU time of three visible pages in Chromium: resting, at one command a second, and awake without
+ * commands. The baselines are Yjs with y-webrtc and y-indexeddb, blank pages, and optionally another release. All run
+ * at once, so that background load affects them equally.
  */
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Page } from 'playwright';
 import { WebSocketServer } from 'ws';
 import { type Figure, progress } from '../scripts/shared/figures.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
-import { withBrowsers } from './browsers.ts';
+import { onLoopback, withBrowsers } from './browsers.ts';
 import type { Measure } from './measure.ts';
 import type { Library, PageCpuBench } from './pages/page-cpu.ts';
 
@@ -19,7 +21,9 @@ const size = 3;
 /** The commands before the measurement, which end a group's rest. */
 const warmUpCommands = 6;
 const waiting = { timeout: 120_000, polling: 250 };
-const onLoopback = ['--disable-features=WebRtcHideLocalIpsWithMdns', '--allow-loopback-in-peer-connection'];
+/** The awake phase starts when the reports and writes of the last command are over, and ends before the rest. */
+const awakeAfterMs = 8000;
+const maxAwakeSeconds = 45;
 
 /** CPU time in percent of one core. */
 interface Usage {
@@ -27,7 +31,7 @@ interface Usage {
   readonly renderers: number;
 }
 
-type Trios<Value> = Readonly<Record<Library | 'blank', Value>>;
+type Trios<Value> = Readonly<Record<Library | 'blank' | 'release', Value>>;
 
 /** The signaling protocol of y-webrtc for one room. The server in its package cannot be limited to loopback. */
 async function startYjsSignaling(): Promise<WebSocketServer> {
@@ -89,33 +93,51 @@ async function usageOfBrowser(page: Page, seconds: number): Promise<Usage> {
 async function usageOf(trios: Trios<readonly Page[]>, seconds: number): Promise<Trios<Usage>> {
   const sumOf = async (pages: readonly Page[]): Promise<Usage> => {
     const usages = await Promise.all(pages.map((page) => usageOfBrowser(page, seconds)));
-    return usages.reduce((sum, { all, renderers }) => ({ all: sum.all + all, renderers: sum.renderers + renderers }));
+    const none = { all: 0, renderers: 0 };
+    return usages.reduce(
+      (sum, { all, renderers }) => ({ all: sum.all + all, renderers: sum.renderers + renderers }),
+      none,
+    );
   };
-  const [flotilla, yjs, blank] = await Promise.all([sumOf(trios.flotilla), sumOf(trios.yjs), sumOf(trios.blank)]);
-  return { flotilla, yjs, blank };
+  const [flotilla, yjs, blank, release] = await Promise.all([
+    sumOf(trios.flotilla),
+    sumOf(trios.yjs),
+    sumOf(trios.blank),
+    sumOf(trios.release),
+  ]);
+  return { flotilla, yjs, blank, release };
 }
 
-function figuresOf(phase: string, { flotilla, yjs, blank }: Trios<Usage>): Figure[] {
+function figuresOf(phase: string, { flotilla, yjs, blank, release }: Trios<Usage>): Figure[] {
   const common = { unit: '% of a core', n: 1 };
   return (['all', 'renderers'] as const).flatMap((part) => {
     const name = `page-cpu.${phase}${part === 'all' ? '' : '.renderers'}`;
+    const against = { ...common, name: `${name}.against`, value: flotilla[part], floor: release[part] };
     return [
       { ...common, name, value: flotilla[part], floor: yjs[part] },
       { ...common, name: `${name}.blank`, value: blank[part] },
       { ...common, name: `${name}.net`, value: flotilla[part] - blank[part], floor: yjs[part] - blank[part] },
+      ...(release.all > 0 ? [against] : []),
     ];
   });
 }
 
-export const pageCpu: Measure = async (report, _rounds, { seconds = 60, quietSeconds = 70 } = {}) => {
+export const pageCpu: Measure = async (report, _rounds, { seconds = 60, quietSeconds = 70, against } = {}) => {
+  const release = against === undefined ? null : readFileSync(against, 'utf8');
+  const count = (release === null ? 3 : 4) * size;
   const signaling = await createSignalingServer({ port: 0 });
   const yjsSignaling = await startYjsSignaling();
   const { port } = yjsSignaling.address() as AddressInfo;
-  await withBrowsers({ name: 'page-cpu', count: 3 * size, more: onLoopback }, async (openTab, browsers) => {
+  await withBrowsers({ name: 'page-cpu', count, more: onLoopback }, async (openTab, browsers) => {
     const pages: Page[] = [];
     for (const browser of browsers) pages.push(await openTab(browser));
-    const trios = { flotilla: pages.slice(0, size), yjs: pages.slice(size, 2 * size), blank: pages.slice(2 * size) };
-    const writing = [trios.flotilla, trios.yjs];
+    const trioAt = (place: number): Page[] => pages.slice(place * size, (place + 1) * size);
+    const trios = { flotilla: trioAt(0), yjs: trioAt(1), blank: trioAt(2), release: trioAt(3) };
+    const writing = [trios.flotilla, trios.yjs, trios.release];
+    if (release !== null) {
+      for (const page of trios.release) await page.evaluate((source) => bench.useRelease(source), release);
+      await gather(trios.release, 'flotilla', signaling.url);
+    }
     await gather(trios.flotilla, 'flotilla', signaling.url);
     await gather(trios.yjs, 'yjs', `ws://127.0.0.1:${port}`);
     for (const trio of writing) await startCommands(trio, size);
@@ -133,6 +155,10 @@ export const pageCpu: Measure = async (report, _rounds, { seconds = 60, quietSec
     const busy = await usageOf(trios, seconds);
     for (const trio of writing) await untilApplied(trio, size + commands);
     for (const figure of figuresOf('busy', busy)) report(figure);
+
+    progress('awake');
+    await pause(awakeAfterMs);
+    for (const figure of figuresOf('awake', await usageOf(trios, Math.min(seconds, maxAwakeSeconds)))) report(figure);
   });
   yjsSignaling.close();
   await signaling.close();

@@ -3,6 +3,7 @@ import {
   commandLine,
   flagOption,
   nameArgument,
+  textOption,
   usageError,
   wholeNumber,
   wholeNumbers,
@@ -18,6 +19,7 @@ import { failover, failoverCases } from './failover/cases.ts';
 import { groups } from './groups.ts';
 import { hidden } from './hidden.ts';
 import { idleRooms } from './idle-rooms.ts';
+import { manyPages } from './many-pages.ts';
 import type { Measure } from './measure.ts';
 import { optimistic } from './optimistic.ts';
 import { otherSizes } from './other-sizes.ts';
@@ -79,7 +81,8 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   class: ['what the page that leads a class pays for 10 and 30 phones; floor: for none', ofTheClass],
   traces: ['time and memory to check a large trace, in Node and Chromium. Needs Linux', traces],
   hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
-  'page-cpu': ['CPU time of three pages, idle and at one command a second; floor: Yjs', pageCpu],
+  'page-cpu': ['CPU time of three pages: resting, awake, and at one command a second; floor: Yjs', pageCpu],
+  'many-pages': ['a command among 10 and 30 Chromium pages without a server, and their elections', manyPages],
   traffic: ['messages, synced writes and connections of 3 to 200 browsers, counted in virtual time', traffic],
   throughput: ['processor time of a command in three members; floor: to encode and apply it alone', throughput],
   signed: ['the same with proven authors; floor: without', signed],
@@ -98,7 +101,7 @@ const caseLists = Object.entries(cases).map(([benchmark, own]) => {
   const lines = Object.entries(own).map(([name, [about]]) => `  ${name.padEnd(15)} ${about}`);
   return `The cases of ${benchmark}, which runs all of them by default:\n${lines.join('\n')}`;
 });
-const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--sizes N,N] [--seconds N] [--quiet N] [--json]
+const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--sizes N,N] [--seconds N] [--quiet N] [--against FILE] [--json]
 
 ${list.join('\n')}
 
@@ -106,12 +109,13 @@ ${caseLists.join('\n\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
   --rooms N   the number of rooms in server-load, idle-rooms, failover and capacity (default: 100)
-  --sizes N,N the numbers of browsers in traffic (default: 3,10,30,60,200), or the megabytes in traces
+  --sizes N,N the numbers of browsers in traffic (default: 3,10,30,60,200) and many-pages, or the megabytes in traces
   --seconds N how long page-cpu measures each load (default: 60)
   --quiet N   the seconds without a command before page-cpu measures idle pages (default: 70)
+  --against FILE  the dist/flotilla.js of another release, which page-cpu measures in the same run
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
-const { name, only, rounds, rooms, sizes, seconds, quiet, json } = commandLine(help, {
+const { name, only, rounds, rooms, sizes, seconds, quiet, against, json } = commandLine(help, {
   name: nameArgument(Object.keys(benchmarks)),
   only: nameArgument(Object.values(cases).flatMap(Object.keys)),
   rounds: wholeNumber(null),
@@ -119,6 +123,7 @@ const { name, only, rounds, rooms, sizes, seconds, quiet, json } = commandLine(h
   sizes: wholeNumbers(2),
   seconds: wholeNumber(null),
   quiet: wholeNumber(null, 0),
+  against: textOption(null),
   json: flagOption,
 });
 
@@ -136,6 +141,7 @@ await benchmarks[name]?.[1](
     only: only ?? undefined,
     sizes: sizes ?? undefined,
     seconds: seconds ?? undefined,
+    against: against ?? undefined,
     quietSeconds: quiet ?? undefined,
   },
 );

@@ -1,8 +1,11 @@
 /** The page of `npm run bench -- page-cpu`: a shared map in Flotilla or in Yjs. It loads each only on request. */
+import type * as Flotilla from '../../src/index.ts';
 
 export type Library = 'flotilla' | 'yjs';
 
 export interface PageCpuBench {
+  /** Makes `open` use another release of Flotilla, given as the text of its single file. */
+  useRelease(source: string): Promise<void>;
   /** Joins the map of `invite`, or creates one if that is null. Returns the invite. */
   open(library: Library, signaling: string, invite: string | null): Promise<string>;
   /** Whether this many pages, including this one, take part. */
@@ -20,8 +23,10 @@ interface SharedMap {
   values(): readonly number[];
 }
 
+let release: typeof Flotilla | null = null;
+
 async function openFlotilla(signaling: string, invite: string | null): Promise<SharedMap> {
-  const { createGroup, defineMachine, joinGroup } = await import('../../src/index.ts');
+  const { createGroup, defineMachine, joinGroup } = release ?? (await import('../../src/index.ts'));
   const initial: Readonly<Record<string, number>> = {};
   const machine = defineMachine({
     name: 'bench page-cpu',
@@ -62,6 +67,10 @@ let opened: SharedMap | null = null;
 let writes = 0;
 
 const bench: PageCpuBench = {
+  async useRelease(source) {
+    const url = URL.createObjectURL(new Blob([source], { type: 'text/javascript' }));
+    release = (await import(/* @vite-ignore */ url)) as typeof Flotilla;
+  },
   async open(library, signaling, invite) {
     opened = await (library === 'flotilla' ? openFlotilla : openYjs)(signaling, invite);
     return opened.invite;
