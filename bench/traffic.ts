@@ -56,6 +56,26 @@ async function measureCommands(crowd: Crowd, tell: Tell): Promise<void> {
   tell('writes.follower', followerWrites / commands, 'per command');
 }
 
+async function measurePaces(crowd: Crowd, size: number, tell: Tell): Promise<void> {
+  for (const pauseMs of [250, 1000, 2000, 5000]) {
+    const propose = async (count: number): Promise<void> => {
+      for (let i = 0; i < count; i++) {
+        await crowd.propose(i % size);
+        await crowd.sleep(pauseMs);
+      }
+    };
+    await propose(warmUpCommands);
+    const count = 60_000 / pauseMs;
+    const { total } = await crowd.measure(() => propose(count));
+    tell(`writes.${pauseMs}ms.synced`, total.syncedWrites / size / count, 'per page and command');
+    tell(`writes.${pauseMs}ms.relaxed`, total.relaxedWrites / size / count, 'per page and command');
+  }
+  await crowd.sleep(restAfterMs);
+  const { total } = await crowd.measure(() => crowd.sleep(60_000));
+  tell('writes.rest.synced', total.syncedWrites / size, 'per page and minute');
+  tell('writes.rest.relaxed', total.relaxedWrites / size, 'per page and minute');
+}
+
 /** Call it right after a command. */
 async function measureIdle(crowd: Crowd, size: number, tell: Tell): Promise<void> {
   const unit = 'messages per page and second';
@@ -91,6 +111,7 @@ export const traffic: Measure = async (report, _rounds, { sizes = defaultSizes }
       await crowd.sleep(settledMs);
       await measureCommands(crowd, tell);
       await measureIdle(crowd, size, tell);
+      if (size === Math.min(...sizes)) await measurePaces(crowd, size, tell);
       await measureServer(crowd, size, tell);
     }
   } finally {

@@ -93,8 +93,8 @@ export class Driver<State, Command, Result> implements TickTarget {
       later: (action) => clock.later(() => this.react(action)),
       isAwaited: (news) => forwarding.awaits(news.to, news.commit),
     });
-    this.#commitSaver = new CommitSaver(raft);
-    this.#commitFlusher = new CommitFlusher(raft, storage);
+    this.#commitFlusher = new CommitFlusher(raft, storage, (error) => this.fail(error));
+    this.#commitSaver = new CommitSaver(raft, this.#commitFlusher);
     this.#changeNotifier = new ChangeNotifier(parts, listener, machine.state);
     this.#pacer = new TickPacer(parts, this);
   }
@@ -283,8 +283,7 @@ export class Driver<State, Command, Result> implements TickTarget {
   /** Other members persist the digest with the commit index, which a sole voter has written with the command. */
   #saveDigestIfDue(isLeaving: boolean): void {
     const { id, raft, replayCheck } = this.#deps;
-    if (isOnlyVoter(raft.configuration, id) && replayCheck?.takeWrite(isLeaving))
-      this.#commitFlusher.saveDigest((error) => this.fail(error));
+    if (isOnlyVoter(raft.configuration, id) && replayCheck?.takeWrite(isLeaving)) this.#commitFlusher.saveDigest();
   }
 
   #commitUrgency(isSlowLeader: boolean): CommitUrgency {

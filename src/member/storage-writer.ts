@@ -96,40 +96,68 @@ export class StorageWriter {
 /**
  * Persists the commit index when the member leaves or its store is about to be exported, so that it covers every
  * acknowledged command (D14). Applied entries are always durable (R21), but code that reads the store only sees those
- * up to the stored commit index.
+ * up to the stored commit index. Also writes the hints (D19). These writes bypass the core, so none of them advances
+ * `durableCommit`.
  */
 export class CommitFlusher {
-  readonly #raft: Pick<Raft, 'hardStateWithCommit'>;
+  readonly #raft: Pick<Raft, 'commit' | 'hardStateWithCommit'>;
   readonly #storage: Storage;
+  readonly #fail: (error: RaftError) => void;
   #pending = 0;
+  /** The commit index that the last successful flush has synced. */
+  #flushedCommit: Index = 0;
+  #hintedCommit: Index = 0;
   /**
    * `sealed`: the core's output is being discarded, so its state may no longer match the store and must not be flushed.
    * `closing`: the store closes after the pending writes.
    */
   #state: 'open' | 'sealed' | 'closing' = 'open';
 
-  constructor(raft: Pick<Raft, 'hardStateWithCommit'>, storage: Storage) {
+  constructor(raft: Pick<Raft, 'commit' | 'hardStateWithCommit'>, storage: Storage, fail: (error: RaftError) => void) {
     this.#raft = raft;
     this.#storage = storage;
+    this.#fail = fail;
     storage.onFlush?.(() => this.#flush());
   }
 
   #flush(): void {
     const hardState = this.#state === 'open' ? this.#raft.hardStateWithCommit : null;
     if (hardState === null) return;
+    const commit = Math.min(hardState.commit, this.#raft.commit);
+    if (commit <= this.#flushedCommit) return;
     this.#pending++;
     // An error needs no handling here: a failed store also fails the member's next write.
-    this.#storage.write({ hardState, truncateFrom: null, entries: [] }, () => this.#written());
+    this.#storage.write({ hardState, truncateFrom: null, entries: [] }, (error) => {
+      if (error === null) this.#flushedCommit = commit;
+      this.#written();
+    });
+  }
+
+  /** The commit index that `saveHint` has last passed to the store. */
+  get hintedCommit(): Index {
+    return this.#hintedCommit;
+  }
+
+  /** Writes the commit index without a sync. */
+  saveHint(): void {
+    const hardState = this.#state === 'open' ? this.#raft.hardStateWithCommit : null;
+    if (hardState === null || hardState.commit <= this.#hintedCommit) return;
+    this.#hintedCommit = hardState.commit;
+    this.#pending++;
+    this.#storage.write({ hardState, truncateFrom: null, entries: [], isRelaxed: true }, this.#hintWritten);
   }
 
   /** Persists the `DigestSlot` with an empty outbox change, which unlike a batch leaves a full store usable. */
-  saveDigest(fail: (error: RaftError) => void): void {
+  saveDigest(): void {
     this.#pending++;
-    this.#storage.keep({ add: [], remove: [] }, (error) => {
-      this.#written();
-      if (error !== null && error.code !== 'QUOTA_EXCEEDED') fail(error);
-    });
+    this.#storage.keep({ add: [], remove: [], isRelaxed: true }, this.#hintWritten);
   }
+
+  /** A full store drops the hint. `StorageWriter` reclaims space when the next batch fails. */
+  readonly #hintWritten = (error: RaftError | null): void => {
+    this.#written();
+    if (error !== null && error.code !== 'QUOTA_EXCEEDED') this.#fail(error);
+  };
 
   #written(): void {
     if (--this.#pending === 0 && this.#state === 'closing') this.#storage.close();
@@ -167,8 +195,9 @@ export type CommitUrgency =
    * is hidden and may be discarded without an event.
    */
   | 'awaited'
+  /** It is only a hint, and is written without a sync (D19). */
   | 'usual'
-  /** See `slowLeaderIdleTicks`. */
+  /** See `slowLeaderIdleTicks`. Synced, because PostgreSQL and Durable Objects have no cheaper write. */
   | 'redundant';
 
 /**
@@ -177,21 +206,30 @@ export type CommitUrgency =
  */
 export class CommitSaver {
   readonly #raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>;
+  readonly #flusher: CommitFlusher;
   #ticksSinceWrite = 0;
   #ticksSinceAppend = Infinity;
   /** The ticks between the last two writes that had entries. */
   #lastPause = Infinity;
   #saved: (() => void) | null = null;
 
-  constructor(raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>) {
+  constructor(raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>, flusher: CommitFlusher) {
     this.#raft = raft;
+    this.#flusher = flusher;
   }
 
   tick(ticks: number, urgency: CommitUrgency): void {
     this.#ticksSinceWrite += ticks;
     this.#ticksSinceAppend += ticks;
     const isDue = this.#ticksSinceWrite >= this.#delayTicks(urgency);
-    if (isDue && this.#raft.savedCommit < this.#raft.commit) this.#raft.saveCommit();
+    if (!isDue || !this.#needsWrite(urgency)) return;
+    if (urgency === 'usual') this.#flusher.saveHint();
+    else this.#raft.saveCommit();
+  }
+
+  #needsWrite(urgency: CommitUrgency): boolean {
+    const { commit, savedCommit } = this.#raft;
+    return savedCommit < commit && (urgency === 'awaited' || this.#flusher.hintedCommit < commit);
   }
 
   /** A lone command and the last of a burst need the second write anyway, so they get it early. */

@@ -24,7 +24,9 @@ function steady() {
     return applied - (members.find(({ id }) => id === of)?.report?.applied ?? 0);
   };
   const unsaved = (name: string): number => world.member(name).status().commit - world.member(name).savedCommit;
-  return { world, leader, follower, other, write, lag, unsaved };
+  const unwritten = (name: string): number =>
+    world.member(name).status().commit - (world.process(name).disk.state?.hardState.commit ?? 0);
+  return { world, leader, follower, other, write, lag, unsaved, unwritten };
 }
 
 describe('N6 reports', () => {
@@ -88,20 +90,47 @@ describe('N6 reports', () => {
 
 describe('D18 the commit index', () => {
   test('waits for the next of steady commands, and at most 1.5 s', () => {
-    const { world, follower, write, unsaved } = steady();
+    const { world, follower, write, unwritten } = steady();
     write(1000);
-    expect(unsaved(follower)).toBe(1);
+    expect(unwritten(follower)).toBe(1);
     world.clock.pass(700);
-    expect(unsaved(follower)).toBe(0);
+    expect(unwritten(follower)).toBe(0);
   });
 
   test('is stored soon after a lone command, and after a burst', () => {
-    const { world, follower, write, unsaved } = steady();
+    const { world, follower, write, unwritten } = steady();
     world.clock.pass(5000);
     write(400);
-    expect(unsaved(follower)).toBe(0);
+    expect(unwritten(follower)).toBe(0);
     for (const waitMs of [50, 50, 400]) write(waitMs);
-    expect(unsaved(follower)).toBe(0);
+    expect(unwritten(follower)).toBe(0);
+  });
+
+  test('D19 is a hint that survives a crash, and that a power cut loses without losing a command', () => {
+    const { world, follower, write, unsaved, unwritten } = steady();
+    write(5000);
+    expect([unwritten(follower), unsaved(follower)]).toEqual([0, 1]);
+    const { disk, storage, member } = world.process(follower);
+    const { commit } = member.status();
+    storage.crash(() => 0);
+    member.retire();
+    expect(disk.state?.hardState.commit).toBe(commit);
+    storage.losePower();
+    expect([disk.state?.hardState.commit, disk.state?.entries.at(-1)?.index]).toEqual([commit - 1, commit]);
+    world.reopen(follower);
+    world.clock.until(() => world.member(follower).status().applied >= commit, 'the follower to apply the command');
+  });
+
+  test.each(['closes', 'is hidden'])('D14 D19 is synced when the page %s after the hint was written', (event) => {
+    const { world, follower, write } = steady();
+    write(5000);
+    const { disk, member } = world.process(follower);
+    const { commit } = member.status();
+    if (event === 'closes') world.close(follower);
+    else world.hidden.add(follower);
+    world.clock.pass(400);
+    disk.losePower();
+    expect(disk.state?.hardState.commit).toBe(commit);
   });
 
   test.each(['a hidden page', 'a peer of an earlier release'])('does not wait for %s', (reason) => {

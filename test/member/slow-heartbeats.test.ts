@@ -124,8 +124,10 @@ describe('E22 the cost of a group that a server leads', () => {
         .member(name)
         .status()
         .members.map(({ report }) => report);
-      expect(reports).toMatchObject(reports.map(() => ({ applied: commit, savedCommit: commit })));
+      expect(reports).toMatchObject(reports.map(() => ({ applied: commit })));
     }
+    for (const name of [server, ...pages]) expect(group.process(name).disk.state?.hardState.commit).toBe(commit);
+    expect(group.member(server).savedCommit).toBe(commit);
   });
 
   test('D14 a server that closes right after a command has stored its commit index', () => {

@@ -9,7 +9,7 @@ import { missingIds } from '../../machine/command-ids.ts';
 /** Returns how far a member has applied its log. */
 export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
   const { machine } = components;
-  return { applied: appliedIndex, commit: savedCommit, sessions: machine.sessionProgress };
+  return { applied: appliedIndex, commit: Math.max(savedCommit, appliedIndex), sessions: machine.sessionProgress };
 }
 
 /**

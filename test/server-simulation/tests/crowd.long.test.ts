@@ -29,6 +29,38 @@ test('N6 D18 among 10 browsers, a command costs at most 78 messages and one writ
   expect(Math.max(...pages.map(({ syncedWrites }) => syncedWrites))).toBeLessThanOrEqual(21);
 });
 
+test('D19 a command costs one synced write at any pace, and a resting page none', { timeout }, async () => {
+  await crowd.begin();
+  await crowd.grow(3);
+  await crowd.sleep(10_000);
+  for (const page of [0, 1, 2]) await crowd.propose(page);
+  await crowd.sleep(1000);
+  for (const pauseMs of [2000, 5000]) {
+    const { pages } = await crowd.measure(async () => {
+      for (let i = 0; i < 60_000 / pauseMs - 1; i++) {
+        await crowd.propose(i % 3);
+        await crowd.sleep(pauseMs);
+      }
+    });
+    // One write for each command, and one a minute for the watermarks of the peers (I2).
+    for (const { syncedWrites } of pages) expect(syncedWrites).toBe(60_000 / pauseMs);
+  }
+  await crowd.sleep(70_000);
+  const { pages } = await crowd.measure(() => crowd.sleep(60_000));
+  for (const page of pages) expect(page).toMatchObject({ syncedWrites: 0, relaxedWrites: 13 });
+});
+
+test('D19 the digest of a sole voter costs no synced write', { timeout }, async () => {
+  await crowd.begin();
+  await crowd.grow(1);
+  await crowd.sleep(1000);
+  const { total } = await crowd.measure(async () => {
+    await crowd.propose(0);
+    await crowd.sleep(30_000);
+  });
+  expect(total.syncedWrites).toBe(1);
+});
+
 test('N7 among 60 browsers, an arrival costs under 1 MB, and idleness 20 messages', { timeout }, async () => {
   await crowd.begin();
   await crowd.grow(59);
