@@ -7,7 +7,15 @@
 import type { RaftState } from './raft-state.ts';
 import type { Subscriber } from './role-state.ts';
 import { SendBudget } from './flow-control.ts';
-import { abortTransfer, hasFailed, newTransfer, requestParts, retryTicks, tickCatchUp } from './snapshot-sender.ts';
+import {
+  abortTransfer,
+  hasFailed,
+  isMostlyMembership,
+  newTransfer,
+  requestParts,
+  retryTicks,
+  tickCatchUp,
+} from './snapshot-sender.ts';
 import {
   type CommittedEntries,
   type CommittedSnapshot,
@@ -131,12 +139,14 @@ export function respondToSubscribers(replica: RaftState): void {
 function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   const { id: from, term, log, options } = replica;
   const { budget, question } = subscriber;
+  // K16 applies only to the first response, so a subscriber whose transfer fails receives the log.
+  const isNewcomer = subscriber.commit === 0 && !subscriber.isAnswered;
   subscriber.isWaiting = false;
   subscriber.isAnswered = true;
   // The subscriber's commit index may be ahead of ours.
   const prevIndex = Math.min(subscriber.commit, log.commit);
   const prevTerm = log.termAt(prevIndex);
-  if (prevTerm === undefined) {
+  if (prevTerm === undefined || (isNewcomer && isMostlyMembership(replica))) {
     beginTransfer(replica, to, subscriber);
     return;
   }
@@ -157,7 +167,7 @@ function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   });
 }
 
-/** Starts sending a snapshot to a subscriber that needs compacted entries. */
+/** Starts sending the snapshot to a subscriber that is behind it. */
 function beginTransfer(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   const { snapshot } = replica;
   if (snapshot === null || snapshot.index <= subscriber.commit) return;

@@ -10,7 +10,7 @@ import { roundTripTo } from './heartbeats.ts';
 import type { Leader } from './role-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { tickMemberLink } from './slow-members.ts';
-import { abortTransfer, beginTransfer, requestParts, tickTransfer } from './snapshot-sender.ts';
+import { abortTransfer, beginTransfer, offerSnapshot, requestParts, tickTransfer } from './snapshot-sender.ts';
 import { sendTimeoutNow } from './leadership-transfer.ts';
 import { electionTicksFor } from './options.ts';
 import {
@@ -133,7 +133,7 @@ export function notifyRemoved(replica: RaftState, to: NodeId, progress: Progress
 
 /**
  * Sends one append to a member if there is something to send and flow control allows it. Starts a snapshot transfer
- * instead if the needed entries are compacted.
+ * instead if the needed entries are compacted, or a newcomer is better served by the snapshot (K16).
  * @param purpose the reason to send even without entries; null to send only if there are entries
  * @param built a batch built since the log last changed, which is reused if it starts at the right index
  * @returns the batch that was sent; null if no append was sent
@@ -153,6 +153,7 @@ function sendAppend(
     beginTransfer(replica, to, progress);
     return null;
   }
+  if (offerSnapshot(replica, to, progress)) return null;
   // R15: an empty append is allowed even when the window is full. Its response reveals which messages were lost.
   const available = progress.mayCarryEntries ? batchFor(replica, progress.next, built) : noBatch;
   if (available.entries.length === 0 && purpose === null) return null;

@@ -8,15 +8,46 @@ import type { SnapshotRead } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import type { SnapshotReceiver } from './role-state.ts';
 import { SnapshotProgress } from './snapshot-progress.ts';
-import type { Index, NodeId, Snapshot } from './types.ts';
+import { entryBytes, type Index, type NodeId, type Snapshot } from './types.ts';
 
 const noData = new Uint8Array(0);
 
 /** Starts sending a snapshot to a member, if it needs a compacted entry and has responded recently (K1). */
 export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress): void {
-  const { log, rules, snapshot } = replica;
+  const { log, rules } = replica;
   const { recentlyActive } = progress;
   if (!rules.maySendSnapshot({ prevTerm: log.termAt(progress.next - 1), recentlyActive })) return;
+  startTransfer(replica, to, progress);
+}
+
+/**
+ * Starts sending the snapshot to a member without a log, if that is preferable (K16), and returns whether it did. There
+ * is one attempt, so a member whose transfer fails receives the log.
+ */
+export function offerSnapshot(replica: RaftState, to: NodeId, progress: Progress): boolean {
+  const isNewcomer = progress.next === 1 && progress.sentSnapshotIndex === 0;
+  if (isNewcomer && progress.recentlyActive && isMostlyMembership(replica)) startTransfer(replica, to, progress);
+  return progress.transfer !== null;
+}
+
+/**
+ * Returns whether the configuration entries that the snapshot covers exceed `maxMembershipBytes`, and outweigh the
+ * other entries and the snapshot together (K16). Each repeats the whole configuration. Any other log is worth its
+ * download, because it gives a newcomer the history of commands.
+ */
+export function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
+  if (snapshot === null || options.maxMembershipBytes === undefined) return false;
+  let membershipBytes = 0;
+  for (let index = log.startIndex + 1; index <= snapshot.index; index++) {
+    const entry = log.entryAt(index);
+    if (entry?.kind === 'configuration') membershipBytes += entryBytes(entry);
+  }
+  const otherBytes = log.bytesBetween(0, snapshot.index) - membershipBytes;
+  return membershipBytes > Math.max(options.maxMembershipBytes, otherBytes + snapshot.bytes);
+}
+
+function startTransfer(replica: RaftState, to: NodeId, progress: Progress): void {
+  const { snapshot } = replica;
   if (snapshot === null || replica.subscribers.has(to)) return;
   progress.lastTransfer = newTransfer(replica, progress, snapshot);
   progress.becomeSnapshot(progress.lastTransfer);

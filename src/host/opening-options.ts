@@ -128,6 +128,7 @@ export function memberOptions(
   const options = {
     autopilot: autopilot === false ? null : policy,
     keepsHiddenPhones: hasServer || (typeof autopilot === 'object' && autopilot.hiddenMs !== undefined),
+    sendsWholeLog: hasServer,
     isGuest: guest,
     snapshots: snapshotOptionsOf(snapshots),
     restAfterTicks: restAfterMs / defaultMemberOptions.tickMs,

@@ -37,7 +37,7 @@ import { newProposals, type Proposals } from './commands/proposals.ts';
 import { Reads } from './reads.ts';
 import { OriginCheck } from './snapshots/origin-check.ts';
 import { ReplayCheck } from './snapshots/replay-check.ts';
-import { logTailFor } from './snapshots/snapshot-options.ts';
+import { logTailFor, maxMembershipBytes } from './snapshots/snapshot-options.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import type { DecideVoters } from './membership/voter-policy.ts';
 import { type MemberPolicy, openPolicy } from './member-policy.ts';
@@ -124,9 +124,11 @@ export function createComponents<State, Command, Result>(
   const memberPolicy = init.policy ?? openPolicy;
   const machine = new ReplicatedMachine(store?.definition ?? init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
+  const sendsWholeLog = settings.sendsWholeLog === true || isLogOnly(init.machine.version);
   const raft = startCore(init, transport, {
     leavesVote: !isLogOnly(init.machine.version),
     persistsFirst: isLogOnly(init.machine.version),
+    ...(!sendsWholeLog && { maxMembershipBytes }),
     ...logTailFor(snapshotOptions, init.machine),
     ...settings.raft,
   });
@@ -156,6 +158,7 @@ export function createComponents<State, Command, Result>(
     timeoutTicks: 2 * electionTicks,
     options: snapshotOptions,
     idleTicks: electionTicks,
+    sendsWholeLog,
     forgetCommands: (index) => applier.forgetCommands(index),
     isSigned: () => signing.isActive,
     originCheck: () => originCheck,

@@ -23,6 +23,9 @@ export interface SnapshotOptions {
   readonly isHeldBack?: (index: Index) => boolean;
 }
 
+/** See `RaftOptions.maxMembershipBytes`. The admissions of about 55 members have this size. */
+export const maxMembershipBytes: number = 64 * 1024;
+
 export const defaultSnapshotOptions: SnapshotOptions = { entries: 10_000, bytes: 4 * 1024 * 1024 };
 
 /**

@@ -23,6 +23,12 @@ const idleCommands = 64;
  */
 const idleAmplification = 8;
 
+/**
+ * The bytes of configuration entries after which a snapshot is taken for newcomers, who download all entries after it
+ * (K16).
+ */
+const membershipIntervalBytes = 16 * 1024;
+
 /** With signed commands and a small state, `SnapshotOptions.entries` is divided by this factor. */
 const signedEntriesDivisor = 10;
 
@@ -52,6 +58,8 @@ export interface SnapshotsInit
   readonly options: SnapshotOptions;
   /** The number of ticks without a new entry after which the member counts as idle. */
   readonly idleTicks: number;
+  /** See `MemberOptions.sendsWholeLog`. */
+  readonly sendsWholeLog: boolean;
   /**
    * Returns whether commands are signed. If so, a restart has to verify every command after the last snapshot again.
    */
@@ -95,6 +103,8 @@ export class Snapshots {
   #bytes = 0;
   /** The number of commands among those entries. */
   #commands = 0;
+  /** The bytes of the configuration entries among them. */
+  #membershipBytes = 0;
   /** The core's tick at which the last entry was applied. */
   #appliedAt = 0;
   /** Whether the last snapshot was discarded because it would have evicted one that is being sent (K9). */
@@ -140,6 +150,7 @@ export class Snapshots {
         if (this.#divergence !== null) this.#divergence.copied ??= index;
         this.#entries = Math.max(0, init.raft.appliedIndex - index);
         this.#bytes = 0;
+        this.#membershipBytes = 0;
         this.#bytesSinceSnapshot = 0;
         this.#isRetakeDue = false;
       },
@@ -215,6 +226,7 @@ export class Snapshots {
     this.#appliedAt = this.#init.raft.ticks;
     for (const entry of entries) {
       if (entry.kind === 'command') this.#commands++;
+      if (entry.kind === 'configuration') this.#membershipBytes += entryBytes(entry);
       this.#bytes += entryBytes(entry);
       this.#bytesSinceSnapshot += entryBytes(entry);
     }
@@ -232,6 +244,13 @@ export class Snapshots {
     return this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last);
   }
 
+  /** Whether the entries since the last snapshot are mostly membership changes, which outweigh that snapshot (K16). */
+  get #isDueForNewcomers(): boolean {
+    const { raft, options, sendsWholeLog } = this.#init;
+    if (sendsWholeLog || options.isExact === true) return false;
+    return this.#membershipBytes > Math.max(membershipIntervalBytes, this.#bytes / 2, raft.snapshot?.bytes ?? 0);
+  }
+
   /** Takes a snapshot if one is due and possible now. Called periodically, and after entries were applied. */
   takeIfDue(): void {
     const { raft, machine, storage, options, idleTicks } = this.#init;
@@ -246,7 +265,8 @@ export class Snapshots {
     const isWorthIt = !isExact && this.#commands >= idleCommands && idleAmplification * this.#bytes >= last;
     const isIdle = raft.ticks - this.#appliedAt >= idleTicks;
     const isOverdue = this.#commands > 0 && raft.ticks - this.#takenAt >= intervalTicks;
-    if ((isOverdue || (isWorthIt && isIdle)) && machine.hasState && this.#divergence === null) this.take();
+    const isWanted = isOverdue || (isWorthIt && isIdle) || this.#isDueForNewcomers;
+    if (isWanted && machine.hasState && this.#divergence === null) this.take();
   }
 
   /**
@@ -280,6 +300,7 @@ export class Snapshots {
     this.#entries = 0;
     this.#bytes = 0;
     this.#commands = 0;
+    this.#membershipBytes = 0;
     this.#takenAt = this.#init.raft.ticks;
     this.#isRetakeDue = false;
   }
