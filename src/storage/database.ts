@@ -167,6 +167,12 @@ export interface Database extends HostIdentity {
    * @throws RaftError if the group is already stored
    */
   addGroup(record: GroupRecord): Promise<void>;
+  /**
+   * Stores the record of a new group and its member's initial state in one atomic write. Returns false if the group is
+   * already stored or its store has been used before; the caller must then delete both first.
+   * @internal
+   */
+  addMember?(record: GroupRecord, state: Omit<PersistentState, 'snapshot'>): Promise<boolean>;
   /** Updates fields of a group's record. Has no effect if the group is not stored. */
   updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void>;
   /** Deletes a group's record and the store named after its id. */

@@ -29,8 +29,8 @@ export type SnapshotReader = (offset: number, length: number) => Promise<Uint8Ar
 export const noSnapshot: SnapshotReader = () => Promise.resolve(new Uint8Array(0));
 
 /**
- * Stores a new member's initial state, and then its group record. First deletes any existing record of the group, and
- * the store named after its id.
+ * Stores a new member's initial state and its group record, in one write if the database can. Replaces any existing
+ * record of the group, and the store named after its id.
  * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED; the new member is not stored in that case
  */
 export async function storeNewMember(
@@ -40,6 +40,7 @@ export async function storeNewMember(
   read: SnapshotReader = noSnapshot,
 ): Promise<void> {
   const { group } = record;
+  if (!state.snapshot && database.addMember && (await database.addMember(record, state))) return;
   // An interrupted earlier attempt may have left a store without a record.
   await database.removeGroup(group);
   await writeMember(database, group, state, read);

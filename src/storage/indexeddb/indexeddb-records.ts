@@ -120,7 +120,7 @@ export class IndexedDbRecords implements RecordTables {
       isRetry = true;
       const tables = [...new Set(changes.map(({ table }) => table))];
       const write = (transaction: IDBTransaction): void => {
-        for (const change of changes) request(transaction, change, this.#group);
+        for (const change of changes) requestChange(transaction, change, this.#group);
       };
       try {
         if (options?.isRelaxed === true) await writeAtOnce(database, tables, write, 'relaxed');
@@ -180,7 +180,8 @@ function storageLostError(): RaftError {
   return new RaftError('STORAGE_LOST', 'another tab has taken over this storage, so this member can no longer write');
 }
 
-function request(transaction: IDBTransaction, change: RecordChange, group: GroupId): void {
+/** Issues the request for one change to the store of `group`. */
+export function requestChange(transaction: IDBTransaction, change: RecordChange, group: GroupId): void {
   const store = transaction.objectStore(change.table);
   if ('from' in change) store.delete(rangeOf(group, change.from, change.to));
   else if (!('key' in change)) store.put(change.bytes, group);

@@ -7,10 +7,12 @@
  * record is stored under its own key.
  */
 import { unwrap } from 'idb';
+import type { PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { type HostIdentity, type HostKeys } from '../../identity/host-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../database.ts';
+import { mergeBatches } from '../merged-batches.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import {
   IndexedDbConnection,
@@ -20,12 +22,13 @@ import {
   writeAtOnce,
 } from './indexeddb-connection.ts';
 import { loadIdentity } from './stored-identity.ts';
-import { acceptedDurability, IndexedDbRecords } from './indexeddb-records.ts';
+import { acceptedDurability, IndexedDbRecords, requestChange } from './indexeddb-records.ts';
 import { encodeFencingRecord } from '../record-format.ts';
 import { corruptGroupError, RecordDatabase } from '../record-storage.ts';
 import type { SnapshotReaders } from '../snapshot-readers.ts';
 import { outboxNumbers, type SharedDatabase } from '../cross-tab-database.ts';
 import type { Durability, WriteOptions } from '../storage.ts';
+import { StoredState } from '../stored-state.ts';
 
 export interface IndexedDbOptions {
   /**
@@ -131,11 +134,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     await this.#connection.use(`storing the group ${group}`, async (database) => {
       attempts++;
       try {
-        await writeAtOnce(database, ['groups'], (transaction) => {
-          const groups = transaction.objectStore('groups');
-          groups.add(record, group);
-          groups.delete(changesOf(group));
-        });
+        await writeAtOnce(database, ['groups'], (transaction) => addRecord(transaction, record));
       } catch (error) {
         if (!isDuplicateKey(error)) throw error;
         // The record may be our own: an earlier attempt may have committed just before the connection was lost.
@@ -143,6 +142,32 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
         if (known === undefined || known instanceof RaftError || known.member !== member) {
           throw new RaftError('STORAGE_FAILED', `group ${group} is already stored`);
         }
+      }
+    });
+  }
+
+  /** @internal */
+  async addMember(record: GroupRecord, state: Omit<PersistentState, 'snapshot'>): Promise<boolean> {
+    const { group } = record;
+    const found = await this.records(group).read();
+    const count = found.hardStates.length + found.entries.length + found.commands.length;
+    if (count > 0 || found.start !== undefined || found.snapshots !== undefined) return false;
+    const claimed = 1;
+    const stored = new StoredState();
+    stored.load(found, claimed);
+    const { changes } = stored.plan(mergeBatches([{ truncateFrom: null, ...state }]), []);
+    return this.#connection.use(`storing the group ${group}`, async (database) => {
+      try {
+        await writeAtOnce(database, ['groups', ...singleTables, ...orderedTables], (transaction) => {
+          addRecord(transaction, record);
+          // This fails if another tab has claimed the store since it was read.
+          transaction.objectStore('hardStates').add(encodeFencingRecord(), [group, claimed]);
+          for (const change of changes) requestChange(transaction, change, group);
+        });
+        return true;
+      } catch (error) {
+        if (isDuplicateKey(error)) return false;
+        throw error;
       }
     });
   }
@@ -195,10 +220,9 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 }
 
-/** Returns the durability level that the browser accepts for the requested one, by committing an empty transaction. */
+/** Returns the durability level that the browser accepts for the requested one, from an empty read-only transaction. */
 function durabilityOf(database: IdbDatabase, durability: 'strict' | 'relaxed'): Durability {
-  const transaction = unwrap(database).transaction(['host'], 'readwrite', { durability });
-  transaction.commit();
+  const transaction = unwrap(database).transaction(['host'], 'readonly', { durability });
   return acceptedDurability(transaction.durability);
 }
 
@@ -214,6 +238,13 @@ function readListed(group: GroupId, stored: unknown): GroupRecord | RaftError {
 
 /** Returns the key range of all updated fields of a group's record. */
 const changesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([group], [group, []]);
+
+/** Adds a group's record, and deletes updates that were written after an earlier record had been deleted. */
+function addRecord(transaction: IDBTransaction, record: GroupRecord): void {
+  const groups = transaction.objectStore('groups');
+  groups.add(record, record.group);
+  groups.delete(changesOf(record.group));
+}
 
 /**
  * Deletes a group's record and store. Leaves fencing records in the journal, so that the next write of any previous
