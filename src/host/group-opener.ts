@@ -51,6 +51,8 @@ export class GroupOpener {
   readonly #groups: OpenGroups;
   readonly #changing: SerialQueue;
   readonly #opened = new Map<GroupId, Promise<AnyGroup>>();
+  /** For each opening group, the function that ends its early connection to the signaling server. */
+  readonly #preconnections = new Map<GroupId, (() => void) | undefined>();
 
   /** @param changing serializes changes to stored members, so that two calls cannot overwrite one group's record */
   constructor(platform: Platform, groups: OpenGroups, changing: SerialQueue) {
@@ -94,6 +96,8 @@ export class GroupOpener {
       if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
       if (stored === null || discardsMember) {
         const record = { ...fields, ...change, ...address, group, access, machine: request.machine.name };
+        if (lock !== null) this.#checkReach(record.signaling);
+        this.#preconnect(request, record);
         return this.#storeNew(record, 'newcomer', lock);
       }
       if (hasFailedCommands(stored)) await this.#discardOutboxesOf(group);
@@ -194,15 +198,19 @@ export class GroupOpener {
       const lock = await this.#lockOf(group);
       const { record, isNew } = await prepare(lock).catch((error: unknown) => {
         lock?.release();
+        this.#endPreconnection(group);
         throw error;
       });
       try {
+        this.#preconnect(request, record);
         return await this.#groups.open({ ...request, record }, lock);
       } catch (error) {
         // Delete the new member, which no other host knows yet. Ignore a cleanup failure: the caller needs the original
         // error, and a leftover record is harmless.
         if (isNew && !this.#groups.isClosed) await this.forget(group).catch(() => undefined);
         throw isLogOnly(request.machine.version) ? error : withRemedy(error, group);
+      } finally {
+        this.#endPreconnection(group);
       }
     };
     const opened = open();
@@ -212,6 +220,17 @@ export class GroupOpener {
     };
     opened.then((result) => result.on('stopped', remove), remove);
     return opened;
+  }
+
+  /** Dials the signaling server while a page writes and loads its store, because a person is waiting for both. */
+  #preconnect({ options }: OpenRequest, { group, signaling }: Pick<GroupRecord, 'group' | 'signaling'>): void {
+    if (this.#platform.page === undefined || this.#groups.isClosed || this.#preconnections.has(group)) return;
+    this.#preconnections.set(group, this.#groups.connector.preconnect?.({ group, signalingUrl: signaling, options }));
+  }
+
+  #endPreconnection(group: GroupId): void {
+    this.#preconnections.get(group)?.();
+    this.#preconnections.delete(group);
   }
 
   async #lockOf(group: GroupId): Promise<StoreLock | null> {
@@ -236,7 +255,6 @@ export class GroupOpener {
     const member = newReplicaId(this.#platform);
     const record = { ...group, member };
     if (lock === null) return { record, isNew: false };
-    if (kind === 'newcomer') this.#checkReach(group.signaling);
     const state = emptyState(kind === 'first' ? [member] : []);
     await this.#changing.run(() => storeNewMember(this.#platform.database, record, state));
     return { record, isNew: true };

@@ -8,7 +8,15 @@ import type { Clock } from '../clock.ts';
 import type { GroupId, HostId, NodeId } from '../ids.ts';
 import { Backoff } from '../retry.ts';
 import type { NetworkEvent } from './network-events.ts';
-import type { Connector, TransportDiagnosis, GroupEntry, GroupListener, Reach, SignalingState } from './transport.ts';
+import type {
+  Connector,
+  TransportDiagnosis,
+  GroupEntry,
+  GroupListener,
+  Preconnection,
+  Reach,
+  SignalingState,
+} from './transport.ts';
 
 export interface DeferredConnectorInit {
   readonly host: HostId;
@@ -35,6 +43,8 @@ export class DeferredConnector implements Connector {
   readonly #init: DeferredConnectorInit;
   readonly #backoff: Backoff;
   readonly #joined = new Set<JoinedGroup>();
+  /** The pending preconnections, each with the function that ends it once the real connector has loaded. */
+  readonly #preconnections = new Map<Preconnection, (() => void) | undefined>();
   #connector: Connector | null = null;
   /** The signaling state to report until the real connector has loaded. */
   #state: SignalingState = 'connecting';
@@ -57,6 +67,7 @@ export class DeferredConnector implements Connector {
       (make) => {
         if (this.#isClosed) return;
         this.#connector = make();
+        for (const target of this.#preconnections.keys()) this.preconnect(target);
         for (const joined of this.#joined) joined.leave = this.#connector.join(joined.entry, joined.listener);
       },
       () => {
@@ -66,6 +77,15 @@ export class DeferredConnector implements Connector {
         this.#stopRetry = this.#init.clock.after(this.#backoff.next(), () => this.#load());
       },
     );
+  }
+
+  /** @internal */
+  preconnect(target: Preconnection): () => void {
+    this.#preconnections.set(target, this.#connector?.preconnect?.(target));
+    return () => {
+      this.#preconnections.get(target)?.();
+      this.#preconnections.delete(target);
+    };
   }
 
   join(entry: GroupEntry, listener: GroupListener): () => void {

@@ -483,6 +483,12 @@ export interface Connector {
    */
   join(entry: GroupEntry, listener: GroupListener): () => void;
   /**
+   * Dials the signaling server of a group that is about to be joined, and holds the connection until that `join`, or
+   * until the returned function is called. It joins no topic, so no peer learns of the member yet (I1).
+   * @internal
+   */
+  preconnect?(target: Preconnection): () => void;
+  /**
    * Changes the id of the local member of `group`, and requests admission again under that id over the existing links.
    */
   changeMember(group: GroupId, member: NodeId): void;
@@ -507,6 +513,11 @@ export interface Connector {
   diagnose(group: GroupId): Promise<TransportDiagnosis>;
   /** Leaves all groups and closes all links. */
   close(): void;
+}
+
+/** A group that is still being loaded, and what it takes to dial its signaling server. @internal */
+export interface Preconnection extends Pick<GroupEntry, 'signalingUrl' | 'options'> {
+  readonly group: GroupId;
 }
 
 /** Creates a host's connector, which passes every incoming group frame to `received`. */

@@ -23,6 +23,7 @@ import type {
   GroupEntry,
   GroupListener,
   SignalingTopic,
+  Preconnection,
   Reach,
   RefusalNotice,
   WebRtcProblems,
@@ -70,6 +71,7 @@ export class Mesh implements Connector {
   readonly #groups = new Map<GroupId, JoinedGroup>();
   /** The entries of `#groups`, from before their signaling connection is dialed. */
   readonly #entries = new Set<GroupEntry>();
+  readonly #preconnections = new Map<GroupId, Preconnection>();
   readonly #peers = new Map<HostId, MeshPeer>();
   readonly #tabs: SignalingChannel | null;
   readonly #peerDeps: MeshPeerDeps;
@@ -128,12 +130,25 @@ export class Mesh implements Connector {
     return { tabs: this.#tabs !== null, others: this.#deps.connect.way !== 'dial', health: this.#deps.health };
   }
 
+  /** @internal */
+  preconnect(target: Preconnection): () => void {
+    this.#preconnections.set(target.group, target);
+    this.#clientIfUsable(target.signalingUrl);
+    return () => this.#endPreconnection(target.group);
+  }
+
+  #endPreconnection(group: GroupId): void {
+    const target = this.#preconnections.get(group);
+    this.#preconnections.delete(group);
+    if (target !== undefined) this.#release(target.signalingUrl);
+  }
+
   join(entry: GroupEntry, listener: GroupListener): () => void {
     const { credentials } = entry;
     const { group } = credentials;
     this.#entries.add(entry);
-    const reachesOthers = this.reach.others || serverKeyOf(entry.signalingUrl) !== null;
-    const client = entry.signalingUrl === null || !reachesOthers ? null : this.#client(entry.signalingUrl);
+    const client = this.#clientIfUsable(entry.signalingUrl);
+    this.#endPreconnection(group);
     listener.signalingControl = client;
     const isPresent = (path: SignalPath): boolean => path.discovery.group === group && !path.discovery.hasLeft(path);
     listener.hasUnlinkedPeer = (among = 'all') =>
@@ -248,6 +263,12 @@ export class Mesh implements Connector {
     if (event !== 'resumed') for (const joined of this.#groups.values()) this.#reportSignaling(joined);
   }
 
+  /** Returns the client for an address; null if there is no address, or this host can link to nobody through it. */
+  #clientIfUsable(url: string | null): SignalingClient | null {
+    const reachesOthers = this.reach.others || serverKeyOf(url) !== null;
+    return url === null || !reachesOthers ? null : this.#client(url);
+  }
+
   #client(url: string): SignalingClient {
     const { openWebSocket, clock } = this.#deps;
     let attempt = 0;
@@ -260,8 +281,8 @@ export class Mesh implements Connector {
     return client;
   }
 
-  #entriesAt(url: string): readonly GroupEntry[] {
-    return [...this.#entries].filter(({ signalingUrl }) => signalingUrl === url);
+  #entriesAt(url: string): readonly (GroupEntry | Preconnection)[] {
+    return [...this.#entries, ...this.#preconnections.values()].filter(({ signalingUrl }) => signalingUrl === url);
   }
 
   /** Closes a signaling connection unless a group still uses it. Such a group may be in no topic for a moment. */
