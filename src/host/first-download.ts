@@ -6,6 +6,7 @@ import { isMember } from '../core/configuration.ts';
 import type { Index } from '../core/types.ts';
 import type { Member } from '../member/member.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
+import { relaxedWrite } from '../storage/storage.ts';
 
 type Progress =
   | { readonly kind: 'downloading' | 'reading' | 'complete' }
@@ -50,7 +51,7 @@ export class FirstDownload {
 
   #complete(): void {
     this.#progress = { kind: 'complete' };
-    // Ignore a failed write: the next replica of this store repeats it.
-    this.#database.updateGroup(this.#record.group, { isIncomplete: false }).catch(() => undefined);
+    // If this write fails or is lost, the next replica of this store repeats it.
+    this.#database.updateGroup(this.#record.group, { isIncomplete: false }, relaxedWrite).catch(() => undefined);
   }
 }

@@ -2,7 +2,6 @@
  * Stores this host's member of a group and opens the group, once: concurrent and later calls share the open instance.
  * Arguments have been validated by the caller.
  */
-import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
 import { accessKindOf, deriveCredentials, newAccess } from '../identity/derived-keys.ts';
 import { type DecodedInvite, serverKeyOf } from '../identity/invite.ts';
@@ -10,7 +9,7 @@ import type { GroupId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
-import { newGroupId, storeNewMember } from '../storage/new-member.ts';
+import { newGroupId } from '../storage/new-member.ts';
 import { insecureAddressProblem, noWebRtc, type TokenOptions } from '../transport/transport.ts';
 import { discardOutboxes } from './discard-outboxes.ts';
 import type { GivenAddress } from './feature-context.ts';
@@ -18,7 +17,7 @@ import type { AnyGroup, AnyMachine } from './feature.ts';
 import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
-import { deleteMember, newReplicaId } from './stored-member.ts';
+import { deleteMember, type FirstIncarnation, newReplicaId, storeEmptyMember } from './stored-member.ts';
 
 /** The application's part of a call that opens a group. */
 export interface OpenRequest {
@@ -29,7 +28,7 @@ export interface OpenRequest {
 }
 
 /** The record of a group that is about to be opened, and whether its member was just created. */
-interface StoredMember {
+interface StoredMember extends FirstIncarnation {
   readonly record: GroupRecord;
   readonly isNew: boolean;
 }
@@ -74,7 +73,7 @@ export class GroupOpener {
     const access = newAccess(random);
     const added = await this.#groups.features.prepareNewGroup(machine, group, random);
     const record = { ...fields, ...added, group, access, machine: machine.name };
-    return this.#openOnce(request, group, (lock) => this.#storeNew(record, 'first', lock));
+    return this.#openOnce(request, group, (lock) => this.#storeNew(request, record, 'first', lock));
   }
 
   /** Opens the existing member of an invite's group, or stores a new one. `fields` become part of its record. */
@@ -98,7 +97,7 @@ export class GroupOpener {
         const record = { ...fields, ...change, ...address, group, access, machine: request.machine.name };
         if (lock !== null) this.#checkReach(record.signaling);
         this.#preconnect(request, record);
-        return this.#storeNew(record, 'newcomer', lock);
+        return this.#storeNew(request, record, 'newcomer', lock);
       }
       if (hasFailedCommands(stored)) await this.#discardOutboxesOf(group);
       // Only the primary tab abandons a store. Another tab could mark the one that has just replaced it.
@@ -196,14 +195,14 @@ export class GroupOpener {
     if (shared !== null) return shared;
     const open = async (): Promise<AnyGroup> => {
       const lock = await this.#lockOf(group);
-      const { record, isNew } = await prepare(lock).catch((error: unknown) => {
+      const { record, isNew, unused } = await prepare(lock).catch((error: unknown) => {
         lock?.release();
         this.#endPreconnection(group);
         throw error;
       });
       try {
         this.#preconnect(request, record);
-        return await this.#groups.open({ ...request, record }, lock);
+        return await this.#groups.open({ ...request, record, unused }, lock);
       } catch (error) {
         // Delete the new member, which no other host knows yet. Ignore a cleanup failure: the caller needs the original
         // error, and a leftover record is harmless.
@@ -248,6 +247,7 @@ export class GroupOpener {
    * @param lock null if another tab holds the store lock and creates the member; nothing is stored then
    */
   async #storeNew(
+    { machine }: OpenRequest,
     group: Omit<GroupRecord, 'member'>,
     kind: 'first' | 'newcomer',
     lock: StoreLock | null,
@@ -255,9 +255,9 @@ export class GroupOpener {
     const member = newReplicaId(this.#platform);
     const record = { ...group, member };
     if (lock === null) return { record, isNew: false };
-    const state = emptyState(kind === 'first' ? [member] : []);
-    await this.#changing.run(() => storeNewMember(this.#platform.database, record, state));
-    return { record, isNew: true };
+    const voters = kind === 'first' ? [member] : [];
+    const unused = await this.#changing.run(() => storeEmptyMember(this.#platform, machine, record, voters));
+    return { record, isNew: true, unused };
   }
 
   async #storeChange(before: GroupRecord, change: GroupChange): Promise<StoredMember> {

@@ -12,8 +12,8 @@ import type { GroupRecord } from '../storage/database.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
 import type { Connector, GroupFrame, Lane, PeerLink } from '../transport/transport.ts';
 import type { Features } from './feature-context.ts';
-import type { AnyGroup, AnyMachine, OpeningGroup } from './feature.ts';
-import { type GroupContainer, LocalGroup } from './local-group.ts';
+import type { AnyGroup, AnyMachine } from './feature.ts';
+import { type GroupContainer, type LoadRequest, LocalGroup } from './local-group.ts';
 import { MemberClock } from './member-clock.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { closedError, type GroupPlatform, type Platform, type StoreLock } from './platform.ts';
@@ -85,10 +85,7 @@ export class OpenGroups implements GroupContainer {
    * and releases it when the group stops or fails to open.
    * @throws RaftError CLOSED, WRONG_MACHINE, STORAGE_CORRUPT, STORAGE_FAILED
    */
-  async open(
-    request: Pick<OpeningGroup, 'machine' | 'record' | 'options' | 'invite'>,
-    lock: StoreLock | null,
-  ): Promise<AnyGroup> {
+  async open(request: LoadRequest, lock: StoreLock | null): Promise<AnyGroup> {
     const { machine, record } = request;
     const { observer, database } = this.platform;
     let open: LocalGroup;

@@ -1,14 +1,14 @@
-/** Loads and deletes a host's stored member of a group, and creates the in-memory store of a secondary tab. */
+/** Adds, loads and deletes a host's stored member of a group, and creates the in-memory store of a secondary tab. */
 import { emptyState } from '../core/initial-state.ts';
-import type { PersistentState } from '../core/types.ts';
+import type { Index, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { cloneRules, type Openings } from '../identity/cloned-store.ts';
+import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
-import { newMemberId } from '../storage/new-member.ts';
+import { newMemberId, storeNewMember } from '../storage/new-member.ts';
 import { retainSnapshots } from '../storage/snapshot-retention.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import type { OpeningGroup } from './feature.ts';
@@ -32,6 +32,11 @@ export interface StoredReplica {
   readonly refreshDurability?: () => Promise<Durability>;
 }
 
+export interface FirstIncarnation {
+  /** The incarnation that `storeEmptyMember` has just persisted, under which no replica has run. */
+  readonly unused?: Point | undefined;
+}
+
 /** A machine that keeps its state in the application's database. */
 export interface OpensStore {
   /** Opens that database for a stored member. If this fails, it closes the member's store. */
@@ -43,6 +48,35 @@ export function newReplicaId(platform: Pick<Platform, 'database' | 'fillRandom'>
   return newMemberId(platform.database.host, randomOf(platform));
 }
 
+/** Returns whether a member has yet to download the group. No call waits for the state of a log-only member. */
+function startsDownload({ hardState, start }: PersistentState, machine: OpeningGroup['machine']): boolean {
+  return hardState.commit === 0 && start.configuration.voters.length === 0 && !isLogOnly(machine.version);
+}
+
+function withIncarnation(platform: Platform, before: Openings, reached: Index): Openings {
+  const [random = 0] = randomOf(platform)(1);
+  return cloneRules.withOpening(before, reached, platform.clock.wallTime(), random);
+}
+
+/**
+ * Stores a member with an empty log together with its first incarnation, which saves `loadMember` a write.
+ * @returns that incarnation, for exactly one call of `loadMember`; undefined for a log-only member
+ * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED
+ */
+export async function storeEmptyMember(
+  platform: Platform,
+  machine: OpeningGroup['machine'],
+  record: GroupRecord,
+  voters: readonly NodeId[],
+): Promise<Point | undefined> {
+  const state = emptyState(voters);
+  // A server postpones a new member's writes until `loadMember` updates the record (D17), so that update must stay.
+  const openings = isLogOnly(machine.version) ? [] : withIncarnation(platform, [], 0);
+  const download = startsDownload(state, machine) ? { isIncomplete: true } : {};
+  await storeNewMember(platform.database, { ...record, ...download, openings }, state);
+  return openings[0];
+}
+
 /**
  * Loads the persistent member of this browser or process. Persists a new incarnation id before the member can send any
  * message (I1).
@@ -51,11 +85,11 @@ export function newReplicaId(platform: Pick<Platform, 'database' | 'fillRandom'>
  * @throws RaftError STORAGE_CORRUPT, also for an empty store: a member that has lost its vote must not return (D9)
  */
 export async function loadMember(
-  { platform, machine, options }: Pick<OpeningGroup, 'platform' | 'machine' | 'options'>,
+  { platform, machine, options, unused }: Pick<OpeningGroup, 'platform' | 'machine' | 'options'> & FirstIncarnation,
   record: GroupRecord,
   isOurs: () => boolean = () => true,
 ): Promise<StoredReplica> {
-  const { database, clock, shared } = platform;
+  const { database, shared } = platform;
   // The previous owner in this process may still be writing its commit index.
   await database.flush?.(storeOf(record));
   const storage = database.storage(storeOf(record));
@@ -65,19 +99,20 @@ export async function loadMember(
     if (retain !== undefined) persistent = await retainSnapshots(storage, persistent, retain);
     const current = (await database.group(record.group)) ?? record;
     const { openings: before = [] } = current;
-    const [random = 0] = randomOf(platform)(1);
     const { hardState, entries } = persistent;
     // The commit index is persisted late, so peers may know that any entry of the log is committed (I2).
     const reached = Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0);
-    const openings = cloneRules.withOpening(before, reached, clock.wallTime(), random);
+    // Another tab may have taken over the new store in the meantime.
+    const isPersisted = unused !== undefined && unused.mark === before.at(-1)?.mark;
+    const openings = isPersisted ? before : withIncarnation(platform, before, reached);
     const isRelaxed = (shared ?? storage).durability === 'relaxed';
-    const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };
-    // No call waits for the state of a log-only member.
-    const startsDownload =
-      hardState.commit === 0 && persistent.start.configuration.voters.length === 0 && !isLogOnly(machine.version);
-    const download = startsDownload ? { isIncomplete: true } : {};
-    if (isOurs()) await database.updateGroup(record.group, { ...change, ...download });
-    const isIncomplete = startsDownload || current.isIncomplete === true;
+    const isIncomplete = startsDownload(persistent, machine) || current.isIncomplete === true;
+    const change = {
+      ...(!isPersisted && { openings }),
+      ...(isRelaxed !== (record.isRelaxed ?? false) && { isRelaxed }),
+      ...(isIncomplete && current.isIncomplete !== true && { isIncomplete }),
+    };
+    if (isOurs() && Object.keys(change).length > 0) await database.updateGroup(record.group, change);
     const replica = { record: { ...record, isIncomplete }, isSecondary: false, storage, persistent, openings };
     return (machine as OpensStore).openStore?.(replica) ?? replica;
   }

@@ -1,11 +1,11 @@
 /** What `loadMember` records when it opens a store, and what a secondary tab reads from that store. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { watermarkRules } from '../../src/features/recovery/clone-detection.ts';
 import type { OpeningGroup } from '../../src/host/feature.ts';
 import type { Platform } from '../../src/host/platform.ts';
-import { deleteMember, loadMember, newSecondaryReplica } from '../../src/host/stored-member.ts';
+import { deleteMember, loadMember, newSecondaryReplica, storeEmptyMember } from '../../src/host/stored-member.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { anyVersion } from '../../src/machine/log-command.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
@@ -79,6 +79,22 @@ test('I1 a tab that has lost the lock does not overwrite the incarnation of the 
   const { openings } = await load();
   await load({ holdsLock: false });
   expect((await stored()).openings).toEqual(openings);
+});
+
+test('I1 a new member runs under the incarnation that was stored with it, unless another tab was first', async () => {
+  const { platform, stored } = await newStore();
+  const opening = { platform, machine: { version: 1 }, options: {} } as OpeningGroup;
+  const added = { group: record.group, member: record.member } as GroupRecord;
+  const unused = await storeEmptyMember(platform, opening.machine, added, []);
+  const update = vi.spyOn(platform.database, 'updateGroup');
+  expect((await loadMember({ unused, ...opening }, added)).openings).toEqual([unused]);
+  expect(await stored()).toMatchObject({ openings: [unused], isIncomplete: true });
+  expect(update).not.toHaveBeenCalled();
+
+  const overtaken = await storeEmptyMember(platform, opening.machine, added, []);
+  await loadMember(opening, added);
+  await loadMember({ unused: overtaken, ...opening }, added);
+  expect((await stored()).openings).toHaveLength(3);
 });
 
 test('D9 a deleted member cannot be loaded', async () => {
