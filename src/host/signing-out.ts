@@ -32,10 +32,8 @@ export interface Loss {
   readonly vote?: 'needed' | 'spare';
 }
 
-export function covers(
-  target: SignOutTarget,
-  { group, room, origin, signaling = null }: Partial<GroupRecord>,
-): boolean {
+export function covers(target: SignOutTarget, record: Partial<GroupRecord>): boolean {
+  const { group, room, origin, signaling = null } = record;
   if (target.serverKey !== null) return (origin?.serverKey ?? serverKeyOf(signaling)) === target.serverKey;
   if (origin?.group === target.group) return true;
   return group === undefined ? target.rooms.some((id) => id === room) : group === target.group;
