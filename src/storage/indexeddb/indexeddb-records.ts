@@ -22,6 +22,7 @@ import {
   writeAtOnce,
 } from './indexeddb-connection.ts';
 import type { Durability, WriteOptions } from '../storage.ts';
+import { type RecordPut, UnsyncedRecords } from '../unsynced-records.ts';
 
 /** All tables of a store except the snapshot chunks. */
 const stateTables = ['starts', 'hardStates', 'snapshots', 'entries', 'commands'] as const;
@@ -36,6 +37,7 @@ export class IndexedDbRecords implements RecordTables {
   readonly #connection: DatabaseUser;
   readonly #group: GroupId;
   readonly #requestedDurability: 'strict' | 'relaxed';
+  readonly #unsynced = new UnsyncedRecords();
   durability: Durability = 'unknown';
 
   constructor(connection: DatabaseUser, group: GroupId, durability: 'strict' | 'relaxed') {
@@ -118,8 +120,10 @@ export class IndexedDbRecords implements RecordTables {
     await this.#connection.use('writing to the storage', async (database) => {
       if (isRetry && (await this.#wasCommitted(database, changes))) return;
       isRetry = true;
-      const tables = [...new Set(changes.map(({ table }) => table))];
+      const repeated = this.#unsynced.toRepeatWith(changes);
+      const tables = [...new Set([...repeated, ...changes].map(({ table }) => table))];
       const write = (transaction: IDBTransaction): void => {
+        for (const record of repeated) put(transaction, record, this.#group);
         for (const change of changes) requestChange(transaction, change, this.#group);
       };
       try {
@@ -130,6 +134,7 @@ export class IndexedDbRecords implements RecordTables {
         throw isDuplicateKey(cause) ? storageLostError() : cause;
       }
     });
+    this.#unsynced.committed(changes, options);
   }
 
   /**
@@ -184,9 +189,12 @@ function storageLostError(): RaftError {
 export function requestChange(transaction: IDBTransaction, change: RecordChange, group: GroupId): void {
   const store = transaction.objectStore(change.table);
   if ('from' in change) store.delete(rangeOf(group, change.from, change.to));
-  else if (!('key' in change)) store.put(change.bytes, group);
   else if (change.table === 'hardStates') store.add(change.bytes, keyOf(group, change.key));
-  else store.put(change.bytes, keyOf(group, change.key));
+  else put(transaction, change, group);
+}
+
+function put(transaction: IDBTransaction, record: RecordPut, group: GroupId): void {
+  transaction.objectStore(record.table).put(record.bytes, 'key' in record ? keyOf(group, record.key) : group);
 }
 
 function keyOf(group: GroupId, key: readonly number[]): [GroupId, number, number] {
