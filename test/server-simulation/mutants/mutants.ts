@@ -205,7 +205,7 @@ hosted.leadSoon();`,
     bug: 'a member that closes right after a commit does not store the commit index',
     breaks: ['durability'],
     focus: 'shutdown',
-    edits: [{ file: 'src/member/storage-writer.ts', right: 'this.#raft.hardStateWithCommit', wrong: 'null' }],
+    edits: [{ file: 'src/member/storage-writer.ts', right: 'commit <= this.#flushedCommit', wrong: 'true' }],
   },
   {
     name: 'invite-expires-at-birth',
