@@ -103,6 +103,20 @@ test.each([1, 70])('D19 a synced write survives the loss of %i earlier relaxed w
   await database.close();
 });
 
+test("D19 a new owner's claim repeats the relaxed writes of its predecessor", async () => {
+  const database = await LevelDatabase.open(join(root, String(++directories)));
+  const store = await Store.open(() => Promise.resolve(database.storage(group)));
+  await store.write({ ...founding, entries: range(1, 3, 1) });
+  const write = vi.spyOn(database.connection, 'write');
+  await store.write(hint);
+  await store.write(hint);
+  const relaxed = write.mock.calls.flatMap(([operations]) => operations);
+  await store.reopen();
+  expect(relaxed).toHaveLength(3);
+  expect(write).toHaveBeenLastCalledWith(expect.arrayContaining(relaxed), true);
+  await database.close();
+});
+
 test('D12 with relaxed durability, only changes to the group list wait for a sync', async () => {
   const place = await openUnsyncable('relaxed');
   for (const [, write] of writes) await write(place);

@@ -22,7 +22,7 @@ import {
   writeAtOnce,
 } from './indexeddb-connection.ts';
 import type { Durability, WriteOptions } from '../storage.ts';
-import { type RecordPut, UnsyncedRecords } from '../unsynced-records.ts';
+import { possiblyUnsynced, type RecordPut, UnsyncedRecords } from '../unsynced-records.ts';
 
 /** All tables of a store except the snapshot chunks. */
 const stateTables = ['starts', 'hardStates', 'snapshots', 'entries', 'commands'] as const;
@@ -54,9 +54,18 @@ export class IndexedDbRecords implements RecordTables {
     return this.#connection.use('reading the storage', async (database) => {
       for (;;) {
         const claimed = (await this.#lastNumber(database)) + 1;
-        const stored = await this.#claimAs(claimed, claim, database);
+        // An existing store is synced in a second transaction, because the records to repeat are not known yet.
+        const syncsLater = claimed > 1 && this.#requestedDurability === 'strict';
+        const stored = await this.#claimAs(
+          claimed,
+          claim,
+          database,
+          syncsLater ? 'relaxed' : this.#requestedDurability,
+        );
         // Retry on null: the previous owner wrote in the meantime. It stops once it learns that it has lost its lock.
-        if (stored !== null) return { ...stored, claimed };
+        if (stored === null) continue;
+        if (syncsLater) await this.#syncClaim(claimed, claim, stored, database);
+        return { ...stored, claimed };
       }
     });
   }
@@ -68,20 +77,43 @@ export class IndexedDbRecords implements RecordTables {
   }
 
   /**
-   * Reads all records and adds the fencing record under `number`, in one transaction. Returns null if that number
-   * exists.
+   * Reads all records and adds the fencing record under `number`, in one transaction. Returns null if the journal has
+   * already reached that number.
    */
-  async #claimAs(number: number, claim: Uint8Array, database: IdbDatabase): Promise<StoredRecords | null> {
-    const transaction = database.transaction(stateTables, 'readwrite', { durability: this.#requestedDurability });
+  async #claimAs(
+    number: number,
+    claim: Uint8Array,
+    database: IdbDatabase,
+    durability: IDBTransactionDurability,
+  ): Promise<StoredRecords | null> {
+    const transaction = database.transaction(stateTables, 'readwrite', { durability });
     const stored = this.#readAll((table) => transaction.objectStore(table));
     const added = transaction.objectStore('hardStates').add(claim, [this.#group, number]);
     transaction.commit();
     try {
       const [records] = await Promise.all([stored, added, transaction.done]);
-      return records;
+      // A checkpoint of the previous owner may have freed the number again. A record there fences off nobody.
+      return (records.hardStates.at(-1)?.[0] ?? 0) < number ? records : null;
     } catch (error) {
       if (isDuplicateKey(error)) return null;
       throw error;
+    }
+  }
+
+  /** Writes the fencing record `number` again with a sync, together with the records that may still be unsynced. */
+  async #syncClaim(number: number, claim: Uint8Array, stored: StoredRecords, database: IdbDatabase): Promise<void> {
+    const next = number + 1;
+    try {
+      await writeAtOnce(database, ['hardStates', 'starts'], (transaction) => {
+        // Adding the next record aborts the transaction if another owner has claimed the store in the meantime.
+        requestChange(transaction, { table: 'hardStates', key: [next], bytes: claim }, this.#group);
+        requestChange(transaction, { table: 'hardStates', from: next, to: next + 1 }, this.#group);
+        put(transaction, { table: 'hardStates', key: [number], bytes: claim }, this.#group);
+        for (const record of possiblyUnsynced(stored)) put(transaction, record, this.#group);
+      });
+    } catch (error) {
+      // That owner syncs these records, and the first commit of this one fails with STORAGE_LOST.
+      if (!isDuplicateKey(error)) throw error;
     }
   }
 

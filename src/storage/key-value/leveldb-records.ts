@@ -16,7 +16,7 @@ import {
   type StoredRecords,
 } from '../record-tables.ts';
 import type { Durability, KnownDurability, WriteOptions } from '../storage.ts';
-import { UnsyncedRecords } from '../unsynced-records.ts';
+import { possiblyUnsynced, type RecordPut, UnsyncedRecords } from '../unsynced-records.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isDiskFull, type LevelConnection, type LevelOperation } from './leveldb-connection.ts';
 
@@ -32,6 +32,8 @@ export class Ownership {
   readonly queue: SerialQueue = new SerialQueue();
   /** The write until which those of the store are postponed; null if they are not. See `inOneBatch`. */
   batchEnd: BatchEnd | null = null;
+  /** Whether the store's last commit was relaxed. LevelDB syncs those of an earlier process when it opens. */
+  hasUnsynced = false;
   #owner: unknown = null;
 
   claim(owner: unknown): void {
@@ -116,7 +118,10 @@ export class LevelRecords implements RecordTables {
       this.#ownership.claim(this);
       const stored = await this.#readAll();
       const claimed = (stored.hardStates.at(-1)?.[0] ?? 0) + 1;
-      await this.#write([{ type: 'put', key: orderedKey('hardStates', this.#group, [claimed]), value: claim }]);
+      const records = this.#ownership.hasUnsynced ? possiblyUnsynced(stored) : [];
+      records.push({ table: 'hardStates', key: [claimed], bytes: claim });
+      await this.#write(records.map((record) => this.#put(record)));
+      this.#ownership.hasUnsynced = false;
       return { ...stored, claimed };
     });
   }
@@ -143,6 +148,12 @@ export class LevelRecords implements RecordTables {
     return records.map(([key, value]) => [lastNumber(key), plain(value)] as const);
   }
 
+  #put(record: RecordPut): LevelOperation {
+    const key =
+      'key' in record ? orderedKey(record.table, this.#group, record.key) : singleKey(record.table, this.#group);
+    return { type: 'put', key, value: record.bytes };
+  }
+
   #write(operations: readonly LevelOperation[], options?: WriteOptions): Promise<void> {
     const isSynced = this.durability === 'strict' && options?.isRelaxed !== true;
     if (this.#ownership.batchEnd === null) return this.#connection.write(operations, isSynced);
@@ -160,14 +171,12 @@ export class LevelRecords implements RecordTables {
           const keys = await this.#connection.read((level) => level.keys(range).all());
           for (const key of keys) operations.push({ type: 'del', key });
         } else {
-          const { bytes } = change;
-          const key =
-            'key' in change ? orderedKey(change.table, this.#group, change.key) : singleKey(change.table, this.#group);
-          operations.push({ type: 'put', key, value: bytes });
+          operations.push(this.#put(change));
         }
       }
       await this.#write(operations, options);
       this.#unsynced.committed(changes, options);
+      this.#ownership.hasUnsynced = options?.isRelaxed === true;
     });
   }
 
