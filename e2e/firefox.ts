@@ -19,6 +19,10 @@ const basePreferences: Preferences = {
   'browser.startup.page': 0,
   'datareporting.policy.dataSubmissionEnabled': false,
   'toolkit.telemetry.enabled': false,
+  // These keep the traffic on this machine: no mDNS, no DNS and no proxy.
+  'media.peerconnection.ice.obfuscate_host_addresses': false,
+  'network.dns.forceResolve': '127.0.0.1',
+  'network.proxy.type': 0,
 };
 
 interface Answer {

@@ -213,7 +213,7 @@ test('on a phone, the role and command field are above the fold, and an http add
 }) => {
   const [teacher] = await openClass(openTab, 0);
   // Uses a host name other than localhost, like the address at which phones reach a teacher's computer.
-  const browser = await openBrowser(profile, { more: ['--host-resolver-rules=MAP phone.test 127.0.0.1'] });
+  const browser = await openBrowser(profile);
   try {
     const phone = await browser.newPage();
     await phone.setViewportSize({ width: 390, height: 800 });

@@ -11,9 +11,6 @@ import { expect, test as base } from './fixtures.ts';
 import { LocalCloudflare } from './local-cloudflare.ts';
 import { TutorialSteps } from './tutorial-steps.ts';
 
-/** No public name resolves, so the browser cannot reach a STUN server. */
-const hosts = '--host-resolver-rules=MAP pages.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost';
-
 const test = base.extend<{ steps: TutorialSteps; visitor: () => Promise<Page> }>({
   async steps({ profile }, use) {
     const steps = await TutorialSteps.open(profile);
@@ -22,13 +19,7 @@ const test = base.extend<{ steps: TutorialSteps; visitor: () => Promise<Page> }>
   },
   /** Opens a page in a browser context of its own. */
   async visitor({ profile }, use) {
-    const more = [
-      '--ignore-certificate-errors',
-      '--no-proxy-server',
-      hosts,
-      '--disable-features=WebRtcHideLocalIpsWithMdns',
-    ];
-    const context = await openBrowser(join(profile, 'browser'), { more });
+    const context = await openBrowser(join(profile, 'browser'), { more: ['--ignore-certificate-errors'] });
     const browser = context.browser();
     if (browser === null) throw new Error('the context has no browser');
     await use(async () => (await browser.newContext()).newPage());

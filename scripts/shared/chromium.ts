@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type BrowserContext, chromium } from 'playwright';
+import { loopbackLauncher } from './loopback-launcher.ts';
 
 /**
  * A headless shell is Chromium without its user interface: the same engine, but to start it and to open a page takes
@@ -63,7 +64,7 @@ function run(command: string, ...args: readonly string[]): boolean {
  * The path of a Chromium that runs here. Where there is no headless shell, it is a full one.
  * @throws Error that says in one line what to do
  */
-export function ensureChromium(kind: ChromiumKind = 'shell'): string {
+export function ensureUnrestrictedChromium(kind: ChromiumKind): string {
   const named = process.env.CHROMIUM_PATH;
   if (named !== undefined && named !== '') {
     if (isExecutable(named)) return named;
@@ -88,6 +89,10 @@ export function ensureChromium(kind: ChromiumKind = 'shell'): string {
     'No Chromium could be installed: install Chromium or Chrome, or set CHROMIUM_PATH to one, and run this again.',
   );
 }
+
+/** Like `ensureUnrestrictedChromium`, but the browser resolves only the names of this machine. */
+export const ensureChromium = (kind: ChromiumKind = 'shell'): string =>
+  loopbackLauncher(ensureUnrestrictedChromium(kind));
 
 /**
  * Arguments that a headless Chromium needs here: no sandbox as root, and no requests to Google, which fail without a

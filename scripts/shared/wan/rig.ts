@@ -5,7 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import type { BrowserContext, Page } from 'playwright';
-import { ensureChromium, openBrowser } from '../chromium.ts';
+import { ensureUnrestrictedChromium, openBrowser } from '../chromium.ts';
+import { shellQuoted } from '../loopback-launcher.ts';
 import { at, bundle } from '../pages.ts';
 import { Namespaces } from './namespaces.ts';
 import { type ClientName, WanNetwork } from './network.ts';
@@ -86,7 +87,7 @@ export class WanRig {
     const { directory } = this.#namespaces;
     const launcher = join(directory, `${client}-chromium`);
     const command = ['env', `TMPDIR=${directory}`, 'ip', 'netns', 'exec', this.#namespaces.nameOf(client)];
-    const quoted = [...command, ensureChromium('full')].map((word) => `'${word.replaceAll("'", "'\\''")}'`);
+    const quoted = [...command, ensureUnrestrictedChromium('full')].map(shellQuoted);
     writeFileSync(launcher, `#!/bin/sh\nexec ${quoted.join(' ')} "$@"\n`, { mode: 0o755 });
     return openBrowser(join(directory, `${client}-profile`), {
       launcher,
