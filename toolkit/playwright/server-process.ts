@@ -9,6 +9,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { RaftError } from '../../src/errors.ts';
+import { beforeDeadline } from './deadline.ts';
 import type { ServeOptions, ServerCommand } from './server-options.ts';
 
 /** The arguments with which Node runs the `flotilla` command. Its sources, unlike the package, need a loader. */
@@ -18,6 +19,8 @@ const flotilla = import.meta.url.endsWith('.ts')
 
 const maxLogLines = 1000;
 const pollMs = 50;
+/** How long a server must be unresponsive to count as frozen, in milliseconds. */
+const silenceMs = 500;
 const hasSignals = process.platform !== 'win32';
 
 interface Running {
@@ -144,15 +147,25 @@ export class ServerProcess {
   /**
    * Suspends the process, and returns a function that resumes it.
    * @throws RaftError NOT_SUPPORTED on Windows, CLOSED if the server is not running
+   * @throws Error if the server keeps responding
    */
-  freeze(): () => void {
+  async freeze(): Promise<() => void> {
     const frozen = this.#running;
     if (!hasSignals) throw new RaftError('NOT_SUPPORTED', 'Windows cannot freeze a process: use `isolate(server)`');
     if (frozen === null) throw new RaftError('CLOSED', 'the server is not running: restart it first');
     this.#signal('SIGSTOP');
-    return () => {
+    const resume = (): void => {
       if (this.#running === frozen) this.#signal('SIGCONT');
     };
+    // `flotilla serve` is the child process itself, which cannot ignore SIGSTOP.
+    if (!this.#hasProcessGroup) return resume;
+    // The first connection can arrive before the signal.
+    if ((await isSilent(this.port)) || (await isSilent(this.port))) return resume;
+    resume();
+    throw new Error(
+      `the server on port ${this.port} did not freeze: \`command\` must run it as a child process, ` +
+        'not in a container or as a daemon. Otherwise use `isolate(server)`',
+    );
   }
 
   /** Sends a signal, and resolves when the server has ended. A server that outlasts `timeoutMs` is killed. */
@@ -172,6 +185,16 @@ export class ServerProcess {
     await this.end('SIGKILL');
     if (this.#temporaryData !== null) await rm(this.#temporaryData, { recursive: true, force: true, maxRetries: 5 });
   }
+}
+
+/** Returns whether a connection stays open after its client has ended it. A running HTTP server would close it. */
+async function isSilent(port: number): Promise<boolean> {
+  const socket = connect({ host: 'localhost', port, autoSelectFamily: true }, () => socket.end());
+  socket.on('error', () => undefined).resume();
+  await beforeDeadline(new Promise((resolve) => socket.once('close', resolve)), silenceMs, () => null);
+  const isOpen = !socket.destroyed;
+  socket.destroy();
+  return isOpen;
 }
 
 async function isListening(port: number): Promise<boolean> {

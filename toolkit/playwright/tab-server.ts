@@ -75,8 +75,8 @@ export class TabServer implements ClusterServer {
 
   /** Suspends the server's process until the fault is undone. Its connections stay open, but are silent. */
   freeze(): Promise<Fault> {
-    return this.#init.inflict('freeze the server', () => {
-      const resume = this.#process.freeze();
+    return this.#init.inflict('freeze the server', async () => {
+      const resume = await this.#process.freeze();
       this.#freeze = resume;
       return () => {
         if (this.#freeze !== resume) return;
