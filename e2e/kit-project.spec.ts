@@ -39,9 +39,25 @@ const configuration = (port: number): string => `
     webServer: { command: 'npx vite app --port ${port} --strictPort', url: 'http://localhost:${port}' },
   });`;
 
-const guideTests = [...readFileSync(at('docs/guides/testing.md'), 'utf8').matchAll(/```ts\n(.*?)```/gs)]
+const pokerBlocks = [...readFileSync(at('docs/guides/testing.md'), 'utf8').matchAll(/```ts\n(.*?)```/gs)]
   .map(([, code = '']) => code)
-  .filter((code) => code.includes("'flotilla/playwright'") && code.includes("'./poker.js'"));
+  .filter((code) => code.includes("'./poker.js'"));
+
+/** The guide's in-memory chaos test, with the changes that the guide describes for Playwright. */
+const chaosTest = `
+  import { expect, test } from 'flotilla/playwright';
+  import { runChaos } from 'flotilla/testing';
+  import { cards, type Command, poker } from './poker.js';
+
+  test('planning poker survives faults', async ({ cluster }) => {
+    test.setTimeout(180_000);
+    const seed = Date.now() % 1_000_000;
+    const group = await cluster({ machine: poker, url: '/' });
+    ${/const \{ history \} = await runChaos\(.*?\n {2}\}\);/s.exec(pokerBlocks.join(''))?.[0] ?? ''}
+    expect(history).toBeLinearizable();
+  });`;
+
+const guideTests = [...pokerBlocks.filter((code) => code.includes("'flotilla/playwright'")), chaosTest];
 
 const existingTest = `
   import { expect, test } from '@playwright/test';
