@@ -4,6 +4,7 @@
  */
 import { expect, test } from '../toolkit/playwright/index.ts';
 import { runChaos } from '../toolkit/testing/chaos.ts';
+import { type ClusterFault, clusterFaults } from '../toolkit/testing/faults.ts';
 import { runScenario, type Scenario } from '../toolkit/testing/scenarios.ts';
 
 /** Takes a snapshot every few entries, so that a member that was offline has to catch up from a snapshot. */
@@ -28,7 +29,9 @@ test('C1 a group recovers from three consecutive faults, and its history is line
 test('C1 a history under random faults is linearizable @long', async ({ cluster }) => {
   const group = await cluster({ snapshotEntries, outbox: true });
   const print = (seed: string): boolean => process.stdout.write(`${seed}\n`);
-  const { history } = await runChaos(group, { durationMs: 10_000, print });
+  // The default starts with targeted leader changes, which can take up all of so short a run.
+  const faults = Object.keys(clusterFaults) as ClusterFault[];
+  const { history } = await runChaos(group, { durationMs: 10_000, faults, print });
   expect(history).toBeLinearizable();
 });
 
