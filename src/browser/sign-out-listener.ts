@@ -13,7 +13,7 @@ import {
 } from '../host/signing-out.ts';
 import { StoredCopy } from '../host/stored-copy.ts';
 import type { Database } from '../storage/database.ts';
-import { withLock } from './with-lock.ts';
+import { withLock } from '../with-lock.ts';
 
 /** The name of the channel, the key in `localStorage`, and the prefix of the locks. */
 export const signOutName = 'flotilla.sign-out';

@@ -8,7 +8,7 @@ import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { StoreLock, StoreLocks } from '../host/platform.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
-import { withLock } from './with-lock.ts';
+import { withLock } from '../with-lock.ts';
 
 /** The interval at which a waiting tab pings the lock holder. */
 const pingIntervalMs = 500;
