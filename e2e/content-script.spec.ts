@@ -51,11 +51,16 @@ test('Firefox: content scripts store a group, and share it between tabs and over
 
     const reopened = await firefox.open(`${site}${invite}`);
     await shows(reopened, '2');
-    const locks = await reopened.evaluate(async () => (await navigator.locks.query()).held?.map(({ name }) => name));
-    expect(locks).toContainEqual(expect.stringContaining('flotilla.store.'));
     await shows(await firefox.open(`${site}${invite}`), '3');
+    const heldKinds = () =>
+      reopened.evaluate(async () => (await navigator.locks.query()).held?.map(({ name }) => name?.split('.')[1]));
+    await expect.poll(heldKinds).toEqual(expect.arrayContaining(['store', 'topic', 'link']));
     await reopened.close();
     await shows(await firefox.open(`${otherSite}${invite}`), '4');
+    // Without a signaling server, tabs find each other only through their locks.
+    const local = sites[0]?.resolvedUrls?.local[0] ?? '';
+    await shows(await firefox.open(local), '1');
+    await shows(await firefox.open(local), '2');
   } finally {
     await firefox.close();
     for (const each of sites) await each.close();

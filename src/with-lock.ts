@@ -10,7 +10,8 @@ interface ContentScript {
 
 /**
  * Like `locks.request`. Firefox awaits the callback's promise with the page's privileges, and releases the lock at once
- * if a content script owns that promise or the callback. Both are therefore created in the page's realm.
+ * if a content script owns that promise or the callback. Both are therefore created in the page's realm. A
+ * callback that returns no promise does not need this.
  */
 export function withLock(locks: LockManager, name: string, options: LockOptions, held: WhileHeld): Promise<unknown> {
   const { window: page, exportFunction } = globalThis as ContentScript;

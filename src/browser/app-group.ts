@@ -15,6 +15,7 @@ import {
   pendingInvites,
 } from './pending-invites.ts';
 import { usableLocks } from './required-features.ts';
+import { requestLock } from './web-locks.ts';
 import { originStorage, tabStorage } from './web-storage.ts';
 
 interface OpenedGroup {
@@ -113,9 +114,8 @@ const creations = /* @__PURE__ */ new SerialQueue();
 async function createOnce<Opened extends OpenedGroup>(request: AppRequest<Opened>): Promise<Opened> {
   const chooseOrCreate = async (): Promise<GroupId | Opened> => (await choose(request)) ?? request.create();
   const locks = await usableLocks();
-  const found: GroupId | Opened = await (locks === null
-    ? creations.run(chooseOrCreate)
-    : locks.request(`flotilla.create.${request.machine}`, chooseOrCreate));
+  const lock = locks && (await requestLock(locks, `flotilla.create.${request.machine}`, {}, () => () => undefined));
+  const found = await (lock === null ? creations.run(chooseOrCreate) : chooseOrCreate().finally(() => lock.release()));
   if (typeof found === 'string') return openChosen(request, found);
   remember(request.machine, found.id);
   try {

@@ -2,6 +2,7 @@
 import { callOptions, oneOf, text, validator, type Validator } from '../../arguments.ts';
 import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
+import { withLock } from '../../with-lock.ts';
 import type { Database } from '../database.ts';
 import type { StoreReport } from '../inspection.ts';
 import { BaseLevelDatabase } from './leveldb-base.ts';
@@ -102,15 +103,13 @@ async function lockName(name: string): Promise<() => void> {
     const waiting = new AbortController();
     const timer = setTimeout(() => waiting.abort(), graceMs);
     const hold = (): Promise<void> => new Promise((release) => resolve(() => release()));
-    locks
-      .request(`flotilla.database.${name}`, { signal: waiting.signal }, () => {
-        clearTimeout(timer);
-        return hold();
-      })
-      .catch((cause: unknown) => {
-        clearTimeout(timer);
-        const failure = `the Web Locks request failed: ${String(cause)}`;
-        reject(waiting.signal.aborted ? inUse(name) : new RaftError('NOT_SUPPORTED', failure, { cause }));
-      });
+    withLock(locks, `flotilla.database.${name}`, { signal: waiting.signal }, () => {
+      clearTimeout(timer);
+      return hold();
+    }).catch((cause: unknown) => {
+      clearTimeout(timer);
+      const failure = `the Web Locks request failed: ${String(cause)}`;
+      reject(waiting.signal.aborted ? inUse(name) : new RaftError('NOT_SUPPORTED', failure, { cause }));
+    });
   });
 }

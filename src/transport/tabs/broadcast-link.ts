@@ -6,6 +6,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import { isBytes, ownBytes } from '../../realms.ts';
+import { withLock } from '../../with-lock.ts';
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
   type ChannelBinding,
@@ -76,15 +77,13 @@ export class BroadcastLink extends LinkEndpoint {
   #holdLock(locks: LockManager): void {
     const { name, localEnd } = this.#init;
     this.#waiting = [];
-    locks
-      .request(`${channelOf(name)}.${localEnd}`, () => {
-        if (this.state === 'closed') return undefined;
-        this.#isHeld = true;
-        this.#postWaiting();
-        this.#acknowledge('control', 0);
-        return new Promise<void>((resolve) => (this.#release = resolve));
-      })
-      .catch(() => this.close({ reason: 'broken', detail: 'the browser refused or revoked the Web Lock of the link' }));
+    withLock(locks, `${channelOf(name)}.${localEnd}`, {}, () => {
+      if (this.state === 'closed') return undefined;
+      this.#isHeld = true;
+      this.#postWaiting();
+      this.#acknowledge('control', 0);
+      return new Promise<void>((resolve) => (this.#release = resolve));
+    }).catch(() => this.close({ reason: 'broken', detail: 'the browser refused or revoked the Web Lock of the link' }));
   }
 
   #postWaiting(): void {

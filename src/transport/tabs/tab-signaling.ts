@@ -5,6 +5,7 @@
  * crashes. The bootstrap token is also a lock.
  */
 import type { PeerName } from '../../../signaling-server/protocol.ts';
+import { withLock } from '../../with-lock.ts';
 import type { SignalingChannel, SignalingChannelListener } from '../signaling/signaling-channel.ts';
 
 interface TabMessage {
@@ -79,12 +80,11 @@ class TabTopic {
   /** Requests a lock, calls `granted` once it is acquired, and holds it until `end` is called. */
   #hold(name: string, mode: LockMode, granted: () => void): void {
     const { signal } = this.#closing;
-    this.#locks
-      .request(name, { mode, signal }, () => {
-        if (signal.aborted) return undefined;
-        granted();
-        return new Promise<void>((resolve) => this.#releases.push(resolve));
-      })
+    withLock(this.#locks, name, { mode, signal }, () => {
+      if (signal.aborted) return undefined;
+      granted();
+      return new Promise<void>((resolve) => this.#releases.push(resolve));
+    })
       // The request rejects if `end` aborts it, or if the lock is stolen, for example from the developer console.
       .catch(() => undefined);
   }
