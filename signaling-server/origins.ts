@@ -42,7 +42,8 @@ function guarded(allows: (origin: string) => unknown, warn: (problem: string) =>
   return (origin) => {
     try {
       const answer = allows(origin);
-      if (answer instanceof Promise) answer.catch(() => undefined);
+      // An unhandled rejection would end the process.
+      Promise.resolve(answer).catch(() => undefined);
       if (answer && answer !== true) warn(notSynchronous);
       return answer === true;
     } catch {

@@ -1,4 +1,5 @@
 /** Wildcards and functions in `allowedOrigins`, and the values that can never match. */
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { ServerEvent } from '../../signaling-server/index.ts';
 import { type AllowedOrigins, originCheck, originsProblem } from '../../signaling-server/origins.ts';
@@ -23,6 +24,7 @@ test.for<[string, (origin: string) => unknown]>([
   ['throws', (origin) => new URL(origin)],
   ['returns a promise', () => Promise.resolve(true)],
   ['rejects', () => Promise.reject(new Error('down'))],
+  ['rejects in another realm', (): unknown => runInNewContext('Promise.reject(new Error())')],
 ])('a function that %s refuses the page, with a warning', ([, allows]) => {
   const warnings: string[] = [];
   expect(originCheck(allows as AllowedOrigins, (text) => warnings.push(text))('null')).toBe(false);
