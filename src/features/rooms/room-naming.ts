@@ -3,13 +3,14 @@ import { errorFactoryFor, type Outcome, RaftError } from '../../errors.ts';
 import { cancelledError } from '../../group/calls.ts';
 import type { RoomNameOptions } from '../../group/group-init.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
+import { SerialQueue } from '../../queue.ts';
 import type { GroupRooms } from './group-rooms.ts';
 import { deriveRoomKey, normalizeRoomName } from './room-key.ts';
 
 export class RoomNaming {
   readonly #context: FeatureContext;
   readonly #rooms: GroupRooms;
-  #previous: Promise<void> = Promise.resolve();
+  readonly #changes = new SerialQueue();
 
   constructor(context: FeatureContext, rooms: GroupRooms) {
     this.#context = context;
@@ -32,7 +33,7 @@ export class RoomNaming {
       });
     };
     return group.control.calls.run<undefined>(limits, (done, failed) => {
-      this.#previous = this.#previous.then(change).then(done, failed);
+      this.#changes.run(change).then(done, failed);
       return (_error, why) => {
         failed(cancelledError(why, why.reason, { outcome }));
         cancelled.abort();
