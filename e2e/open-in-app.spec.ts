@@ -68,6 +68,33 @@ test('signOut and discardInvites delete the pending invites of other tabs @long'
   expect(await storedInvites(host)).toBe(0);
 });
 
+test('a join that the user has cancelled and declined is not resumed @long', async ({ openTab, page, harness }) => {
+  const { link } = await create(await openTab(`${harness}library.html?{}`));
+  await page.goto(link);
+  await page.evaluate(async () => {
+    (await flotilla.openInApp({ ...options, immediate: true })).close();
+    flotilla.discardInvites();
+  });
+  const reopen = () => flotilla.openInApp({ ...options, immediate: true }).then(({ id }) => id, refusal);
+  expect(await page.evaluate(reopen)).toBe('NO_SUCH_GROUP not-done');
+});
+
+test('a captured invite expires after seven days @long', async ({ openTab, page, harness }) => {
+  const { id, link } = await create(await openTab(`${harness}library.html?{}`));
+  const start = Date.now();
+  const weekMs = 7 * 86_400_000;
+  const pendingAfter = async (ms: number) => {
+    await page.clock.setFixedTime(start + ms);
+    return page.evaluate(() => flotilla.captureInvite()?.group);
+  };
+  await page.goto(link);
+  expect(await pendingAfter(0)).toBe(id);
+  expect(await pendingAfter(weekMs - 1)).toBe(id);
+  expect(await pendingAfter(weekMs)).toBeUndefined();
+  expect(await storedInvites(page)).toBe(0);
+  expect(await open(page, { id })).toBe('NO_SUCH_GROUP not-done');
+});
+
 test('a link opens its group although Web Storage refuses writes @long', async ({ openTab, harness }) => {
   const host = await openTab(`${harness}library.html?{}`);
   const { id, link } = await create(host);
@@ -102,6 +129,10 @@ test('a revoked invite fails, is deleted, and leaves the previous group in place
   });
   await page.goto(address);
   await page.evaluate(guard);
+  // A browser without a group is not left with the one that has refused it.
+  await page.evaluate((url) => history.pushState(null, '', url), link);
+  expect(await open(page, { create: true })).toContain('INVITE_ENDED');
+  expect(await open(page)).toBe('NO_SUCH_GROUP not-done');
   const own = await open(page, { create: true });
   await page.evaluate((url) => history.pushState(null, '', url), link);
   expect(await open(page, { create: true })).toContain('INVITE_ENDED');

@@ -357,7 +357,7 @@ export async function openInApp<State, Command, Result, Value = unknown>(
     mayCreate: create,
     signal: read.signal,
     onCreate,
-    list: () => listGroups(read),
+    list: () => useHost(read, (host) => host.groups()),
     create: () => createGroup({ ...read, signal: undefined }),
     join: (invite) => joinGroup({ ...read, invite }),
     open: (stored) => openGroup({ ...read, id: stored }),

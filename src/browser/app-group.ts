@@ -1,10 +1,11 @@
 /** Chooses the group for `openInApp`, and builds the links that share it. */
 import { invalid, orInvalid } from '../arguments.ts';
 import { RaftError, type RaftErrorCode } from '../errors.ts';
-import { openUnlessAborted, throwIfAborted } from '../group/calls.ts';
+import { openUnlessAborted, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import { decodeInvite, encodeInvite } from '../identity/invite.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { SerialQueue } from '../queue.ts';
+import type { GroupRecord } from '../storage/database.ts';
 import { scrollToHeading, withInvite, withoutInvite } from './invite-address.ts';
 import {
   captureInvite,
@@ -30,8 +31,7 @@ interface AppRequest<Opened> {
   readonly mayCreate: boolean;
   readonly signal: AbortSignal | undefined;
   readonly onCreate: ((group: Opened) => unknown) | undefined;
-  /** Lists the stored groups, most recently used first. */
-  list(): Promise<readonly { readonly id: GroupId; readonly machine: string }[]>;
+  list(): Promise<readonly GroupRecord[]>;
   /** Ignores `signal`, so that no group is created without a call of `onCreate`. */
   create(): Promise<Opened>;
   join(invite: string): Promise<Opened>;
@@ -43,10 +43,19 @@ const refusals: readonly RaftErrorCode[] = ['INVALID_INVITE', 'INVITE_ENDED', 'B
 
 const tabKey = (machine: string): string => `flotilla.tab-group.${machine}`;
 const lastKey = (machine: string): string => `flotilla.last-group.${machine}`;
+const joinKey = (id: GroupId): string => `flotilla.joining.${id}`;
+
+/**
+ * Returns whether a group is stored only because `openInApp` has begun to join it. `isIncomplete` alone would also
+ * match a group of `joinGroup`, or one whose member a recovery has replaced.
+ */
+const isUnfinishedJoin = ({ group, isIncomplete }: GroupRecord): boolean =>
+  isIncomplete === true && originStorage.get(joinKey(group)) !== null;
 
 function remember(machine: string, id: GroupId): void {
   tabStorage.set(tabKey(machine), id);
   originStorage.set(lastKey(machine), id);
+  originStorage.delete(joinKey(id));
   clearFollowedLink(id);
 }
 
@@ -61,20 +70,25 @@ async function choose<Opened>(request: AppRequest<Opened>): Promise<GroupId | nu
   const link = followedLink();
   // Read before the stored groups, because another tab may complete a join in between.
   const pending = pendingInvites().map(({ group }) => group);
-  const all = await request.list();
+  throwIfAborted(signal);
+  const all = await unlessAborted(signal, request.list());
   throwIfAborted(signal);
   clearFollowedLink('damaged');
-  const isStored = (group: string): boolean => all.some((stored) => stored.id === group);
+  const isStored = (group: string): boolean => all.some((stored) => stored.group === group);
   if (isGroupId(id) && (isStored(id) || pending.includes(id))) return id;
   if (link === 'damaged') {
     throw new RaftError('INVALID_INVITE', 'the invite is damaged or needs a newer release: copy the whole link again');
   }
   if (id !== undefined) throw noSuchGroup('share the result of `inviteLink`, not the address');
 
-  const stored = all.filter((group) => group.machine === machine).map((group) => group.id);
+  const records = all.filter((record) => record.machine === machine);
+  records.sort((one, other) => (other.usedAt ?? 0) - (one.usedAt ?? 0));
+  const stored = records.map(({ group }) => group);
+  // A join whose invite was discarded or has expired must not resume on every later visit.
+  const joined = records.filter((record) => !isUnfinishedJoin(record)).map(({ group }) => group);
   // The machine of an invite is unknown until its group is stored.
   const invited = pending.filter((group) => stored.includes(group) || !isStored(group));
-  const preferred = [link, tabStorage.get(tabKey(machine)), ...invited, originStorage.get(lastKey(machine)), ...stored];
+  const preferred = [link, tabStorage.get(tabKey(machine)), ...invited, originStorage.get(lastKey(machine)), ...joined];
   return preferred.filter(isGroupId).find((group) => stored.includes(group) || invited.includes(group)) ?? null;
 }
 
@@ -87,6 +101,7 @@ async function join<Opened extends OpenedGroup>(request: AppRequest<Opened>, inv
     remember(request.machine, invite.group);
   };
   const hasFollowedLink = followedLink() === invite.group;
+  originStorage.set(joinKey(invite.group), '');
   try {
     const group = await request.join(encodeInvite(invite));
     // With `immediate`, the group has yet to admit this browser.
