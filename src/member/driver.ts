@@ -93,7 +93,7 @@ export class Driver<State, Command, Result> implements TickTarget {
       later: (action) => clock.later(() => this.react(action)),
       isAwaited: (news) => forwarding.awaits(news.to, news.commit),
     });
-    this.#commitFlusher = new CommitFlusher(raft, storage, (error) => this.fail(error));
+    this.#commitFlusher = new CommitFlusher(raft, storage, this.#writer, (error) => this.fail(error));
     this.#commitSaver = new CommitSaver(raft, this.#commitFlusher);
     this.#changeNotifier = new ChangeNotifier(parts, listener, machine.state);
     this.#pacer = new TickPacer(parts, this);

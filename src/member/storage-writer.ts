@@ -5,7 +5,7 @@
  */
 import type { Raft } from '../core/raft.ts';
 import type { Write } from '../core/effects.ts';
-import type { Index, LogStart } from '../core/types.ts';
+import type { HardState, Index, LogStart } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { Storage } from '../storage/storage.ts';
 
@@ -36,9 +36,33 @@ export class StorageWriter {
     this.#init = init;
   }
 
+  /** Whether batches are waiting to be passed to the store. */
+  get isHolding(): boolean {
+    return this.#held.length > 0;
+  }
+
   write(write: Write): void {
     if (this.#state === 'full') this.#held.push(write);
     else this.#issue(write, false);
+  }
+
+  /**
+   * Makes the store accept batches again, after one of `CommitFlusher` did not fit and was dropped. Until then it would
+   * refuse some batches and accept later ones, which would complete out of order (D5).
+   */
+  resume(): void {
+    if (this.#state !== 'open') return;
+    this.#state = 'full';
+    // The batches in flight are behind the failed one, so they fail too, and their retry resumes the store.
+    if (this.#inFlight > 0) return;
+    this.#init.storage.write({ hardState: null, truncateFrom: null, entries: [], resumes: true }, (error) => {
+      if (error !== null) {
+        this.#init.fail(error);
+        return;
+      }
+      this.#state = 'open';
+      for (const write of this.#held.splice(0)) this.#issue(write, false);
+    });
   }
 
   #issue(write: Write, resumes: boolean): void {
@@ -102,6 +126,7 @@ export class StorageWriter {
 export class CommitFlusher {
   readonly #raft: Pick<Raft, 'commit' | 'hardStateWithCommit'>;
   readonly #storage: Storage;
+  readonly #writer: StorageWriter;
   readonly #fail: (error: RaftError) => void;
   #pending = 0;
   /** The commit index that the last successful flush has synced. */
@@ -113,22 +138,34 @@ export class CommitFlusher {
    */
   #state: 'open' | 'sealed' | 'closing' = 'open';
 
-  constructor(raft: Pick<Raft, 'commit' | 'hardStateWithCommit'>, storage: Storage, fail: (error: RaftError) => void) {
+  constructor(
+    raft: Pick<Raft, 'commit' | 'hardStateWithCommit'>,
+    storage: Storage,
+    writer: StorageWriter,
+    fail: (error: RaftError) => void,
+  ) {
     this.#raft = raft;
     this.#storage = storage;
+    this.#writer = writer;
     this.#fail = fail;
     storage.onFlush?.(() => this.#flush());
   }
 
+  /** The hard state to write; null if there is none. It must not overtake held batches, whose entries it may cover. */
+  get #hardState(): HardState | null {
+    return this.#state === 'open' && !this.#writer.isHolding ? this.#raft.hardStateWithCommit : null;
+  }
+
   #flush(): void {
-    const hardState = this.#state === 'open' ? this.#raft.hardStateWithCommit : null;
+    const hardState = this.#hardState;
     if (hardState === null) return;
     const commit = Math.min(hardState.commit, this.#raft.commit);
     if (commit <= this.#flushedCommit) return;
     this.#pending++;
-    // An error needs no handling here: a failed store also fails the member's next write.
+    // A permanent error needs no handling here, because it also fails the member's next write.
     this.#storage.write({ hardState, truncateFrom: null, entries: [] }, (error) => {
       if (error === null) this.#flushedCommit = commit;
+      this.#resumeIfFull(error);
       this.#written();
     });
   }
@@ -140,11 +177,18 @@ export class CommitFlusher {
 
   /** Writes the commit index without a sync. */
   saveHint(): void {
-    const hardState = this.#state === 'open' ? this.#raft.hardStateWithCommit : null;
+    const hardState = this.#hardState;
     if (hardState === null || hardState.commit <= this.#hintedCommit) return;
     this.#hintedCommit = hardState.commit;
     this.#pending++;
-    this.#storage.write({ hardState, truncateFrom: null, entries: [], isRelaxed: true }, this.#hintWritten);
+    this.#storage.write({ hardState, truncateFrom: null, entries: [], isRelaxed: true }, (error) => {
+      this.#resumeIfFull(error);
+      this.#hintWritten(error);
+    });
+  }
+
+  #resumeIfFull(error: RaftError | null): void {
+    if (error?.code === 'QUOTA_EXCEEDED' && this.#state === 'open') this.#writer.resume();
   }
 
   /** Persists the `DigestSlot` with an empty outbox change, which unlike a batch leaves a full store usable. */

@@ -1,5 +1,5 @@
 /** What a command costs beyond its replication, and what must not wait for that saving. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { counter } from '../../src/machines/counter.ts';
 import { isUrgent, isWithinPeriod, paceBetween } from '../../src/member/report-pace.ts';
@@ -131,6 +131,50 @@ describe('D18 the commit index', () => {
     world.clock.pass(400);
     disk.losePower();
     expect(disk.state?.hardState.commit).toBe(commit);
+  });
+
+  describe('D19 after a hint that did not fit', () => {
+    function refused() {
+      const group = steady();
+      const { faults } = group.world.process(group.follower);
+      group.write(100);
+      faults.quota = 0;
+      group.world.clock.pass(5000);
+      expect(group.unwritten(group.follower)).toBe(1);
+      faults.quota = Infinity;
+      return group;
+    }
+
+    test('is still stored when the page closes', () => {
+      const { world, follower, unwritten } = refused();
+      world.close(follower);
+      world.clock.pass(400);
+      expect(unwritten(follower)).toBe(0);
+    });
+
+    test('is stored with later writes, which complete in order', () => {
+      const { world, leader, follower, write, unwritten } = refused();
+      world.diskDelay = () => 50;
+      write(10);
+      // The read makes the follower check its store with an empty batch, which even a full store accepts.
+      world.member(leader).read(() => undefined);
+      world.clock.pass(5000);
+      expect(world.member(follower).stopped).toBeNull();
+      expect(unwritten(follower)).toBe(0);
+    });
+  });
+
+  test('D19 is written once, and stops the member if the store fails', () => {
+    const { world, follower, write } = steady();
+    const { storage, faults, member } = world.process(follower);
+    write(100);
+    const writes = vi.spyOn(storage, 'write');
+    world.clock.pass(5000);
+    expect(writes).toHaveBeenCalledOnce();
+    write(100);
+    faults.failingWrites = 1;
+    world.clock.pass(5000);
+    expect(member.stopped).toMatchObject({ code: 'STORAGE_FAILED' });
   });
 
   test.each(['a hidden page', 'a peer of an earlier release'])('does not wait for %s', (reason) => {
