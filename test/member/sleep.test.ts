@@ -97,3 +97,31 @@ test.each([300, 450, 900, 5000])('E20 a machine that repeatedly stalls for %i ms
     expect(hasCampaigned(world)).toBe(false);
   });
 });
+
+test('a sleeping follower campaigns on the tick of its deadline', () => {
+  inEveryPhase((world, leader) => {
+    const [follower = ''] = world.followers();
+    const { raft, driver } = world.member(follower).components;
+    world.isolate(leader);
+    world.isolate(follower);
+    world.clock.pass(10);
+    driver.reactPassively(() => undefined);
+    world.clock.pass(50 * raft.ticksUntilDeadline);
+    expect(raft.role).toBe('pre-candidate');
+  });
+});
+
+test.each<[string, (world: Counters, name: string) => void]>([
+  ['a command', (world, name) => void world.propose(name, { add: 1 })],
+  ['a pause', (world, name) => stall(world, [name], 5000)],
+])('after %s, the next tick is on time without a message', (_, disturb) => {
+  inEveryPhase((world) => {
+    const [follower = ''] = world.followers();
+    const { raft } = world.member(follower).components;
+    world.isolate(follower);
+    disturb(world, follower);
+    const before = raft.ticks;
+    world.clock.pass(50);
+    expect(raft.ticks).toBeGreaterThan(before);
+  });
+});
