@@ -6,7 +6,8 @@ import { memberOptions, type OpeningOptions } from '../../src/host/opening-optio
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { RecordStorage } from '../../src/storage/record-storage.ts';
 import { Browsers } from '../features/access-control/browsers.ts';
-import { signalingUrl } from './tabs.ts';
+import { LedgerHost, numbered } from '../features/persistent-machine/members.ts';
+import { signalingUrl, Tabs } from './tabs.ts';
 
 type Counter = Group<number, string, number>;
 
@@ -76,4 +77,21 @@ test('K16 a newcomer gets the log if the snapshot cannot be read', { timeout }, 
   onTestFinished(() => read.mockRestore());
   expect(await firstOf((await enter()).group)).toMatchObject({ result: 1 });
   expect(read).toHaveBeenCalled();
+});
+
+test('K16 a persistent machine starts from the snapshot, and keeps it through a crash', { timeout }, async () => {
+  const tabs = new Tabs();
+  const { invite } = await new LedgerHost(tabs).create();
+  const items = numbered(70);
+  for (const [i, item] of items.entries()) {
+    const visitor = new LedgerHost(tabs, i + 1);
+    await visitor.add(await visitor.join(invite), item);
+    visitor.crash();
+  }
+  const newcomer = new LedgerHost(tabs, items.length + 1);
+  await newcomer.add(await newcomer.join(invite), 'first');
+  expect(newcomer.file.calls).not.toContain('apply item 0');
+  newcomer.crash();
+  await newcomer.add(await newcomer.reopen(), 'second');
+  expect(newcomer.file.contents.items).toEqual([...items, 'first', 'second']);
 });
