@@ -19,9 +19,13 @@ export function withShiftedDate<Value>(action: () => Value): Value {
     get: (target, name): unknown => (name === 'now' && !Object.isFrozen(target) ? now : Reflect.get(target, name)),
   });
   Reflect.set(globalThis, 'Date', shifted);
+  // Libraries that clone or compare values recognize a date by `value.constructor === Date`.
+  const { constructor } = RealDate.prototype;
+  Reflect.set(RealDate.prototype, 'constructor', Date);
   try {
     return action();
   } finally {
     Reflect.set(globalThis, 'Date', RealDate);
+    Reflect.set(RealDate.prototype, 'constructor', constructor);
   }
 }

@@ -58,6 +58,12 @@ describe('checkMachine', () => {
     expect(seats(() => ++asked <= 2).divergences).toMatchObject([{ kind: 'again', at: 0 }]);
   });
 
+  test('accepts a reducer that recognizes a date by its constructor', () => {
+    const { divergences } = keeping((state) => add(state, Number(new Date(0).constructor === Date)));
+    expect(divergences).toEqual([]);
+    expect(new Date(0).constructor).toBe(Date);
+  });
+
   test('finds a machine that reads the clock', () => {
     const { divergences } = keeping((state) => add(state, Date.now()));
     expect(divergences).toContainEqual(expect.objectContaining({ kind: 'again', at: 0, what: 'state.items[0]' }));
