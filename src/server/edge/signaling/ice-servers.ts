@@ -16,7 +16,8 @@ const hourMs = 3_600_000;
 const lifetimeMs = 4 * hourMs;
 const renewMs = hourMs;
 const retryMs = 30_000;
-const requestMs = 3000;
+/** Shorter than the 3 s for which a page waits, so that it receives the fallback if the service hangs. */
+const requestMs = 2000;
 const browserCacheMs = 600_000;
 /** Browsers block this port, which the service offers as an alternative. */
 const blockedPort = /:53(\?|$)/;
