@@ -3,6 +3,7 @@ import { RaftError } from '../../errors.ts';
 import { editionOf, firstVersionOf, type GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, InviteId } from '../../ids.ts';
 import type { InviteKey } from '../../identity/stored-keys.ts';
+import { SerialQueue } from '../../queue.ts';
 import { openTo, roomInvite } from './invite-links.ts';
 import type { Invite } from '../../group/users.ts';
 import type { ReplicaView } from './replica-view.ts';
@@ -22,6 +23,8 @@ export class RoomInvites {
   readonly #ids = new Map<GroupId, InviteId>();
   /** The latest pending call of `whenApplied` for each waiter. */
   readonly #waits = new Map<string, symbol>();
+  /** Lets a call of `whenApplied` skip its key derivations if it is replaced while it waits for its turn. */
+  readonly #derivations = new SerialQueue();
 
   constructor(replica: ReplicaView, group: GroupId, isRequired: () => boolean) {
     this.isRequired = isRequired;
@@ -70,10 +73,13 @@ export class RoomInvites {
   async whenApplied(rooms: readonly GroupRoom[], waiter: string): Promise<boolean> {
     const replica = this.#replica;
     const wait = Symbol();
+    if (this.#waits.has(waiter)) replica.changes.notify();
     this.#waits.set(waiter, wait);
     const isReplaced = (): boolean => this.#waits.get(waiter) !== wait;
     const isKnown = (id: InviteId): boolean => (replica.table?.invite(id) ?? null) !== null;
-    const candidates = await Promise.all(rooms.map((room) => this.#idsOf(room)));
+    const candidates = await this.#derivations.run(() =>
+      Promise.all(isReplaced() ? [] : rooms.map((room) => this.#idsOf(room))),
+    );
     await replica.changes.until(() => isReplaced() || candidates.every((ids) => ids.some(isKnown)));
     if (isReplaced()) return false;
     this.#waits.delete(waiter);

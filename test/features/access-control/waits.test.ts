@@ -2,8 +2,9 @@
  * The calls of `AccessControl` that wait for a condition. They observe a real member of a simulated group, but have a
  * clock of their own that stands still, so that only an event can wake them.
  */
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { AccessControl } from '../../../src/features/access-control/access-control.ts';
+import { ChangeSignal } from '../../../src/features/access-control/change-signal.ts';
 import type { GroupReplica } from '../../../src/host/group-replica.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
@@ -133,4 +134,16 @@ test('closing ends every wait and leaves no timer', async () => {
   access.close();
   await Promise.all(waits);
   expect(clock.timers).toBe(0);
+});
+
+test("a peer's later list of rooms ends the wait for its earlier one, without a change of the group", async () => {
+  const browsers = new Browsers();
+  await browsers.create();
+  const { access } = await observe(browsers, 0);
+  const until = vi.spyOn(ChangeSignal.prototype, 'until');
+  onTestFinished(() => until.mockRestore());
+  const first = access.roomInvites.whenApplied([room], 'peer');
+  await vi.waitFor(() => expect(until).toHaveBeenCalled(), { timeout: 30_000 });
+  void access.roomInvites.whenApplied([room], 'peer');
+  expect(await first).toBe(false);
 });
