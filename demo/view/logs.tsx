@@ -7,8 +7,9 @@ import {
   type ProgressPicture,
   termIn,
 } from 'flotilla/devtools';
-import { type CSSProperties, memo, type NamedExoticComponent, type ReactElement } from 'react';
-import { entryText, letterOf, termClass } from './names.ts';
+import { type CSSProperties, memo, type NamedExoticComponent, type ReactElement, useContext } from 'react';
+import { entryText, letterOf } from './names.ts';
+import { colourClass, NotationContext } from './notation.ts';
 import type { Selection } from './ring.tsx';
 import { leaderOf } from './timeline.ts';
 
@@ -37,6 +38,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   selection,
   onSelect,
 }: LogsProps): ReactElement {
+  const notation = useContext(NotationContext);
   const members = [...picture.members.values()];
   const last = Math.max(1, ...members.map(({ log }) => lastOf(log)));
   const first = Math.max(1, last - shownEntries + 1);
@@ -45,10 +47,10 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   const leader = leaderOf(picture);
   // What the leader knows of another one.
   const known = (member: MemberPicture): ProgressPicture | undefined =>
-    leader === member ? undefined : leader?.progress.get(member.id);
+    leader === member || !notation.has('progress') ? undefined : leader?.progress.get(member.id);
   const chosen = selection?.kind === 'entry' ? selection.index : null;
   const room = rooms.find((count) => indexes.length <= count) ?? rooms.at(-1);
-  const hasStates = members.some(({ appliedState }) => appliedState !== undefined);
+  const hasStates = notation.has('states') && members.some(({ appliedState }) => appliedState !== undefined);
   return (
     <div
       className={hasStates ? 'logs with-states' : 'logs'}
@@ -86,7 +88,11 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
         <tbody>
           {members.map((member) => (
             <tr key={member.id} className={member.condition}>
-              <th scope="row" title={letterOf(member.id)} className={member === leader ? 'leads' : undefined}>
+              <th
+                scope="row"
+                title={letterOf(member.id)}
+                className={member === leader && notation.has('roles') ? 'leads' : undefined}
+              >
                 {letterOf(member.id)}
               </th>
               <Entries
@@ -96,7 +102,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 commit={member.commit}
                 applied={member.applied}
                 durable={member.durable}
-                reference={reference}
+                reference={notation.has('conflicts') ? reference : null}
                 match={known(member)?.match}
                 next={known(member)?.next}
                 name={letterOf(member.id)}
@@ -140,6 +146,7 @@ interface EntriesProps {
 /** The entries of one member. They change more rarely than all the rest that a picture holds. */
 const Entries = memo(function Entries(props: EntriesProps): ReactElement {
   const { first, last, log, commit, applied, durable, reference, match, next, name, leader } = props;
+  const notation = useContext(NotationContext);
   const cellOf = (index: number): ReactElement => {
     const entry = log.entries[index - log.start.index - 1];
     const marks = [match === index ? 'match' : '', next === index ? 'next' : ''].join(' ');
@@ -155,24 +162,28 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
       );
     }
     const isConflict = reference !== null && (termIn(reference, index) ?? entry.term) !== entry.term;
+    const hasStages = notation.has('entry-stages');
+    const isOpen = notation.has('commitment') && index > Math.max(commit, applied);
+    const isVolatile = hasStages && index > durable;
+    const stage = hasStages && index <= applied ? 'applied' : 'committed';
     const facts = [
-      index <= applied ? 'applied' : index <= commit ? 'committed' : 'open',
-      index > durable ? 'volatile' : '',
+      isOpen ? 'open' : hasStages ? stage : '',
+      isVolatile ? 'volatile' : '',
       isConflict ? 'conflict' : '',
-      index === commit ? 'last-committed' : '',
+      notation.has('commit-index') && index === commit ? 'last-committed' : '',
     ];
     const words = [
-      `entry ${index} of term ${entry.term}: ${entryText(entry)}`,
-      index <= applied ? 'applied' : index <= commit ? 'committed' : 'not committed',
-      index > durable ? 'not on disk yet' : '',
+      `entry ${index}${notation.has('terms') ? ` of term ${entry.term}` : ''}: ${entryText(entry)}`,
+      isOpen ? 'not committed' : notation.has('commitment') ? stage : '',
+      isVolatile ? 'not on disk yet' : '',
       isConflict ? 'conflicts with the leader’s log' : '',
     ];
     return (
       <Cell
         key={index}
-        className={`entry ${termClass(entry.term)} ${facts.join(' ')} ${marks}`}
+        className={`entry ${colourClass(notation, entry.term)} ${facts.join(' ')} ${marks}`}
         title={lines([...words, ...title])}
-        term={entry.term}
+        term={notation.has('terms') ? entry.term : undefined}
         what={entryText(entry)}
       />
     );
@@ -190,14 +201,14 @@ const Cell = memo(function Cell({
 }: {
   readonly className: string;
   readonly title: string;
-  readonly term?: number;
+  readonly term?: number | undefined;
   readonly what?: string;
 }): ReactElement {
   return (
     <td className={className} title={title}>
       {what !== undefined && (
         <>
-          <span className="term">{term}</span>
+          {term !== undefined && <span className="term">{term}</span>}
           <span className="what">{what}</span>
         </>
       )}

@@ -6,6 +6,7 @@ import type { FlightRecord, NodeId, Picture } from 'flotilla/devtools';
 import { type ReactElement, useRef } from 'react';
 import { badgePlaceOf, badgeRadius, type Box, fitted, nodeRadius, type Place } from './geometry.ts';
 import { styleOf } from './names.ts';
+import { colourTerm, type Notation } from './notation.ts';
 import { cleared, type Palette, paletteOf } from './palette.ts';
 import { useDrawing } from './use-drawing.ts';
 
@@ -53,6 +54,7 @@ interface MotionProps {
   readonly chosen: number | null;
   readonly places: ReadonlyMap<NodeId, Place>;
   readonly box: Box;
+  readonly notation: Notation;
 }
 
 export function Motion(props: MotionProps): ReactElement {
@@ -65,7 +67,7 @@ export function Motion(props: MotionProps): ReactElement {
     context.translate(x, y);
     context.scale(scale, scale);
     const palette = paletteOf(element);
-    drawTimers(context, props, palette);
+    if (props.notation.has('timers')) drawTimers(context, props, palette);
     for (const message of props.messages) drawMessage(context, message, props, palette);
     drawSigns(context, props, palette);
   });
@@ -76,7 +78,7 @@ export function Motion(props: MotionProps): ReactElement {
 /** An arc around each member that waits for a leader: what is left of its time. */
 function drawTimers(
   context: CanvasRenderingContext2D,
-  { picture, places, time, tickMs, longestTimeoutMs }: MotionProps,
+  { picture, places, time, tickMs, longestTimeoutMs, notation }: MotionProps,
   palette: Palette,
 ): void {
   context.strokeStyle = palette.quiet;
@@ -91,6 +93,7 @@ function drawTimers(
     context.beginPath();
     context.arc(place.x, place.y, nodeRadius + 8, top, top + 2 * Math.PI * share);
     context.stroke();
+    if (!notation.has('terms')) continue;
     // The badge of the term stands before it.
     context.globalCompositeOperation = 'destination-out';
     context.beginPath();
@@ -104,7 +107,7 @@ function drawTimers(
 function drawMessage(
   context: CanvasRenderingContext2D,
   message: MovingMessage,
-  { time, chosen }: MotionProps,
+  { time, chosen, notation }: MotionProps,
   palette: Palette,
 ): void {
   const { flight, x, y } = message;
@@ -112,7 +115,7 @@ function drawMessage(
   const look = styleOf(msg);
   if (look === null) return;
   const isQuestion = look.form === 'question';
-  const colour = look.form === 'no' ? palette.bad : palette.term(msg.term ?? 0);
+  const colour = look.form === 'no' ? palette.bad : palette.term(colourTerm(notation, msg.term ?? 0));
   const isChosen = chosen === id;
   context.globalAlpha = opacityOf(flight, time);
   context.beginPath();

@@ -1,6 +1,8 @@
 /** The cluster as a ring: the leader, the votes, the state of the links, and the messages in flight. */
 import { type FlightRecord, lastOf, type MemberPicture, type NodeId, pathOf, type Picture } from 'flotilla/devtools';
-import { type KeyboardEvent, memo, type MouseEvent, type ReactElement, useMemo } from 'react';
+import { type KeyboardEvent, memo, type MouseEvent, type ReactElement, useContext, useMemo } from 'react';
+import type { ClientRequest } from './client-requests.ts';
+import { Clients, withClientRow } from './clients.tsx';
 import {
   badgePlaceOf,
   bestInformed,
@@ -14,6 +16,7 @@ import {
 } from './geometry.ts';
 import { Motion, messagesAt } from './motion.tsx';
 import { initialsOf, letterOf, plainName, standing, termClass, unreachable } from './names.ts';
+import { colourClass, NotationContext, showsMessage } from './notation.ts';
 import { TermBadge } from './term-badge.tsx';
 
 /** What is looked at more closely. */
@@ -35,6 +38,8 @@ export interface RingProps {
   readonly onSelect: (selection: Selection) => void;
   /** The name of each link's transport, by `pathOf`. Simulated links have none. */
   readonly transports?: ReadonlyMap<string, string>;
+  /** The requests of the clients. If omitted, no client is drawn. */
+  readonly requests?: readonly ClientRequest[] | undefined;
   /** Called for a link that was hit. */
   readonly onLink?: (one: NodeId, other: NodeId) => void;
 }
@@ -56,11 +61,16 @@ export function Ring({
   selection,
   onSelect,
   transports,
+  requests,
   onLink,
 }: RingProps): ReactElement {
   const places = useMemo(() => placesOf(picture), [picture]);
-  const box = boxAround(places);
-  const messages = messagesAt(flights, time, places);
+  const notation = useContext(NotationContext);
+  const box = requests === undefined ? boxAround(places) : withClientRow(boxAround(places));
+  const shownFlights = flights.filter(
+    ({ id, msg }) => showsMessage(notation, msg) || (selection?.kind === 'message' && selection.id === id),
+  );
+  const messages = messagesAt(shownFlights, time, places);
   const chosen = selection?.kind === 'member' ? selection.id : null;
 
   /** Messages are over everything else. */
@@ -90,7 +100,8 @@ export function Ring({
         aria-label="Members and their links"
       >
         <Links {...{ picture, places, transports, onLink }} />
-        <Quorum picture={picture} places={places} />
+        {notation.has('quorum') && <Quorum picture={picture} places={places} />}
+        {requests !== undefined && <Clients {...{ requests, picture, places, box }} />}
         {[...picture.members.values()].map((member) => (
           <Member
             key={member.id}
@@ -103,7 +114,7 @@ export function Ring({
         ))}
       </svg>
       <Motion
-        {...{ picture, time, longestTimeoutMs, tickMs, messages, places, box }}
+        {...{ picture, time, longestTimeoutMs, tickMs, messages, places, box, notation }}
         chosen={selection?.kind === 'message' ? selection.id : null}
       />
     </div>
@@ -254,7 +265,9 @@ const Member = memo(function Member({
   readonly isSelected: boolean;
   readonly onSelect: RingProps['onSelect'];
 }): ReactElement {
-  const { id, role, term, condition } = member;
+  const { id, term, condition } = member;
+  const notation = useContext(NotationContext);
+  const role = notation.has('roles') ? member.role : 'server';
   const troubles = member.troubles.filter((trouble) => trouble !== unreachable);
   const select = (): void => {
     onSelect({ kind: 'member', id });
@@ -264,26 +277,27 @@ const Member = memo(function Member({
     event.preventDefault();
     select();
   };
-  const what = standing(member);
+  const what = role === 'server' && condition === 'running' ? 'Server' : standing(member);
+  const facts = [what, ...(notation.has('terms') ? [`term ${term}`] : []), ...troubles];
   const name = letterOf(id);
   const initials = initialsOf(id);
   // Beside a name there is room for what is unusual.
   const isUsual = condition === 'running' && role === 'follower';
   return (
     <g
-      className={`member ${condition} ${role} ${termClass(term)}`}
+      className={`member ${condition} ${role} ${colourClass(notation, term)}`}
       transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}
       role="button"
       tabIndex={0}
       aria-pressed={isSelected}
-      aria-label={`${name}: ${what}, term ${term}${troubles.length > 0 ? `, ${troubles.join(', ')}` : ''}`}
+      aria-label={`${name}: ${facts.join(', ')}`}
       data-member={id.replaceAll(/[\u2068\u2069]/g, '')}
       data-role={condition === 'running' ? role : condition}
       onClick={select}
       onKeyDown={onKeyDown}
     >
       {isSelected && <circle r={nodeRadius + 18} className="selected" />}
-      <circle r={nodeRadius + 8} className="timer-rail" />
+      <circle r={nodeRadius + 8} className={notation.has('timers') ? 'timer-rail' : 'timer-rail unused'} />
       <circle r={nodeRadius} className="body" />
       <text className="letter" y={role === 'leader' ? 20 : 13}>
         {initials}
@@ -295,7 +309,7 @@ const Member = memo(function Member({
         {initials === plainName(id) ? what : isUsual ? name : `${name}, ${what}`}
         {troubles.length > 0 && `, ${troubles.join(', ')}`}
       </text>
-      <TermBadge term={term} {...badgePlaceOf({ x, y })} />
+      {notation.has('terms') && <TermBadge term={term} {...badgePlaceOf({ x, y })} />}
     </g>
   );
 });
