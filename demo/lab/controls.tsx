@@ -1,5 +1,5 @@
 /** Playback controls: play, pause, step forward and back, speed, and seeking. */
-import type { ReactElement } from 'react';
+import { type ReactElement, useContext } from 'react';
 import {
   Button,
   Label,
@@ -11,6 +11,7 @@ import {
   SliderThumb,
   SliderTrack,
 } from 'react-aria-components';
+import { NotationContext } from '../view/notation.ts';
 import { type Player, speeds } from './player.ts';
 import { useFrame } from './use-frame.ts';
 
@@ -177,7 +178,8 @@ function Verdict({ player }: { readonly player: Player }): ReactElement | null {
   const isLinearizable = useFrame(player, (frame) => frame.isLinearizable);
   // What harm was done says more.
   const isHarmed = useFrame(player, ({ harm, time }) => harm !== null && harm.at <= time);
-  if (!hasAnswers || isHarmed) return null;
+  const isIntroduced = useContext(NotationContext).has('linearizability');
+  if (!isIntroduced || !hasAnswers || isHarmed) return null;
   return isLinearizable ? (
     <span
       className="verdict good"

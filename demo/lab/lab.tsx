@@ -8,6 +8,7 @@ import type { Task } from '../tasks/task.ts';
 import { TaskPanel } from '../tasks/task-panel.tsx';
 import { LogLegend } from '../view/log-legend.tsx';
 import { Logs } from '../view/logs.tsx';
+import { fullNotation, NotationContext } from '../view/notation.ts';
 import type { Selection } from '../view/ring.tsx';
 import { Timeline } from '../view/timeline.ts';
 import { readSelection } from './address.ts';
@@ -49,6 +50,8 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const [selection, setSelection] = useState(() => readSelection(location.hash));
   const [lesson, setLesson] = useState<Lesson | null>(null);
   const [firstStep, setFirstStep] = useState(0);
+  const [lessonNotation, setLessonNotation] = useState(fullNotation);
+  const notation = lesson === null ? fullNotation : lessonNotation;
   const [task, setTask] = useState<Task | null>(null);
   const [span, setSpan] = useState(usualSpanMs);
   const [isPresenting, present] = usePresenting();
@@ -123,7 +126,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   if (member !== undefined && !hasChosenMember) setHasChosenMember(true);
   const isHinted = !hasChosenMember && selection === null && lesson === null && recordedMs === null && !isKiosk;
   const isTaught = lesson !== null || task !== null;
-  return (
+  const workbench = (
     <div className="workbench">
       {!isEmbedded && (
         <ClusterMenu
@@ -151,13 +154,15 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
         </div>
       )}
       <Stage player={player} selection={selection} onSelect={setSelection} problem={problem} />
-      <section className="log-view" aria-label="Logs of all members">
-        <h2>
-          Logs <small>Each entry has a term and a command.</small>
-        </h2>
-        <AllLogs player={player} selection={selection} onSelect={setSelection} />
-        <LogLegend />
-      </section>
+      {notation.has('logs') && (
+        <section className="log-view" aria-label="Logs of all members">
+          <h2>
+            Logs <small>Each entry has {notation.has('terms') && 'a term and '}a command.</small>
+          </h2>
+          <AllLogs player={player} selection={selection} onSelect={setSelection} />
+          <LogLegend />
+        </section>
+      )}
       <aside>
         {!isTaught && (
           <>
@@ -172,6 +177,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
             player={player}
             firstStep={firstStep}
             onStep={keepStep}
+            onNotation={setLessonNotation}
             next={isEmbedded ? null : (next ?? null)}
             onNext={() => {
               if (next !== undefined) begin(next);
@@ -218,16 +224,18 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
         )}
         {flight !== undefined && <MessagePanel player={player} flight={flight} />}
         {selection?.kind === 'link' && <LinkPanel player={player} between={selection.between} />}
-        <section className="time-view" aria-label="Space-time diagram">
-          <SpaceTimeView
-            player={player}
-            timeline={timeline}
-            selection={selection}
-            span={span}
-            zoom={zoom}
-            seek={seek}
-          />
-        </section>
+        {notation.has('space-time') && (
+          <section className="time-view" aria-label="Space-time diagram">
+            <SpaceTimeView
+              player={player}
+              timeline={timeline}
+              selection={selection}
+              span={span}
+              zoom={zoom}
+              seek={seek}
+            />
+          </section>
+        )}
       </div>
       <TimeControls player={player} isPresenting={isPresenting} present={present} />
       <Help
@@ -238,6 +246,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
       />
     </div>
   );
+  return <NotationContext value={notation}>{workbench}</NotationContext>;
 }
 
 interface LogsProps {

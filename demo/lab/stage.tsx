@@ -1,8 +1,10 @@
 /** The main view: the cluster as a ring, with information about the whole run in its corners. */
 import type { NodeId } from 'flotilla/devtools';
-import { type ReactElement, useCallback } from 'react';
+import { type ReactElement, useCallback, useContext } from 'react';
 import { Button } from 'react-aria-components';
+import { requestsAt } from '../view/client-requests.ts';
 import { withLetters } from '../view/names.ts';
+import { NotationContext } from '../view/notation.ts';
 import { Ring, type Selection } from '../view/ring.tsx';
 import { brokenRules } from './broken-rules.ts';
 import type { Player } from './player.ts';
@@ -21,6 +23,7 @@ interface StageProps {
 
 export function Stage({ player, selection, onSelect, problem }: StageProps): ReactElement {
   const frame = useFrame(player, (shown) => shown);
+  const hasClients = useContext(NotationContext).has('clients');
   const onLink = useCallback(
     (one: NodeId, other: NodeId) => {
       onSelect({ kind: 'link', between: [one, other] });
@@ -34,6 +37,7 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
       <Ring
         picture={picture}
         flights={player.recording.flights(time)}
+        requests={hasClients ? requestsAt(player.recording.operations, time) : undefined}
         time={time}
         longestTimeoutMs={2 * run.setup.electionTicks * tickMs}
         tickMs={tickMs}

@@ -1,9 +1,10 @@
 /** Shows a lesson: says what to look at, asks what will happen, and plays it. */
-import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
+import { type ReactElement, useEffect, useLayoutEffect, useState, useSyncExternalStore } from 'react';
 import { Button } from 'react-aria-components';
 import type { Player } from '../lab/player.ts';
 import { controlBy } from '../lab/step-control.ts';
-import type { Lesson, Prediction } from './lesson.ts';
+import { fullNotation, type Notation } from '../view/notation.ts';
+import { type Lesson, notationAt, type Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 
 interface LessonPanelProps {
@@ -12,6 +13,8 @@ interface LessonPanelProps {
   /** From 0. */
   readonly firstStep: number;
   readonly onStep: (step: number) => void;
+  /** Receives the parts of the drawing that the current step shows. */
+  readonly onNotation: (notation: Notation) => void;
   /** Null in a frame: the page around it says what comes next. */
   readonly onEnd: (() => void) | null;
   /** The lesson after this one; null after the last, and in a frame. */
@@ -27,7 +30,7 @@ const whole = (text: string): string => text.replaceAll(' = ', '\u00A0=\u00A0');
 const forward = { introduced: 'Show me', playing: 'Skip to the end', shown: 'Continue' } as const;
 
 export function LessonPanel(props: LessonPanelProps): ReactElement | null {
-  const { lesson, player, firstStep, onStep, onEnd, next, onNext, onPrevious } = props;
+  const { lesson, player, firstStep, onStep, onNotation, onEnd, next, onNext, onPrevious } = props;
   const [lessonPlayer] = useState(() => new LessonPlayer(lesson, player, firstStep));
   const { place, answers } = useSyncExternalStore(lessonPlayer.subscribe, () => lessonPlayer.state);
   useEffect(() => lessonPlayer.start(), [lessonPlayer]);
@@ -35,12 +38,17 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   useEffect(() => {
     onStep(place.step);
   }, [onStep, place.step]);
+  const isShown = place.phase === 'shown';
+  const [showsAll, setShowsAll] = useState(false);
+  useLayoutEffect(() => {
+    const introduced = notationAt(lesson, place.step, isShown);
+    onNotation(showsAll ? new Set([...introduced, ...fullNotation]) : introduced);
+  }, [onNotation, lesson, place.step, isShown, showsAll]);
 
   const step = lesson.steps[place.step];
   if (step === undefined) return null;
   const { ask } = step;
   const answer = answers.get(place.step) ?? null;
-  const isShown = place.phase === 'shown';
   const isOver = isShown && place.step === lesson.steps.length - 1;
   return (
     <section className="panel lesson" aria-label="Lesson">
@@ -92,6 +100,16 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
           </Button>
         )}
         {onEnd !== null && <Button onPress={onEnd}>End the lesson</Button>}
+        <label className="all-details">
+          <input
+            type="checkbox"
+            checked={showsAll}
+            onChange={({ target }) => {
+              setShowsAll(target.checked);
+            }}
+          />
+          All details
+        </label>
       </div>
     </section>
   );

@@ -4,6 +4,7 @@
  */
 import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
 import type { ClusterAction, ClusterSetup } from 'flotilla/simulation';
+import { fullNotation, type Notation, type NotationPart } from '../view/notation.ts';
 import { leaderOf, type Timeline } from '../view/timeline.ts';
 
 /** A question with its answers. */
@@ -14,6 +15,8 @@ export interface Prediction {
   readonly right: number;
   /** Said when it has happened. */
   readonly because: string;
+  /** The parts of the drawing that `because` explains. They appear with it. */
+  readonly introduces?: readonly NotationPart[];
 }
 
 /**
@@ -31,7 +34,10 @@ export type ScriptedAction = Readonly<Record<string, unknown>> & {
 };
 
 export interface Step {
+  /** Shown, like the question, beside the cluster at the start of the step. */
   readonly say: string;
+  /** The parts of the drawing that `say` explains. They stay until the lesson ends. */
+  readonly introduces?: readonly NotationPart[];
   readonly ask?: Prediction;
   readonly actions?: readonly ScriptedAction[];
   /** Begins where this step has ended, from 0, in place of the one before. */
@@ -54,9 +60,24 @@ export interface Lesson {
   /** The question that it answers. */
   readonly about: string;
   readonly setup: Partial<ClusterSetup>;
+  /** The parts of the drawing that the lesson needs from earlier lessons. If omitted, everything is drawn. */
+  readonly assumes?: readonly NotationPart[];
   readonly steps: readonly Step[];
   /** Where to read more. */
   readonly source: string;
+}
+
+/** What the lessons up to log replication introduce, and most later lessons need. */
+export const basicNotation: readonly NotationPart[] = ['roles', 'terms', 'votes', 'heartbeats', 'logs', 'commitment'];
+
+/**
+ * Returns the parts of the drawing that a lesson shows in a step.
+ * @param isExplained whether the step has played, so that the answer to its question is shown
+ */
+export function notationAt({ assumes, steps }: Lesson, step: number, isExplained: boolean): Notation {
+  const bySteps = steps.slice(0, step + 1).flatMap(({ introduces }) => introduces ?? []);
+  const byAnswers = steps.slice(0, isExplained ? step + 1 : step).flatMap(({ ask }) => ask?.introduces ?? []);
+  return new Set([...(assumes ?? fullNotation), ...bySteps, ...byAnswers]);
 }
 
 const ordinals = ['', 'second ', 'third ', 'fourth '];
