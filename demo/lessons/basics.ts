@@ -17,12 +17,13 @@ export const basics: Lesson = {
   about: 'What are a log and a state machine, and why is one server not enough?',
   setup: { seed: 19, members: 1, asInThePaper: true },
   source: 'Raft paper, section 2',
+  assumes: [],
   steps: [
     {
       say:
-        'The circle is a server. A client is a program that sends it commands. The client sends x = 1, and the ' +
-        'server appends that command to its log: a numbered list on its disk. The next lesson explains the ' +
-        'term, which is the bold number in each entry.',
+        'The circle is a server. The laptop is a client: a program that sends it commands. The client sends x = ' +
+        '1, and the server appends that command to its log, a numbered list on its disk.',
+      introduces: ['clients', 'logs'],
       actions: [elect, write('x', '1', 500)],
       until: 2000,
     },
@@ -30,6 +31,7 @@ export const basics: Lesson = {
       say:
         'The server applies the commands in log order to its state machine, here a table of variables. The state ' +
         'is shown beside the log. The client sends y = 2, and then it sends x = 3.',
+      introduces: ['states'],
       ask: {
         question: 'What is the state afterwards?',
         answers: ['x: 1, y: 2', 'x: 3, y: 2', 'x: 4, y: 2'],
@@ -54,8 +56,10 @@ export const basics: Lesson = {
     },
     {
       say:
-        'Start again with three servers, called members. The client sends the same commands to the leader, which ' +
-        'copies them into the logs of its followers. Equal logs produce equal states.',
+        'Start again with three servers, called members. The members elect a leader, which gets a crown. The ' +
+        'client sends the same commands to the leader, which copies them into the logs of its followers (+1). ' +
+        'Equal logs produce equal states.',
+      introduces: ['roles'],
       setup: { seed: 19, members: 3, asInThePaper: true },
       actions: [elect, write('x', '1', 'becomes leader'), write('y', '2', 1500), write('x', '3', 1500)],
       until: 6000,

@@ -1,5 +1,5 @@
 /** The lessons on what the Raft paper says. The members do only that: figure 2, with nothing that Flotilla adds. */
-import type { Lesson } from './lesson.ts';
+import { basicNotation, type Lesson } from './lesson.ts';
 
 const five = { seed: 10, members: 5, asInThePaper: true } as const;
 const three = { seed: 19, members: 3, asInThePaper: true } as const;
@@ -17,18 +17,22 @@ export const election: Lesson = {
   about: 'How do five members elect a leader?',
   setup: five,
   source: 'Raft paper, section 5.2',
+  assumes: ['roles'],
   steps: [
     {
       say:
         'Five members start as followers. The ring around each member is its election timer. Election timeouts ' +
         'are randomized.',
+      introduces: ['timers', 'votes'],
       ask: {
         question: 'What does a follower do when its election timer expires?',
         answers: ['It becomes leader immediately', 'It waits for a leader', 'It requests votes from the other members'],
         right: 2,
         because:
-          'Each election starts a numbered period, called a term (§5.1). S1 starts term 1 as a candidate and ' +
-          'votes for itself. With three of five votes, it becomes leader.',
+          'Each election starts a numbered period, called a term (§5.1). S1 starts term 1 as a candidate and votes ' +
+          'for itself. It requests the other votes (?!). With three of five votes, it becomes leader. The badge and' +
+          ' colour of a member show its term.',
+        introduces: ['terms'],
       },
       until: 'becomes leader in term 1',
     },
@@ -36,6 +40,7 @@ export const election: Lesson = {
       say:
         'The leader sends heartbeats (♥). A heartbeat is an empty AppendEntries, the message that otherwise ' +
         'carries log entries. It resets the election timer of the follower.',
+      introduces: ['heartbeats'],
       ask: {
         question: 'What else resets a follower’s election timer?',
         answers: ['Granting a vote', 'Denying a vote', 'Receiving any message'],
@@ -58,9 +63,9 @@ export const election: Lesson = {
       until: 'becomes leader in term 2',
     },
     {
-      say: 'The old leader restarts. The number, colour and shape of a member show its term.',
+      say: 'The old leader restarts.',
       ask: {
-        question: 'What is the old leader’s role now?',
+        question: 'Which role will the old leader have?',
         answers: ['A follower', 'A candidate', 'The leader of term 1'],
         right: 0,
         because: 'Every member starts as a follower (§5.2). It learns of term 2 from the new leader’s first message.',
@@ -77,10 +82,21 @@ export const splitVote: Lesson = {
   about: 'What if two members start an election at the same time?',
   setup: { ...five, seed: 20, members: 4 },
   source: 'Raft paper, section 5.2',
+  assumes: ['roles', 'terms', 'timers', 'votes', 'heartbeats'],
   steps: [
-    { say: 'Four members elect a leader. A majority of four is three.', until: 'becomes leader in term 1', speed: 2 },
     {
-      say: 'The leader crashes. Three members are left, so a candidate needs all three votes.',
+      say:
+        'Four members elect a leader. A majority of four is three. The shaded outline encloses the members that ' +
+        'agree with a candidate or leader.',
+      introduces: ['quorum'],
+      until: 'becomes leader in term 1',
+      speed: 2,
+    },
+    {
+      say:
+        'The leader crashes. Three members are left, so a candidate needs all three votes. The space-time diagram' +
+        ' has a lane for each member, and a line for each message.',
+      introduces: ['space-time'],
       actions: [{ kind: 'crash', member: 'leader' }],
       until: 1000,
     },
@@ -91,8 +107,8 @@ export const splitVote: Lesson = {
         answers: ['The one that requests votes first', 'Both', 'Neither'],
         right: 2,
         because:
-          'One candidate has two votes, and the other has only its own. Timeouts are randomized, so eventually ' +
-          'one timer expires well before the others (§5.2). Here that happens in term 3.',
+          'One candidate got two votes, and the other only its own. Timeouts are randomized, so eventually one ' +
+          'timer expires well before the others (§5.2). Here that happens in term 3.',
       },
       actions: [
         { kind: 'time-out', member: 'follower' },
@@ -109,10 +125,14 @@ export const replication: Lesson = {
   about: 'When is a command committed?',
   setup: five,
   source: 'Raft paper, section 5.3',
+  assumes: ['roles', 'terms', 'votes', 'heartbeats', 'logs', 'states', 'clients'],
   steps: [
     elected,
     {
-      say: 'A client sends x = 1 to the leader. In the logs, a dashed border marks an entry that is not committed yet.',
+      say:
+        'A client sends x = 1 to the leader. An entry has a dashed border until its member knows that it is ' +
+        'committed, which means permanent. The leader knows that first.',
+      introduces: ['commitment'],
       actions: [{ kind: 'write', member: 'leader', key: 'x', value: '1' }],
       until: 'receives success',
       speed: 0.5,
@@ -158,6 +178,7 @@ export const replication: Lesson = {
       say:
         'One follower restarts. In its log, ▲ marks matchIndex, the last entry that the leader knows it has. △ ' +
         'marks nextIndex, the entry that the leader sends next.',
+      introduces: ['progress'],
       ask: {
         question: 'What happens to x = 3?',
         answers: ['It is lost', 'The client has to retry it', 'The leader replicates it to the follower'],
@@ -176,12 +197,13 @@ export const partition: Lesson = {
   about: 'What happens to commands on each side of a partition?',
   setup: { ...five, seed: 26 },
   source: 'Raft paper, section 5.3',
+  assumes: [...basicNotation, 'states', 'clients', 'timers'],
   steps: [
     elected,
     {
       say:
-        'A partition separates the leader and one follower from the other three members. A client sends x = old ' +
-        'to the leader.',
+        'A partition separates the leader and one follower from the other three members (red links). A client ' +
+        'sends x = old to the leader.',
       ask: {
         question: 'What do the other members do?',
         answers: ['They wait for the leader', 'They elect a leader', 'They work without a leader'],
@@ -204,7 +226,8 @@ export const partition: Lesson = {
         right: 2,
         because:
           'The new leader reaches three members, and the old leader only two. The two sides now have different ' +
-          'entries at index 1.',
+          'entries at index 1, and a red border marks the conflict.',
+        introduces: ['conflicts'],
       },
       actions: [{ kind: 'write', member: 'leader', key: 'x', value: 'new' }],
       until: 'receives success',
@@ -231,6 +254,7 @@ export const restriction: Lesson = {
   about: 'Can a member that is missing a committed entry become leader?',
   setup: three,
   source: 'Raft paper, section 5.4.1',
+  assumes: [...basicNotation, 'clients', 'timers'],
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
@@ -263,10 +287,14 @@ export const disks: Lesson = {
   about: 'What must a member persist before it responds?',
   setup: three,
   source: 'Raft paper, figure 2',
+  assumes: [...basicNotation, 'states', 'clients'],
   steps: [
     written,
     {
-      say: 'A follower crashes and restarts from the state on its disk.',
+      say:
+        'A follower crashes and restarts from the state on its disk. The green bar in each log is the commit ' +
+        'index: the last entry known to be committed.',
+      introduces: ['commit-index'],
       ask: {
         question: 'What must be on its disk?',
         answers: [
@@ -280,7 +308,7 @@ export const disks: Lesson = {
           'rule”, then “A member forgets its vote in a crash”.',
       },
       actions: [
-        { kind: 'crash', member: 'follower' },
+        { kind: 'crash', member: 'follower', after: 600 },
         { kind: 'start', member: 'gone', after: 1500 },
       ],
       until: 'is back',
@@ -291,7 +319,8 @@ export const disks: Lesson = {
         question: 'How does it learn which entries are committed?',
         answers: ['From its disk', 'From the leader', 'From a client'],
         right: 1,
-        because: 'Its commit index is 0 after the crash. The leader’s next message tells it that entry 1 is committed.',
+        because:
+          'Its commit index was 0 after the crash. The leader’s next message tells it that entry 1 is committed.',
       },
       until: 2000,
     },
@@ -304,12 +333,14 @@ export const snapshots: Lesson = {
   about: 'What if a follower needs entries that the leader has discarded?',
   setup: { ...three, snapshotEntries: 4 },
   source: 'Raft paper, section 7',
+  assumes: [...basicNotation, 'states', 'clients'],
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
       say:
-        'One follower crashes. A client sends nine commands. The other members take a snapshot of their state and ' +
-        'discard old entries (grey).',
+        'One follower crashes. A client sends nine commands. The other members take a snapshot of their state and' +
+        ' discard old entries (grey).',
+      introduces: ['snapshots'],
       actions: [
         { kind: 'crash', member: 'follower' },
         ...Array.from(
@@ -339,28 +370,32 @@ export const jointConsensus: Lesson = {
   about: 'How can the membership change while the cluster stays available?',
   setup: three,
   source: 'Raft paper, section 6',
+  assumes: [...basicNotation, 'clients'],
   steps: [
     written,
     {
-      say: 'A fourth member joins as a learner: it receives the log but does not vote.',
+      say:
+        'A fourth member joins as a learner: it receives the log but does not vote. The log records each ' +
+        'configuration, which lists the voters.',
       actions: [{ kind: 'add' }],
       until: 4000,
       speed: 2,
     },
     {
       say:
-        'The new member now replaces a follower. During joint consensus, every decision needs a majority of the ' +
-        'old configuration and a majority of the new one. The two outlines show them.',
+        'The new member replaces a follower. During joint consensus, every decision needs a majority of the old ' +
+        'configuration and a majority of the new one.',
       ask: {
         question: 'What could go wrong if each member switched directly to the new configuration?',
         answers: ['Two leaders in one term', 'Nothing'],
         right: 0,
         because:
-          'A majority of the old configuration and a majority of the new one could each elect a leader (§6). ' +
-          'Joint consensus prevents this by requiring both majorities.',
+          'A majority of the old configuration and a majority of the new one could each elect a leader (§6). Joint ' +
+          'consensus prevents this with an extra step: entry 3 has both configurations, and entry 4 has only the ' +
+          'new one.',
       },
       actions: [{ kind: 'replace', member: 'follower', by: 'newcomer' }],
-      until: 'Voters: S1 S3 S4.',
+      until: 1500,
       speed: 0.5,
     },
   ],
@@ -372,6 +407,7 @@ export const reads: Lesson = {
   about: 'Can a leader serve a read from its local state?',
   setup: { ...five, seed: 26 },
   source: 'Raft paper, section 8',
+  assumes: [...basicNotation, 'states', 'clients'],
   steps: [
     elected,
     {
@@ -380,7 +416,10 @@ export const reads: Lesson = {
       until: 'becomes leader in term 2',
     },
     {
-      say: 'A client sends x = new to the new leader. Another client reads x from the new leader.',
+      say:
+        'A client sends x = new to the new leader. It then reads x from the new leader. Reads are linearizable if' +
+        ' they never miss a completed write (§8).',
+      introduces: ['linearizability'],
       actions: [
         { kind: 'write', member: 'leader', key: 'x', value: 'new' },
         { kind: 'read', member: 'leader', key: 'x', after: 'receives success' },
@@ -389,9 +428,12 @@ export const reads: Lesson = {
       speed: 0.5,
     },
     {
-      say: 'A third client reads x from the old leader.',
+      say:
+        'The client then reads x from the old leader. That leader has committed nothing in its term, so it first ' +
+        'appends a no-op (·): an entry without a command.',
+      introduces: ['no-ops'],
       ask: {
-        question: 'What response does this client get?',
+        question: 'What response does the client get?',
         answers: ['x does not exist', 'x = new', 'No response yet'],
         right: 2,
         because:

@@ -1,5 +1,5 @@
 /** The lessons on what Flotilla adds to the paper. Most of it is in Ongaro’s dissertation. */
-import type { Lesson } from './lesson.ts';
+import { basicNotation, type Lesson } from './lesson.ts';
 
 const five = { seed: 7, members: 5 } as const;
 const three = { seed: 7, members: 3 } as const;
@@ -11,12 +11,13 @@ export const preVote: Lesson = {
   about: 'How does Pre-Vote keep a returning follower from disrupting the cluster?',
   setup: five,
   source: 'Ongaro’s dissertation, section 9.6',
+  assumes: [...basicNotation, 'no-ops', 'timers', 'space-time'],
   steps: [
-    elected,
+    { ...elected, say: 'Five members elect a leader. In Flotilla, a new leader always appends a no-op (·).' },
     {
       say:
         'One follower is isolated, and its election timer expires repeatedly. Flotilla adds Pre-Vote to the ' +
-        'paper: before a member increments its term, it checks that a majority would vote for it.',
+        'paper: before a member increments its term, it checks that a majority would vote for it (?).',
       ask: {
         question: 'What happens to the follower’s term?',
         answers: ['It stays the same', 'It increases each time', 'It resets to 0'],
@@ -51,6 +52,7 @@ export const checkQuorum: Lesson = {
   about: 'What does a leader do when no follower responds?',
   setup: five,
   source: 'Ongaro’s dissertation, section 6.2',
+  assumes: [...basicNotation, 'no-ops', 'timers', 'space-time'],
   steps: [
     elected,
     {
@@ -62,7 +64,8 @@ export const checkQuorum: Lesson = {
         answers: ['No', 'Yes, for a short time', 'Yes, until the partition heals'],
         right: 1,
         because:
-          'For 1.8 seconds there are two leaders, and only the new one can commit entries. Then the old leader steps down (§6.2).',
+          'For 1.8 seconds there were two leaders, and only the new one could commit entries. Then the old leader ' +
+          'stepped down (§6.2).',
       },
       actions: [{ kind: 'part', side: ['leader'] }],
       until: 6000,
@@ -76,6 +79,7 @@ export const exactlyOnce: Lesson = {
   about: 'The response was lost. Is it safe for the client to retry?',
   setup: { ...three, seed: 9 },
   source: 'Ongaro’s dissertation, section 6.3',
+  assumes: [...basicNotation, 'no-ops', 'states', 'clients'],
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
@@ -107,6 +111,7 @@ export const transfer: Lesson = {
   about: 'How can a leader step down without a long outage?',
   setup: five,
   source: 'Ongaro’s dissertation, section 3.10',
+  assumes: [...basicNotation, 'no-ops', 'timers', 'space-time'],
   steps: [
     elected,
     {
@@ -132,6 +137,7 @@ export const sleepingTabs: Lesson = {
   about: 'What is different when members are browser tabs?',
   setup: three,
   source: 'docs/guides/multi-tab.md',
+  assumes: [...basicNotation, 'no-ops', 'timers', 'clients'],
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
@@ -149,8 +155,8 @@ export const sleepingTabs: Lesson = {
         answers: ['No: it must confirm its leadership first', 'Yes: it is still the leader'],
         right: 0,
         because:
-          'It cannot detect that it was frozen, so it still considers itself the leader of term 1. When it ' +
-          'tries to confirm this with a majority, it learns of term 2.',
+          'It could not detect that it was frozen, so it still considered itself the leader of term 1. When it ' +
+          'tried to confirm this with a majority, it learned of term 2.',
       },
       actions: [
         { kind: 'wake', member: 'frozen' },

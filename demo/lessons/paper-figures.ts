@@ -1,5 +1,5 @@
 /** The figures of the Raft paper (extended version) that show a run, with their own servers, logs and terms. */
-import type { ScriptedAction, Lesson } from './lesson.ts';
+import { basicNotation, type Lesson, type ScriptedAction } from './lesson.ts';
 
 /** Only those who are told to stand for election do so. */
 const quietSetup = { seed: 8, asInThePaper: true, sendsSingly: true, electionTicks: 200 } as const;
@@ -27,6 +27,7 @@ export const figure2: Lesson = {
   about: 'The whole algorithm, shown live for one member',
   setup: { ...quietSetup, members: 3 },
   source: 'Raft paper, section 5',
+  assumes: [...basicNotation, 'clients', 'states', 'commit-index', 'progress'],
   steps: [
     {
       say:
@@ -52,7 +53,10 @@ export const figure2: Lesson = {
           'currentTerm, votedFor and the log are persistent. commitIndex and lastApplied are volatile and restart ' +
           'at 0 (figure 2).',
       },
-      actions: [crashes('S3'), { ...starts('S3'), after: 500 }],
+      actions: [
+        { ...crashes('S3'), after: 600 },
+        { ...starts('S3'), after: 500 },
+      ],
       until: 'S3 is back',
     },
   ],
@@ -68,23 +72,26 @@ export const figure6: Lesson = {
     logs: Array.from({ length: 5 }, (_, i) => (i === 3 ? '1x=3 1y=1 |' : '1x=3 1y=1 1y=9 2x=2 |')),
   },
   source: 'Raft paper, section 5.3',
+  assumes: [...basicNotation, 'clients', 'commit-index'],
   steps: [
     {
       say:
-        'Each entry holds a command and the term in which a leader received it (figure 6). S4 is isolated. S1 ' +
-        'becomes leader in term 3, and a client sends x = 0.',
+        'Each entry holds a command and the term in which a leader received it (figure 6). S4 loses its links. S1' +
+        ' becomes leader in term 3, and a client sends x = 0.',
       actions: [{ ...apart('S4'), after: 1000 }, stands('S1'), writes('S1', '0', 'S1 becomes leader in term 3')],
       until: 'receives success',
     },
     {
       say:
-        'S2 is isolated too. Clients send y = 7 and x = 5. Then S5 is isolated, and a client sends x = 4. The ' +
-        'logs now match the figure.',
+        'S2 loses its links too. The client sends y = 7 and then sends x = 5. Then S5 loses its links, and the ' +
+        'client sends x = 4.',
       ask: {
-        question: 'Up to which entry is the log committed?',
+        question: 'Up to which entry will the log be committed?',
         answers: ['Entry 5', 'Entry 8', 'Entry 7'],
         right: 2,
-        because: 'S1, S3 and S5 have entry 7: three of five. Only S1 and S3 have entry 8.',
+        because:
+          'S1, S3 and S5 have entry 7: three of five. Only S1 and S3 have entry 8. These are the logs of the paper ' +
+          '(figure 6).',
       },
       actions: [
         apart('S2'),
@@ -96,7 +103,7 @@ export const figure6: Lesson = {
       until: 2500,
     },
     {
-      say: 'All links heal. S1 replicates the missing entries, and entry 8 is committed.',
+      say: 'All links heal. S1 replicates the missing entries and commits entry 8.',
       actions: [heals],
       until: 4000,
     },
@@ -121,6 +128,7 @@ export const figure7: Lesson = {
     ],
   },
   source: 'Raft paper, section 5.3',
+  assumes: [...basicNotation, 'clients', 'conflicts', 'progress'],
   steps: [
     {
       say:
@@ -154,17 +162,17 @@ export const figure7: Lesson = {
         'For each follower, S1 decreases nextIndex (△) until the two logs match, then sends the entries after ' +
         'that point (§5.3).',
       ask: {
-        question: 'Which members still have entries that S1 does not have?',
+        question: 'Which members will keep entries that the leader does not have?',
         answers: ['S6 and S7', 'None', 'S4 and S5'],
         right: 2,
         because:
-          'Their entries 11 and 12 come after the last entry of S1. A follower deletes entries only when they ' +
-          'conflict with entries from the leader (figure 2).',
+          'S4 and S5 have entry 11, which comes after the leader’s last entry. A follower deletes entries only when' +
+          ' they conflict with entries from the leader (figure 2).',
       },
       until: 5000,
     },
     {
-      say: 'A client sends x = 8. S1 replicates it as entry 11. All seven logs are now identical.',
+      say: 'A client sends x = 8. S1 replicates it as entry 11, which makes all seven logs identical.',
       actions: [writes('S1', '8')],
       until: 2000,
     },
@@ -201,9 +209,12 @@ export const figure8: Lesson = {
   about: 'An entry is stored on a majority. Why is it not committed?',
   setup: setup8,
   source: 'Raft paper, section 5.4.2',
+  assumes: [...basicNotation, 'clients', 'conflicts'],
   steps: [
     {
-      say: '(a) S1 is leader in term 2. A client sends x = 2 to S1. Only S2 receives entry 2.',
+      say:
+        '(a) S1 becomes leader in term 2. A client sends x = 2 to S1. Because of a partition, only S2 receives ' +
+        'entry 2.',
       actions: a,
       until: 3000,
     },
@@ -212,7 +223,7 @@ export const figure8: Lesson = {
         '(b) S1 crashes. S5 becomes leader in term 3 with votes from S3 and S4. A client sends x = 3 to S5, and ' +
         'no other member receives it.',
       ask: {
-        question: 'Why does S2 deny its vote to S5?',
+        question: 'Why will S2 deny its vote to S5?',
         answers: ['It still follows S1', 'It has voted for S3', 'Its log is more up to date'],
         right: 2,
         because: 'S2 has an entry from term 2. The last entry of S5 was from term 1 (§5.4.1).',
@@ -225,18 +236,21 @@ export const figure8: Lesson = {
         '(c) S5 crashes and S1 restarts. S1 becomes leader in term 4 and replicates entry 2 to S3. A client sends ' +
         'x = 4 to S1.',
       ask: {
-        question: 'Three of five members now have entry 2. Is it committed?',
-        answers: ['No', 'Yes'],
+        question: 'Will entry 2 be committed once S3 has it too?',
+        answers: ['Not yet', 'Yes, a majority is enough'],
         right: 0,
         because:
-          'Entry 2 is from term 2, and S1 is leader in term 4. A leader commits by counting replicas only for ' +
-          'entries from its current term (§5.4.2).',
+          'Three of five members now have entry 2. But entry 2 is from term 2, and S1 is leader in term 4. A leader' +
+          ' counts replicas only for entries from its current term (§5.4.2). S1 forgot its commit index in the ' +
+          'crash, so its whole log is dashed.',
       },
       actions: c,
       until: 4500,
     },
     {
-      say: '(d) S1 crashes and S5 restarts. S5 becomes leader in term 5 with votes from S2, S3 and S4.',
+      say:
+        '(d) S1 crashes and S5 restarts. S5 becomes leader in term 5 with votes from S2, S3 and S4. Then S1 ' +
+        'restarts.',
       ask: {
         question: 'What happens to x = 2?',
         answers: ['It stays, because a majority has it', 'x = 3 replaces it', 'It comes after x = 3'],
@@ -257,8 +271,8 @@ export const figure8: Lesson = {
         answers: ['Yes, as before', 'Yes, but not entry 3', 'No'],
         right: 2,
         because:
-          'Entry 3 is from term 4, so S1 commits it, which also commits entry 2. S2 and S3 deny their votes, ' +
-          'and S5 gets only two of five.',
+          'Entry 3 is from term 4, so S1 commits it, which also commits entry 2. S2 and S3 deny their votes, and S5' +
+          ' gets only two of five.',
       },
       from: 2,
       actions: [heals, apart('S1', 'S2', 'S3'), { ...crashes('S1'), after: 'Entry 3 is committed' }, ...d.slice(1)],
@@ -273,11 +287,12 @@ export const figure8Broken: Lesson = {
   about: 'What if a leader commits entries from earlier terms by counting replicas?',
   setup: { ...setup8, broken: 'commit-older-terms' },
   source: 'Raft paper, section 5.4.2',
+  assumes: [...basicNotation, 'clients', 'conflicts'],
   steps: [
     {
       say:
-        '(a) S1 is leader in term 2, and only S2 receives x = 2. (b) S1 crashes, S5 becomes leader in term 3, and ' +
-        'no other member receives x = 3.',
+        '(a) S1 becomes leader in term 2, and only S2 receives x = 2. (b) S1 crashes, S5 becomes leader in term ' +
+        '3, and no other member receives x = 3.',
       actions: [...a, { ...crashes('S1'), after: 1000 }, ...b.slice(1)],
       until: 5000,
       speed: 2,
@@ -295,7 +310,7 @@ export const figure8Broken: Lesson = {
         question: 'What is different without the rule?',
         answers: ['A committed command is lost', 'S5 gets no votes', 'Nothing'],
         right: 0,
-        because: 'x = 2 was committed, but only S1 still has it, and S1 will delete it too.',
+        because: 'x = 2 was committed, but only S1 still has it, and will delete it too.',
       },
       actions: d,
       until: 4500,
@@ -312,17 +327,20 @@ export const figure10: Lesson = {
   about: 'Why is it unsafe to switch directly to a new configuration?',
   setup: { ...quietSetup, members: 3, broken: 'switches-directly' },
   source: 'Raft paper, section 6',
+  assumes: [...basicNotation, 'clients', 'states'],
   steps: [
     {
-      say: 'S1, S2 and S3 are voters. S3 is leader in term 1. S4 and S5 are new and receive the log as learners.',
+      say:
+        'S1, S2 and S3 are voters. S3 becomes leader in term 1, and a client sends x = 1. S4 and S5 join as ' +
+        'learners.',
       actions: [stands('S3', 1000), writes('S3', '1', 'S3 becomes leader in term 1'), ...newcomers],
       until: 5000,
       speed: 2,
     },
     {
       say:
-        'The new configuration has all five as voters. Here each member switches directly. S1 and S2 are ' +
-        'partitioned from the rest before they switch.',
+        'The leader makes all five members voters. Here each member switches directly, when it learns that the ' +
+        'entry is committed (§6). A partition cuts off S1 and S2 before they switch.',
       actions: [all, { ...apart('S1', 'S2'), after: 'Voters: S1 S2 S3 S4 S5.' }],
       until: 2000,
     },
@@ -353,11 +371,12 @@ export const figure11: Lesson = {
   about: 'Which majorities decide during joint consensus?',
   setup: { ...quietSetup, members: 3 },
   source: 'Raft paper, section 6',
+  assumes: [...basicNotation, 'clients'],
   steps: [
     {
       say:
-        'C-old decides alone: S1, S2 and S3 are voters. S1 is leader in term 1. S4 and S5 are new and catch up ' +
-        'first.',
+        'C-old decides alone: S1, S2 and S3 are voters. S1 becomes leader in term 1, and a client sends x = 1. S4' +
+        ' and S5 join as learners.',
       actions: [stands('S1', 1000), writes('S1', '1', 'S1 becomes leader in term 1'), ...newcomers],
       until: 5000,
       speed: 2,
@@ -367,12 +386,13 @@ export const figure11: Lesson = {
         'C-old,new: S1 appends an entry with both configurations. Once it takes effect, every decision needs a ' +
         'majority of C-old and a majority of C-new.',
       ask: {
-        question: 'S4, S5 and S1 agree now. Is that enough?',
+        question: 'Would S1, S4 and S5 then be enough for a decision?',
         answers: ['Yes, three of five', 'No, only one of them is in C-old'],
         right: 1,
         because:
-          'A decision also needs two of S1, S2 and S3. In Flotilla, a configuration takes effect once it is ' +
-          'committed. In the paper, it takes effect as soon as it is in the log (§6).',
+          'A decision also needs two of S1, S2 and S3. In Flotilla, a configuration takes effect once a member ' +
+          'knows that it is committed, so S4 and S5 are still learners. In the paper, it takes effect as soon as it' +
+          ' is in the log (§6).',
       },
       actions: [all],
       until: 'jointly with S1 S2 S3',
@@ -380,8 +400,8 @@ export const figure11: Lesson = {
     },
     {
       say:
-        'C-new: S1 appends an entry with only the new configuration. Once it is committed, C-new decides alone. ' +
-        'At no point could C-old and C-new both decide independently (figure 11).',
+        'C-new: entry 4 has only the new configuration. Once it is committed, C-new decides alone. At no point ' +
+        'could C-old and C-new both decide independently (figure 11).',
       until: 'Voters: S1 S2 S3 S4 S5.',
       speed: 0.5,
     },

@@ -1,96 +1,75 @@
-/** What the phrases of the lessons claim, each with the check that compares it with the run. */
-import type { MemberPicture, MessageRecord, NodeId, OperationRecord, Picture } from 'flotilla/devtools';
-import type { ClusterAction } from 'flotilla/simulation';
+/**
+ * What the phrases of the lessons claim, each with the check that compares it with the run. A phrase that states how
+ * things are is checked on `drawn`, the picture beside it. A phrase that narrates an event is checked on the step.
+ */
+import type { NodeId } from 'flotilla/devtools';
 import { brokenRules } from '../../demo/lab/broken-rules.ts';
-import { letterOf } from '../../demo/view/names.ts';
+import { entryText } from '../../demo/view/names.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
-import type { Played } from './played-lesson.ts';
-
-const numbers = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine', 'ten'];
-const count = (word: string): number => {
-  const place = numbers.indexOf(word.toLowerCase());
-  return place < 0 ? Number(word) : place;
-};
-const isMajority = (some: string, all: string): boolean => count(some) === Math.floor(count(all) / 2) + 1;
-
-const membersOf = ({ members }: Picture): readonly MemberPicture[] => [...members.values()];
-const runningIn = (picture: Picture): readonly MemberPicture[] =>
-  membersOf(picture).filter(({ condition }) => condition === 'running');
-const leadersIn = (picture: Picture): readonly MemberPicture[] =>
-  runningIn(picture).filter(({ role }) => role === 'leader');
-const commandsOf = ({ log }: MemberPicture): readonly string[] => log.entries.map(({ text = '' }) => text);
-const holdersIn = (picture: Picture, command: string): readonly MemberPicture[] =>
-  membersOf(picture).filter((member) => commandsOf(member).includes(command));
-const hasCuts = ({ links }: Picture): boolean => [...links.values()].some(({ isCut }) => isCut);
-
-const description = (played: Played | null, text: string): boolean =>
-  played?.story.some((sentence) => sentence.includes(text)) ?? false;
-const winnerOf = ({ story }: Played): string =>
-  story.map((sentence) => /^(\S+) becomes leader/.exec(sentence)?.[1]).find((name) => name !== undefined) ??
-  'no member';
-/** Returns the candidates of the first election that starts in a step, in order. */
-function candidatesOf({ story }: Played): readonly string[] {
-  const all = story.flatMap((sentence) => {
-    const [, name, term] = /^(\S+) starts an election for (term \d+)/.exec(sentence) ?? [];
-    return name === undefined ? [] : [{ name, term }];
-  });
-  return all.flatMap(({ name, term }) => (term === all[0]?.term ? [name] : []));
-}
-const times = ({ actions }: Played, kind: ClusterAction['kind']): number =>
-  actions.filter((action) => action.kind === kind).length;
-/** Returns the target of the lesson's latest action of this kind, as it appears in the picture `at`. */
-function objectOf({ run, shown }: Played, kind: ClusterAction['kind'], at: Picture = shown): MemberPicture {
-  const action = run.actions.findLast(([, done]) => done.kind === kind)?.[1];
-  const member = action !== undefined && 'member' in action ? at.members.get(action.member) : undefined;
-  if (member === undefined) throw new Error(`the lesson does not ${kind} a member`);
-  return member;
-}
-/** Returns whether `id` was the leader before the step's actions. */
-const isLeader = ({ was }: Played, id: NodeId | undefined): boolean => leaderOf(was)?.id === id;
-const sideOf = ({ actions }: Played): readonly NodeId[] =>
-  actions.flatMap((action) => (action.kind === 'part' ? action.side : []));
-const sent = (played: Played | null, kind: string): readonly MessageRecord[] =>
-  (played?.recording.flights(played.begin, played.end) ?? []).flatMap(({ msg, sent: at }) =>
-    msg.kind === kind && at > (played?.begin ?? 0) ? [msg] : [],
-  );
-/** Returns for how many seconds of the step there are exactly `leaders` leaders. */
-function secondsWith({ recording, begin, end }: Played, leaders: number): number {
-  const moments = Array.from({ length: end - begin }, (_, i) => leadersIn(recording.pictureAt(begin + i)));
-  return moments.filter(({ length }) => length === leaders).length / 1000;
-}
-const isAbout = (seconds: number, said: string): boolean => Math.abs(seconds - count(said)) < 0.05;
-/** Returns the latest client request up to the end of the step. */
-const request = ({ recording, end }: Played): OperationRecord => {
-  const last = recording.operations.findLast(({ invoked }) => invoked < end);
-  if (last === undefined) throw new Error('no client asks in this lesson');
-  return last;
-};
-/** Returns whether the client of the latest request reads this value of x. */
-const isTold = (played: Played, value: string): boolean =>
-  description(played, `The client of ${letterOf(request(played).node)} reads x = ${value}.`);
-/** The command that the question is about. */
-const inQuestion = (played: Played): string =>
-  /\w+ = \w+/.exec(played.step.ask?.question ?? '')?.[0] ?? request(played).text;
-
-type Check = (played: Played, ...words: readonly string[]) => boolean;
+import { figureChecks } from './figure-phrases.ts';
+import {
+  type Check,
+  candidatesOf,
+  commandsOf,
+  count,
+  description,
+  hasCuts,
+  holdersIn,
+  inQuestion,
+  isAbout,
+  isLeader,
+  isMajority,
+  isTold,
+  leadersIn,
+  membersOf,
+  numbers,
+  objectOf,
+  request,
+  runningIn,
+  secondsWith,
+  sent,
+  sideOf,
+  times,
+  winnerOf,
+} from './lesson-facts.ts';
 
 /**
- * The check for each phrase, keyed by its pattern. `{n}` matches a number, `{who}` a member name, and `{what}` a
- * command.
+ * The check for each phrase, keyed by its pattern. `{n}` matches a number, `{who}` a member name, `{list}` one
+ * or more names, and `{what}` a command.
  */
 const checks: Readonly<Record<string, Check>> = {
-  // Descriptions of the drawing, which are not checked.
-  'ring around each member|dashed border|▲ marks matchIndex|△ marks nextIndex|colour and shape|two outlines|old entries \\(grey\\)':
-    () => true,
+  ...figureChecks,
+
+  // Descriptions of the drawing.
+  'ring around each member': ({ notation, drawn }) =>
+    notation.has('timers') && membersOf(drawn).every(({ timer }) => timer !== null),
+  'dashed border': ({ notation, drawn }) =>
+    notation.has('commitment') && membersOf(drawn).some(({ log, commit }) => log.entries.length > commit),
+  '▲ marks matchIndex|△ marks nextIndex|nextIndex \\(△\\)': ({ notation, drawn }) =>
+    notation.has('progress') && leaderOf(drawn) !== null,
+  'badge and colour': ({ notation }) => notation.has('terms'),
+  'shaded outline': ({ notation }) => notation.has('quorum'),
+  'space-time diagram': ({ notation }) => notation.has('space-time'),
+  'red border': ({ notation }) => notation.has('conflicts'),
+  'red links': ({ drawn }) => hasCuts(drawn),
+  'green bar': ({ notation, drawn }) =>
+    notation.has('commit-index') && membersOf(drawn).some(({ commit }) => commit > 0),
+  'old entries \\(grey\\)': ({ notation }) => notation.has('snapshots'),
+  'appends a no-op': ({ notation, shown }) =>
+    notation.has('no-ops') && leadersIn(shown).some(({ log }) => log.entries.some((entry) => entryText(entry) === '·')),
+  'circle is a server': ({ notation, drawn }) => !notation.has('roles') && drawn.members.size === 1,
+  'laptop is a client': ({ notation }) => notation.has('clients'),
+  'state is shown beside the log': ({ notation }) => notation.has('states'),
   '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ description: name }) => name === rule),
 
   // Clients, logs and state machines.
-  'circle is a server|client is a program|state is shown beside the log|bold number in each entry': () => true,
+  'leader knows that first': ({ shown }) =>
+    membersOf(shown).every(({ role, commit }) => commit > 0 === (role === 'leader')),
   'applies the commands in log order': ({ shown }) =>
     runningIn(shown).every(({ applied, log }) => applied === log.entries.length),
   '^(x: \\d, y: \\d)$': ({ shown }, state) => runningIn(shown).every(({ appliedState }) => appliedState === state),
   'only server crashes': ({ was, shown }) => was.members.size === 1 && runningIn(shown).length === 0,
-  '^Only wait$|No server is left|^No, it stops$': ({ shown }) => runningIn(shown).length === 0,
+  '^Only wait$|No server is left|^No, it stops$': ({ drawn }) => runningIn(drawn).length === 0,
   '^(?:Read|Write), but not': ({ shown }) => runningIn(shown).length > 0,
   'Start again with {n} servers': ({ described }, n) =>
     described.members.size === count(n) && membersOf(described).every(({ log }) => log.entries.length === 0),
@@ -103,10 +82,10 @@ const checks: Readonly<Record<string, Check>> = {
   '{n} members (?:start|elect)': ({ described }, n) => described.members.size === count(n),
   '{n} of {n} (?:votes, it becomes leader|are a majority)': (_, some, all) => isMajority(some, all),
   'majority of {n} is {n}': (_, all, some) => isMajority(some, all),
-  '{n} of {n} are not a majority': ({ shown }, some, all) =>
-    runningIn(shown).length === count(some) && 2 * count(some) <= count(all),
-  '{n} members are left, so a candidate needs all {n} votes': ({ described }, left, needed) =>
-    runningIn(described).length === count(left) && isMajority(needed, String(described.members.size)),
+  '{n} of {n} are not a majority': ({ drawn }, some, all) =>
+    runningIn(drawn).length === count(some) && 2 * count(some) <= count(all),
+  '{n} members are left, so a candidate needs all {n} votes': ({ drawn }, left, needed) =>
+    runningIn(drawn).length === count(left) && isMajority(needed, String(drawn.members.size)),
 
   // Faults that are injected into members.
   'leader crashes': (played) => times(played, 'crash') === 1 && isLeader(played, objectOf(played, 'crash').id),
@@ -121,8 +100,8 @@ const checks: Readonly<Record<string, Check>> = {
     played.described.members.size === 2 + count(n),
   'isolated|partitioned|partition separates': ({ run }) => run.actions.some(([, { kind }]) => kind === 'part'),
   '(?:^The|and the) partition heals': ({ was, described }) => hasCuts(was) && !hasCuts(described),
-  '{who} (?:re)?(crash|(?<=re)start)e?s': ({ run }, who, kind) =>
-    run.actions.some(([, action]) => action.kind === kind && 'member' in action && action.member === who),
+  '{who} (?:re)?(crash|(?<=re)start)e?s': ({ actions }, who, kind) =>
+    actions.some((action) => action.kind === kind && 'member' in action && action.member === who),
   'leader is frozen': (played) => isLeader(played, objectOf(played, 'freeze').id),
   '(?:leader|It) resumes after {n} seconds': ({ run }, n) => {
     const [frozen = 0, woken = 0] = ['freeze', 'wake'].map(
@@ -139,10 +118,10 @@ const checks: Readonly<Record<string, Check>> = {
     description(played, `${who} starts an election for term ${term}.`),
   '{who} starts an election and becomes leader in term {n}': (played, who, term) =>
     description(played, `${who} becomes leader in term ${term}.`),
-  '{who} (?:still )?(?:is|becomes) leader in term {n}': ({ all, end }, who, term) =>
-    all.some((played) => played.end <= end && description(played, `${who} becomes leader in term ${term}.`)),
-  'last entry of {who} is from term {n}': ({ was }, who, term) =>
-    was.members.get(who as NodeId)?.log.entries.at(-1)?.term === count(term),
+  '{who} (?:still )?becomes leader in term {n}': (played, who, term) =>
+    description(played, `${who} becomes leader in term ${term}.`),
+  'last entry of {who} is from term {n}': ({ drawn }, who, term) =>
+    drawn.members.get(who as NodeId)?.log.entries.at(-1)?.term === count(term),
   '^It becomes leader immediately$|^It waits for a leader$': (played) => candidatesOf(played).length === 0,
   '^It requests votes from the other members$': (played) =>
     sent(played, 'RequestVote').length === played.described.members.size - 1,
@@ -161,7 +140,7 @@ const checks: Readonly<Record<string, Check>> = {
   '^Neither$|^No: its log is behind$': (played) => !candidatesOf(played).includes(winnerOf(played)),
   '^The one that requests votes first$|^Both$|^Yes: it requests votes first$': (played) =>
     candidatesOf(played).includes(winnerOf(played)),
-  'One candidate has {n} votes, and the other has only its own': (played, n) => {
+  'One candidate got {n} votes, and the other only its own': (played, n) => {
     const votes = sent(played, 'RequestVoteResponse').filter(({ reject, term }) => reject === false && term === 2);
     return new Set(votes.map(({ to }) => to)).size === 1 && votes.length + 1 === count(n);
   },
@@ -177,9 +156,9 @@ const checks: Readonly<Record<string, Check>> = {
     recording.operations.some(({ node, text }) => text === command && node === leaderOf(described)?.id),
   'sends {what} to {who}': ({ recording }, command, who) =>
     recording.operations.some(({ node, text }) => text === command && node === who),
-  '[Ee]ntry {n} is committed': ({ shown }, index) => membersOf(shown).some(({ commit }) => commit >= count(index)),
-  '[Ee]ntry {n} is from term {n}': ({ shown }, index, term) =>
-    membersOf(shown).some(({ log }) => log.entries[count(index) - 1]?.term === count(term)),
+  '[Ee]ntry {n} is committed': ({ drawn }, index) => membersOf(drawn).some(({ commit }) => commit >= count(index)),
+  '[Ee]ntry {n} is from term {n}': ({ drawn }, index, term) =>
+    membersOf(drawn).some(({ log }) => log.entries[count(index) - 1]?.term === count(term)),
   '(?:sends|^All) {n} commands': (played, n) => times(played, 'write') === count(n),
   'happens to (?:the entry )?{what}': ({ recording }, command) =>
     recording.operations.some(({ text }) => text === command),
@@ -188,7 +167,7 @@ const checks: Readonly<Record<string, Check>> = {
   '^The one with {what}$': (played, command) => description(played, `success (${command})`),
   '^Both clients$': ({ recording }) => recording.operations.every(({ outcome }) => outcome === 'done'),
   '{n} members (?:now )?have the entry': (played, n) =>
-    holdersIn(played.shown, request(played).text).length === count(n),
+    holdersIn(played.drawn, request(played).text).length === count(n),
   '^As soon as the leader has the entry$': ({ begin, end }) => end - begin < 100,
   '^It keeps the entry and waits$': (played) =>
     holdersIn(played.shown, inQuestion(played)).length > 0 && !description(played, ' receives '),
@@ -197,41 +176,43 @@ const checks: Readonly<Record<string, Check>> = {
   '^The leader replicates it to the follower$': (played) =>
     commandsOf(objectOf(played, 'start')).includes(inQuestion(played)),
   '^It (?:comes after|replaces) {what}$': (played) => holdersIn(played.shown, inQuestion(played)).length > 0,
-  'There are now two leaders': ({ shown }) => leadersIn(shown).length === 2,
-  'is still in term {n} and cannot commit {what}': ({ shown }, term, command) =>
-    holdersIn(shown, command).some(
+  'There are now two leaders': ({ drawn }) => leadersIn(drawn).length === 2,
+  'is still in term {n} and cannot commit {what}': ({ drawn }, term, command) =>
+    holdersIn(drawn, command).some(
       (member) => member.role === 'leader' && member.term === count(term) && member.commit === 0,
     ),
-  'new leader reaches {n} members, and the old leader only {n}': ({ shown }, some, others) => {
-    const followers = leadersIn(shown).map(({ id }) => membersOf(shown).filter(({ leader }) => leader === id).length);
+  'new leader reaches {n} members, and the old leader only {n}': ({ drawn }, some, others) => {
+    const followers = leadersIn(drawn).map(({ id }) => membersOf(drawn).filter(({ leader }) => leader === id).length);
     return followers.includes(count(some)) && followers.includes(count(others));
   },
-  'two sides now have different entries at index {n}': ({ shown }, n) =>
-    new Set(membersOf(shown).map(({ log }) => log.entries[count(n) - 1]?.term)).size === 2,
+  'two sides now have different entries at index {n}': ({ drawn }, n) =>
+    new Set(membersOf(drawn).map(({ log }) => log.entries[count(n) - 1]?.term)).size === 2,
   'old leader sees term {n} and steps down': (played, term) =>
     description(played, 'steps down') && membersOf(played.shown).every((member) => member.term === count(term)),
   'commits it with the other follower': (played) => holdersIn(played.shown, request(played).text).length === 2,
 
   // Disks and snapshots.
   'has recovered its log': (played) =>
-    holdersIn(played.described, request(played).text).includes(objectOf(played, 'start', played.described)),
-  'commit index is {n} after the crash': (played, n) => objectOf(played, 'start', played.described).commit === count(n),
+    holdersIn(played.drawn, request(played).text).includes(objectOf(played, 'start', played.drawn)),
+  'commit index was {n} after the crash': (played, n) =>
+    objectOf(played, 'start', played.described).commit === count(n),
   'tells it that entry {n} is committed': (played, n) => objectOf(played, 'start').commit === count(n),
   'take a snapshot of their state and discard': ({ shown }) => runningIn(shown).every(({ log }) => log.start.index > 0),
   'needs entry {n}, which the leader has discarded': (played, n) =>
-    objectOf(played, 'start', played.described).log.entries.length === count(n) - 1 &&
-    (leaderOf(played.described)?.log.start.index ?? 0) >= count(n),
+    objectOf(played, 'start', played.drawn).log.entries.length === count(n) - 1 &&
+    (leaderOf(played.drawn)?.log.start.index ?? 0) >= count(n),
   '^Its snapshot$': (played) => description(played, 'installs a snapshot'),
   '^Nothing: the follower has to be removed$': (played) => !description(played, 'installs a snapshot'),
   'state after entry {n}': (played, n) => description(played, `installs a snapshot at entry ${n}.`),
 
   // Membership changes and leadership transfer.
+  'log records each configuration': ({ shown }) => leaderOf(shown)?.log.entries.at(-1)?.kind === 'configuration',
   'fourth member joins': (played) => times(played, 'add') === 1 && played.shown.members.size === 4,
   'receives the log but does not vote': ({ shown }) => {
     const voters = leaderOf(shown)?.voters ?? [];
     return membersOf(shown).some(({ id, log }) => !voters.includes(id) && log.entries.length > 0);
   },
-  'new member now replaces a follower': (played) => times(played, 'replace') === 1,
+  'new member replaces a follower': (played) => times(played, 'replace') === 1,
   'needs a majority of the old configuration and a majority of the new one': (played) =>
     description(played, ', jointly with'),
   'transfers leadership to a follower': (played) => description(played, 'transfers leadership'),
@@ -253,22 +234,22 @@ const checks: Readonly<Record<string, Check>> = {
     Math.max(...membersOf(played.inThePaper()?.shown ?? played.shown).map((member) => member.term)) === count(term),
   'Without Pre-Vote, its higher term would force the leader to step down': (played) =>
     description(played.inThePaper(), 'steps down'),
-  'is still in term {n} and rejoins without an election': ({ shown }, term) =>
-    runningIn(shown).every((member) => member.term === count(term) && member.leader === leaderOf(shown)?.id),
+  'is still in term {n} and rejoins without an election': ({ drawn }, term) =>
+    runningIn(drawn).every((member) => member.term === count(term) && member.leader === leaderOf(drawn)?.id),
   '^It remains leader': (played) => !description(played, 'steps down'),
   'In the paper, it remains leader': (played) => !description(played.inThePaper(), 'steps down'),
-  'steps down (?:for a new election$|when a majority stops responding)|Then the old leader steps down': (played) =>
+  'steps down (?:for a new election$|when a majority stops responding)|Then the old leader stepped down': (played) =>
     description(played, 'steps down'),
   '^No$': (played) => secondsWith(played, 2) === 0,
   '^Yes, for a short time$': (played) => secondsWith(played, 2) > 0 && leadersIn(played.shown).length === 1,
   '^Yes, until the partition heals$': ({ shown }) => leadersIn(shown).length === 2,
-  'For {n} seconds there are two leaders': (played, n) => isAbout(secondsWith(played, 2), n),
+  'For {n} seconds there were two leaders': (played, n) => isAbout(secondsWith(played, 2), n),
   'reads x from the old leader': (played) => !isLeader(played, request(played).node),
   'reads x from the new leader': (played) => isLeader(played, request(played).node),
   '^x does not exist$': (played) => isTold(played, 'nothing'),
   '^x = (\\w+)$': (played, value) => isTold(played, `"${value}"`),
   '^No response yet$': (played) => !description(played, 'reads x'),
-  'its state is stale': (played) => holdersIn(played.shown, 'x = new').every(({ id }) => id !== request(played).node),
+  'its state is stale': (played) => holdersIn(played.drawn, 'x = new').every(({ id }) => id !== request(played).node),
   'steps down without serving the read': (played) => description(played, 'the outcome is unknown (x?)'),
   'retries at the new leader and reads x = (\\w+)': (played, value) => isTold(played, `"${value}"`),
   'appends {n} to a list, through a follower': (played, n) =>
@@ -285,11 +266,11 @@ const checks: Readonly<Record<string, Check>> = {
     ),
   'A client reads the list': (played) => description(played, 'reads list'),
   'client asks it to read x': (played) => request(played).node === objectOf(played, 'wake').id,
-  'considers itself the leader of term {n}': (played, n) => {
+  'considered itself the leader of term {n}': (played, n) => {
     const { role, term } = objectOf(played, 'wake', played.described);
     return role === 'leader' && term === count(n);
   },
-  'confirm this with a majority, it learns of term {n}': (played, n) => objectOf(played, 'wake').term === count(n),
+  'confirm this with a majority, it learned of term {n}': (played, n) => objectOf(played, 'wake').term === count(n),
   '^Yes: it is still the leader$': (played) => objectOf(played, 'wake').role === 'leader',
 };
 
@@ -297,6 +278,7 @@ const capital = (word: string): string => word.charAt(0).toUpperCase() + word.sl
 const forms: Readonly<Record<string, string>> = {
   n: `(${[...numbers, ...numbers.map(capital)].join('|')}|\\d+(?:\\.\\d+)?)`,
   who: '(S\\d|[B-E])',
+  list: '(S\\d(?:(?:,| and) S\\d)*)',
   what: '(\\w+ = \\w+)',
 };
 
