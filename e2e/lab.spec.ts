@@ -205,7 +205,7 @@ for (const [place, sizes] of [
   test(`the logs, the cluster and the main controls of lab/${place} are visible without scrolling @long`, async ({
     lab,
   }) => {
-    for (const shown of ['#lesson=election', '#task=two-leaders', await runOf(3), await runOf(7)]) {
+    for (const shown of ['#lesson=replication', '#task=two-leaders', await runOf(3), await runOf(7)]) {
       const page = await lab(place + shown);
       await expect(page.locator('[data-member]').first()).toBeVisible();
       const parts = [
@@ -313,6 +313,8 @@ test('the visualizer has no accessibility violations in light or dark mode @long
 
 for (const [address, text] of [
   ['#lesson=basics&step=2', 'What is the state afterwards?'],
+  ['#lesson=election&step=2', 'heartbeats'],
+  ['#lesson=partition&step=99', 'no result'],
   ['#figure=8&step=99', 'S5 gets only two of five'],
   ['#figure=2&step=99', 'in memory'],
   ['#figure=10&step=99', 'Safety violated'],
@@ -321,7 +323,7 @@ for (const [address, text] of [
   test(`lab/${address} has no accessibility violations in light or dark mode @long`, async ({ lab }) => {
     const page = await lab(address);
     await expect(page.getByText(text).first()).toBeVisible();
-    await expect(leader(page).or(page.locator('[data-role="gone"]')).first()).toBeVisible();
+    await expect(leader(page).or(page.locator('[data-role="gone"], [data-role="server"]')).first()).toBeVisible();
     expect(await accessibilityViolations(page)).toEqual([]);
   });
 }

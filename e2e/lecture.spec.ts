@@ -190,6 +190,7 @@ test('the measurement of text finds small HTML, SVG and canvas text @long', asyn
   await watchCanvasText(page);
   await page.setViewportSize({ width: 1024, height: 600 });
   await page.goto(`${demo}lab/#figure=7`);
+  await page.getByLabel('All details').check();
   for (const text of ['not committed', 'Follower', '0 s'])
     await expect
       .poll(() => illegibleTexts(page.mainFrame(), 'body'))
