@@ -82,3 +82,21 @@ test('the first lesson draws a client, a server and a log, and everything else o
   await page.getByRole('button', { name: 'End the lesson' }).click();
   await expect(lab).toContainText('matchIndex');
 });
+
+test('the step that introduces matchIndex and nextIndex marks both in the restarted log @long', async ({
+  page,
+  demo,
+}) => {
+  await page.goto(`${demo}lab/#lesson=replication&step=5`);
+  const log = page.locator('.logs tr.starting');
+  await expect(log.locator('.match')).toBeVisible();
+  await expect(log.locator('.next')).toBeVisible();
+});
+
+test('on a phone, a step plays with the ring and the logs in sight @long', async ({ page, demo }) => {
+  await page.setViewportSize({ width: 390, height: 664 });
+  await page.goto(`${demo}lab/#figure=8&step=3`);
+  await page.getByLabel('Not yet').check();
+  await page.getByRole('button', { name: 'Show me' }).click();
+  for (const part of ['.ring', '.logs']) await expect(page.locator(part)).toBeInViewport({ ratio: 0.99 });
+});

@@ -1,6 +1,6 @@
 /** The menu for the whole cluster: lessons, the trace checker, a new cluster, partitions, and the link to this run. */
 import type { ClusterSetup } from 'flotilla/simulation';
-import { type ReactElement, useRef, useState } from 'react';
+import { type ReactElement, useContext, useRef, useState } from 'react';
 import {
   Button,
   Dialog,
@@ -15,6 +15,7 @@ import {
 import type { Lesson } from '../lessons/lesson.ts';
 import type { Task } from '../tasks/task.ts';
 import { TaskMenu } from '../tasks/task-menu.tsx';
+import { NotationContext } from '../view/notation.ts';
 import type { Selection } from '../view/ring.tsx';
 import { addressOf } from './address.ts';
 import { CopyLink } from './copy-link.tsx';
@@ -44,6 +45,7 @@ export interface ClusterMenuProps {
 
 export function ClusterMenu(props: ClusterMenuProps): ReactElement {
   const { player, lessonGroups, onLesson, onTask, onTrace, selection, isTaught, onHelp, onProblem, onKey } = props;
+  const hasTools = useContext(NotationContext).has('cluster-tools');
   const file = useRef<HTMLInputElement>(null);
   const [isRemoteShown, setIsRemoteShown] = useState(false);
   return (
@@ -77,14 +79,18 @@ export function ClusterMenu(props: ClusterMenuProps): ReactElement {
       </MenuTrigger>
       <TaskMenu onTask={onTask} />
       <TraceCheck player={player} onProblem={onProblem} onOpen={onTrace} input={file} />
-      <DialogTrigger>
-        <Button>Cluster</Button>
-        <Popover className="popover">
-          <ClusterChoice player={player} />
-        </Popover>
-      </DialogTrigger>
-      <PartitionMenu player={player} />
-      <RuleBreaker player={player} />
+      {hasTools && (
+        <>
+          <DialogTrigger>
+            <Button>Cluster</Button>
+            <Popover className="popover">
+              <ClusterChoice player={player} />
+            </Popover>
+          </DialogTrigger>
+          <PartitionMenu player={player} />
+          <RuleBreaker player={player} />
+        </>
+      )}
       <Share player={player} selection={selection} isTaught={isTaught} />
       <MenuTrigger>
         <Button className="last">More</Button>

@@ -159,7 +159,12 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
           <h2>
             Logs <small>Each entry has {notation.has('terms') && 'a term and '}a command.</small>
           </h2>
-          <AllLogs player={player} selection={selection} onSelect={setSelection} />
+          <AllLogs
+            player={player}
+            hasSpareColumn={lesson !== null && notation.has('progress')}
+            selection={selection}
+            onSelect={setSelection}
+          />
           <LogLegend />
         </section>
       )}
@@ -251,13 +256,14 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
 
 interface LogsProps {
   readonly player: Player;
+  readonly hasSpareColumn: boolean;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
 }
 
-function AllLogs({ player, selection, onSelect }: LogsProps): ReactElement {
+function AllLogs({ player, ...props }: LogsProps): ReactElement {
   const picture = useFrame(player, (frame) => frame.picture);
-  return <Logs picture={picture} selection={selection} onSelect={onSelect} />;
+  return <Logs picture={picture} {...props} />;
 }
 
 function RunEventLog({

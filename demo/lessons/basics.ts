@@ -21,8 +21,8 @@ export const basics: Lesson = {
   steps: [
     {
       say:
-        'The circle is a server. The laptop is a client: a program that sends it commands. The client sends x = ' +
-        '1, and the server appends that command to its log, a numbered list on its disk.',
+        'The circle is a server. The laptop is a client: a program that sends commands to the server. The client ' +
+        'sends x = 1, and the server appends that command to its log, a numbered list on its disk.',
       introduces: ['clients', 'logs'],
       actions: [elect, write('x', '1', 500)],
       until: 2000,
@@ -57,8 +57,8 @@ export const basics: Lesson = {
     {
       say:
         'Start again with three servers, called members. The members elect a leader, which gets a crown. The ' +
-        'client sends the same commands to the leader, which copies them into the logs of its followers (+1). ' +
-        'Equal logs produce equal states.',
+        'client sends the same commands to the leader, which copies them into the logs of its followers (the ' +
+        'messages marked +1). Equal logs produce equal states.',
       introduces: ['roles'],
       setup: { seed: 19, members: 3, asInThePaper: true },
       actions: [elect, write('x', '1', 'becomes leader'), write('y', '2', 1500), write('x', '3', 1500)],

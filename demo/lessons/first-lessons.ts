@@ -30,7 +30,7 @@ export const election: Lesson = {
         right: 2,
         because:
           'Each election starts a numbered period, called a term (§5.1). S1 starts term 1 as a candidate and votes ' +
-          'for itself. It requests the other votes (?!). With three of five votes, it becomes leader. The badge and' +
+          'for itself. The others grant their votes (✓). With three of five votes, it becomes leader. The badge and' +
           ' colour of a member show its term.',
         introduces: ['terms'],
       },
@@ -38,8 +38,9 @@ export const election: Lesson = {
     },
     {
       say:
-        'The leader sends heartbeats (♥). A heartbeat is an empty AppendEntries, the message that otherwise ' +
-        'carries log entries. It resets the election timer of the follower.',
+        'The leader first checks each follower’s log (=), and then sends heartbeats (♥). A heartbeat is an empty ' +
+        'AppendEntries, the message that otherwise carries log entries. It resets the election timer of the ' +
+        'follower.',
       introduces: ['heartbeats'],
       ask: {
         question: 'What else resets a follower’s election timer?',
@@ -130,8 +131,8 @@ export const replication: Lesson = {
     elected,
     {
       say:
-        'A client sends x = 1 to the leader. An entry has a dashed border until its member knows that it is ' +
-        'committed, which means permanent. The leader knows that first.',
+        'A client sends x = 1 to the leader. The bold number in each entry is its term. An entry has a dashed ' +
+        'border until its member knows that it is committed, which means permanent. The leader knows that first.',
       introduces: ['commitment'],
       actions: [{ kind: 'write', member: 'leader', key: 'x', value: '1' }],
       until: 'receives success',
@@ -304,8 +305,9 @@ export const disks: Lesson = {
         ],
         right: 2,
         because:
-          'A member that loses its vote could vote twice in one term (figure 2). To see it, choose “Break a ' +
-          'rule”, then “A member forgets its vote in a crash”.',
+          'A member that loses its vote could vote twice in one term (figure 2). To see it, choose “Break a rule”, ' +
+          'then “A member forgets its vote in a crash”.',
+        introduces: ['cluster-tools'],
       },
       actions: [
         { kind: 'crash', member: 'follower', after: 600 },
@@ -383,8 +385,8 @@ export const jointConsensus: Lesson = {
     },
     {
       say:
-        'The new member replaces a follower. During joint consensus, every decision needs a majority of the old ' +
-        'configuration and a majority of the new one.',
+        'The new member replaces a follower, which then shuts down. During joint consensus, every decision needs ' +
+        'a majority of the old configuration and a majority of the new one.',
       ask: {
         question: 'What could go wrong if each member switched directly to the new configuration?',
         answers: ['Two leaders in one term', 'Nothing'],
@@ -394,7 +396,10 @@ export const jointConsensus: Lesson = {
           'consensus prevents this with an extra step: entry 3 has both configurations, and entry 4 has only the ' +
           'new one.',
       },
-      actions: [{ kind: 'replace', member: 'follower', by: 'newcomer' }],
+      actions: [
+        { kind: 'replace', member: 'follower', by: 'newcomer' },
+        { kind: 'leave', member: 'S2', after: 'Voters: S1 S3 S4.' },
+      ],
       until: 1500,
       speed: 0.5,
     },

@@ -17,7 +17,8 @@ export const preVote: Lesson = {
     {
       say:
         'One follower is isolated, and its election timer expires repeatedly. Flotilla adds Pre-Vote to the ' +
-        'paper: before a member increments its term, it checks that a majority would vote for it (?).',
+        'paper: before a member increments its term, it checks that a majority would vote for it (the messages ' +
+        'marked “?”).',
       ask: {
         question: 'What happens to the follower’s term?',
         answers: ['It stays the same', 'It increases each time', 'It resets to 0'],

@@ -44,6 +44,11 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
     const introduced = notationAt(lesson, place.step, isShown);
     onNotation(showsAll ? new Set([...introduced, ...fullNotation]) : introduced);
   }, [onNotation, lesson, place.step, isShown, showsAll]);
+  // On a phone, the button that plays a step is far below the ring. `scrollIntoView` would also move an embedding page.
+  useEffect(() => {
+    const top = document.querySelector('.stage')?.getBoundingClientRect().top ?? 0;
+    if (place.phase === 'playing' && top < 0) scrollBy(0, top);
+  }, [place.phase]);
 
   const step = lesson.steps[place.step];
   if (step === undefined) return null;

@@ -233,8 +233,8 @@ export const figure8: Lesson = {
     },
     {
       say:
-        '(c) S5 crashes and S1 restarts. S1 becomes leader in term 4 and replicates entry 2 to S3. A client sends ' +
-        'x = 4 to S1.',
+        '(c) S5 crashes and S1 restarts. S1 becomes leader in term 4 and replicates entry 2 to S3. Then S1 loses ' +
+        'its links, and a client sends x = 4 to S1.',
       ask: {
         question: 'Will entry 2 be committed once S3 has it too?',
         answers: ['Not yet', 'Yes, a majority is enough'],

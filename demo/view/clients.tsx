@@ -9,7 +9,11 @@ const screen = { width: 144, height: 60 };
 /** From the middle of one client to the middle of the next. */
 const apart = 184;
 /** The height of the row of clients, with their labels. */
-const rowHeight = 104;
+const rowHeight = 102;
+/** Above the members, and between their labels and the clients. */
+const margin = 14;
+/** From a single member down to its client, which centres the pair in the box. */
+const belowSingle = 150;
 /** An arrow ends this far from the middle of a member, outside its election timer. */
 const arrowGap = nodeRadius + 14;
 const labelHeight = 34;
@@ -17,7 +21,11 @@ const labelHeight = 34;
 const mostCharacters = 11;
 
 /** Extends the box of the members by the row of clients. */
-export const withClientRow = (box: Box): Box => ({ ...box, height: box.height + rowHeight });
+export const withClientRow = (box: Box): Box => ({
+  ...box,
+  top: box.top - margin,
+  height: box.height + rowHeight + 2 * margin,
+});
 
 interface ClientsProps {
   /** If there is none, one idle client is drawn. */
@@ -28,8 +36,9 @@ interface ClientsProps {
   readonly box: Box;
 }
 
-export function Clients({ requests, picture, places, box }: ClientsProps): ReactElement {
-  const y = box.top + box.height - rowHeight + 4;
+export function Clients({ requests, picture, places, box }: ClientsProps): ReactElement | null {
+  const y = places.size === 1 ? belowSingle : box.top + box.height - rowHeight;
+  if (places.size === 0) return null;
   if (requests.length === 0) {
     return (
       <g className="ring-client idle" role="img" aria-label="Client: idle">

@@ -21,6 +21,8 @@ const rooms = [7, 10, 14];
 
 interface LogsProps {
   readonly picture: Picture;
+  /** Adds an empty column after the longest log, where the nextIndex of an up-to-date follower points. */
+  readonly hasSpareColumn?: boolean;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
 }
@@ -35,12 +37,13 @@ function referenceLog(picture: Picture): LogPicture | null {
 
 export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   picture,
+  hasSpareColumn = false,
   selection,
   onSelect,
 }: LogsProps): ReactElement {
   const notation = useContext(NotationContext);
   const members = [...picture.members.values()];
-  const last = Math.max(1, ...members.map(({ log }) => lastOf(log)));
+  const last = Math.max(1, ...members.map(({ log }) => lastOf(log) + (hasSpareColumn ? 1 : 0)));
   const first = Math.max(1, last - shownEntries + 1);
   const indexes = Array.from({ length: last - first + 1 }, (_, i) => first + i);
   const reference = referenceLog(picture);
@@ -49,7 +52,10 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   const known = (member: MemberPicture): ProgressPicture | undefined =>
     leader === member || !notation.has('progress') ? undefined : leader?.progress.get(member.id);
   const chosen = selection?.kind === 'entry' ? selection.index : null;
-  const room = rooms.find((count) => indexes.length <= count) ?? rooms.at(-1);
+  // A configuration is about three times as wide as a command.
+  const configurations =
+    reference?.entries.slice(-shownEntries).filter(({ kind }) => kind === 'configuration').length ?? 0;
+  const room = rooms.find((count) => indexes.length + 2 * configurations <= count) ?? rooms.at(-1);
   const hasStates = notation.has('states') && members.some(({ appliedState }) => appliedState !== undefined);
   return (
     <div
@@ -91,7 +97,11 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
               <th
                 scope="row"
                 title={letterOf(member.id)}
-                className={member === leader && notation.has('roles') ? 'leads' : undefined}
+                className={
+                  member.role === 'leader' && member.condition === 'running' && notation.has('roles')
+                    ? 'leads'
+                    : undefined
+                }
               >
                 {letterOf(member.id)}
               </th>

@@ -47,7 +47,7 @@ const checks: Readonly<Record<string, Check>> = {
     notation.has('commitment') && membersOf(drawn).some(({ log, commit }) => log.entries.length > commit),
   '▲ marks matchIndex|△ marks nextIndex|nextIndex \\(△\\)': ({ notation, drawn }) =>
     notation.has('progress') && leaderOf(drawn) !== null,
-  'badge and colour': ({ notation }) => notation.has('terms'),
+  'badge and colour|bold number in each entry': ({ notation }) => notation.has('terms'),
   'shaded outline': ({ notation }) => notation.has('quorum'),
   'space-time diagram': ({ notation }) => notation.has('space-time'),
   'red border': ({ notation }) => notation.has('conflicts'),
@@ -207,6 +207,7 @@ const checks: Readonly<Record<string, Check>> = {
 
   // Membership changes and leadership transfer.
   'log records each configuration': ({ shown }) => leaderOf(shown)?.log.entries.at(-1)?.kind === 'configuration',
+  'which then shuts down': (played) => leaderOf(played.shown)?.voters.includes(objectOf(played, 'leave').id) === false,
   'fourth member joins': (played) => times(played, 'add') === 1 && played.shown.members.size === 4,
   'receives the log but does not vote': ({ shown }) => {
     const voters = leaderOf(shown)?.voters ?? [];
