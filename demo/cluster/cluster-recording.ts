@@ -11,6 +11,7 @@ import {
   type TraceRecord,
 } from 'flotilla/devtools';
 import { Timeline } from '../view/timeline.ts';
+import { compareNames, renameMembers } from './rename-members.ts';
 
 /** A record whose time is that of its arrival. */
 type Untimed<Record> = Record extends unknown ? Omit<Record, 'at'> : never;
@@ -22,10 +23,6 @@ const mostRecords = 20_000;
 const keptMessagesMs = 30_000;
 /** A rebuild takes up to a quarter of a second, and a class joins all at once. */
 const rebuildEveryMs = 2000;
-const memberId = String.raw`[\w-]{22}\.[\w-]{11}`;
-/** In JSON: a member id, or a set of them, which is an array or the text of a configuration entry. */
-const memberIds = new RegExp(`${memberId}(?:(","| )${memberId})*`, 'g');
-const { compare } = new Intl.Collator('en', { numeric: true });
 
 export const emptyPicture: Picture = { members: new Map(), links: new Map() };
 
@@ -61,7 +58,7 @@ export class ClusterRecording {
   pictureAt(time: number): Picture {
     const picture = this.recording.pictureAt(time);
     if (picture !== this.#sorted.of) {
-      const members = new Map([...picture.members].sort(([one], [other]) => compare(one, other)));
+      const members = new Map([...picture.members].sort(([one], [other]) => compareNames(one, other)));
       this.#sorted = { of: picture, picture: { ...picture, members } };
     }
     return this.#sorted.picture;
@@ -152,14 +149,10 @@ export class ClusterRecording {
   }
 
   #named(record: TraceRecord): TraceRecord {
-    const nameOf = (id: string): string => {
-      const name = this.shownId(id as NodeId);
-      this.#usedNames.set(id as NodeId, name);
-      return JSON.stringify(name).slice(1, -1);
-    };
-    const text = JSON.stringify(record).replaceAll(memberIds, (ids, separator: string | undefined) =>
-      ids.split(/","| /).map(nameOf).sort(compare).join(separator),
-    );
-    return JSON.parse(text) as TraceRecord;
+    return renameMembers(record, (id) => {
+      const name = this.shownId(id);
+      this.#usedNames.set(id, name);
+      return name;
+    });
   }
 }

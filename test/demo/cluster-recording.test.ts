@@ -50,6 +50,30 @@ test('a new name replaces the old one throughout the recording, and stays text',
   expect(JSON.stringify(cluster.recording.records)).not.toMatch(/Zoe|yyyy/);
 });
 
+test('a command that contains a member id keeps its text', () => {
+  const { cluster, known, summarize, shown } = start();
+  cluster.setNames(names('B', 'A'));
+  known.set(2, { index: 2, term: 1, kind: 'command', text: `set x ${one}` });
+  summarize([1, 1]);
+  expect(shown()[0]?.log.entries.map(({ text }) => text)).toEqual(['A B', `set x ${one}`]);
+});
+
+test('members are renamed in membership changes, votes, messages and cuts', () => {
+  const { cluster } = start();
+  cluster.setNames(names('B', '$&'));
+  const state = { term: 1, commit: 1, vote: one };
+  const members = { node: one, leader: one, conf: [[one], [other]], learners: [other] } as const;
+  const context = { ...members, state, role: 'leader', last: 1, timer: null } as const;
+  const change = { kind: 'simple', steps: [{ kind: 'add-voter', id: other }] } as const;
+  cluster.add({ ...context, name: 'ChangeConf', change, reason: `${other} is stable` });
+  cluster.add({ ...context, name: 'Persisted', durable: 1, hardState: state });
+  cluster.add({ ...context, name: 'TransferStart', target: other });
+  cluster.addMessage({ kind: 'CommittedEntries', from: one, to: other, contact: { leader: one } });
+  cluster.setCuts(one, [other]);
+  expect(cluster.recording.records[0]).toMatchObject({ node: 'B', reason: '$& is stable' });
+  expect(JSON.stringify(cluster.recording.records)).not.toMatch(/xxxx|yyyy/);
+});
+
 test('a summarized log follows truncations, and gets its texts when a local member has them', () => {
   const { cluster, known, summarize, shown } = start();
   cluster.setNames(names('B', 'A'));
