@@ -1,5 +1,6 @@
 /** The part of a member's frame that connects it to the page around it. */
-import { forgetGroup, type Group, type RaftError, type TabOptions, type TimingOptions } from 'flotilla';
+import { forgetGroup, type Group, type TabOptions, type TimingOptions } from 'flotilla';
+import { explainFailure } from '../shared/start-problem.ts';
 import type { FrameHandle, FrameMessage } from './frame-cluster.ts';
 import { countedTerms, timing } from './timing.ts';
 
@@ -63,5 +64,5 @@ export function handOver(
 
 // A frame awaits its group at the top level, so a failure to open it arrives here.
 addEventListener('error', ({ error }: ErrorEvent) => {
-  notify({ kind: 'failed', problem: (error as Partial<RaftError> | null)?.userMessage ?? String(error) });
+  notify({ kind: 'failed', problem: explainFailure(error) });
 });

@@ -2,6 +2,9 @@
  * Remembers a page's cluster, so that a reload or a later visit resumes it. A page that is open twice has two clusters,
  * each in a numbered slot that a Web Lock protects.
  */
+import { browserStorage, tabStorage } from '../shared/page-storage.ts';
+import { startProblem, storageBlocked } from '../shared/start-problem.ts';
+
 export interface SavedCluster {
   readonly group: string;
   readonly invite: string;
@@ -24,7 +27,7 @@ const lastSlotKey = (page: string): string => `flotilla demo cluster ${page}`;
 
 function read(key: string): SavedCluster | null {
   try {
-    const saved = JSON.parse(localStorage.getItem(key) ?? 'null') as Partial<SavedCluster> | null;
+    const saved = JSON.parse(browserStorage.getItem(key) ?? 'null') as Partial<SavedCluster> | null;
     return typeof saved?.invite === 'string' && typeof saved.members === 'object' ? (saved as SavedCluster) : null;
   } catch {
     return null;
@@ -34,28 +37,31 @@ function read(key: string): SavedCluster | null {
 /** Holds the slot's lock until the page closes. Resolves with null if another page has it. */
 function claim(page: string, slot: number): Promise<ClusterSlot | null> {
   const key = keyOf(page, slot);
-  const wasOwn = sessionStorage.getItem(lastSlotKey(page)) === key;
+  const wasOwn = tabStorage.getItem(lastSlotKey(page)) === key;
   const options = wasOwn ? { signal: AbortSignal.timeout(reloadGraceMs) } : { ifAvailable: true };
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const hold = (lock: Lock | null): Promise<never> | null => {
       if (lock === null) return null;
-      sessionStorage.setItem(lastSlotKey(page), key);
-      resolve({ saved: read(key), save: (cluster) => localStorage.setItem(key, JSON.stringify(cluster)) });
+      tabStorage.setItem(lastSlotKey(page), key);
+      resolve({ saved: read(key), save: (cluster) => browserStorage.setItem(key, JSON.stringify(cluster)) });
       return new Promise(() => undefined);
     };
     const refused = (): void => resolve(null);
-    navigator.locks.request(key, options, hold).then(refused, refused);
+    const failed = (): void => (options.signal?.aborted === true ? refused() : reject(new Error(storageBlocked)));
+    navigator.locks.request(key, options, hold).then(refused, failed);
   });
 }
 
 /** Claims the slot that this tab had before, or else the first free one. */
 export async function claimSlot(page: string): Promise<ClusterSlot> {
-  const last = Number(sessionStorage.getItem(lastSlotKey(page))?.split(' ').at(-1) ?? 1);
+  const problem = startProblem();
+  if (problem !== null) throw new Error(problem);
+  const last = Number(tabStorage.getItem(lastSlotKey(page))?.split(' ').at(-1) ?? 1);
   let slot = await claim(page, last);
   for (let number = 1; slot === null && number <= mostSlots; number++) {
     if (number !== last) slot = await claim(page, number);
   }
-  if (slot === null) throw new Error('This page is open too often, or the browser blocks its storage.');
+  if (slot === null) throw new Error('This page is open in too many tabs. Close some, then reload it.');
   return slot;
 }
 

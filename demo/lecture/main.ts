@@ -4,7 +4,9 @@
  */
 import type { ClassProgress } from '../live/class-tasks.ts';
 import type { LectureClass } from '../live/lecture-class.tsx';
+import { browserStorage } from '../shared/page-storage.ts';
 import { reachableSignaling } from '../shared/signaling-probe.ts';
+import { explainFailure } from '../shared/start-problem.ts';
 import './lecture.css';
 
 /** A lesson or a task in the lab, or else a slide with the question of its part. */
@@ -72,7 +74,7 @@ const storedAs = 'flotilla-lecture';
 /** The age, in milliseconds, after which saved state is treated as belonging to an earlier lecture. */
 const longestMs = 3 * 3_600_000;
 
-const stored = JSON.parse(localStorage.getItem(storedAs) ?? 'null') as LectureProgress | null;
+const stored = JSON.parse(browserStorage.getItem(storedAs) ?? 'null') as LectureProgress | null;
 let begun = stored !== null && Date.now() - stored.at < longestMs ? stored : null;
 
 /** The number of the stop that is shown. */
@@ -145,7 +147,7 @@ function tick(): void {
   const stop = stops[here];
   if (begun === null || stop === undefined || stage.hidden) return;
   begun = { ...begun, hash: addressHere() };
-  localStorage.setItem(storedAs, JSON.stringify(begun));
+  browserStorage.setItem(storedAs, JSON.stringify(begun));
   history.replaceState(null, '', begun.hash);
   const minutes = (Date.now() - begun.at) / 60_000;
   const behind = Math.ceil(minutes - stop.ends);
@@ -179,7 +181,7 @@ async function openAudience(): Promise<void> {
 }
 
 const showError = (error: unknown): void => {
-  find('#joined').textContent = error instanceof Error ? error.message : String(error);
+  find('#joined').textContent = `Phones cannot take part. ${explainFailure(error)}`;
 };
 
 const countOf = ({ done, of }: ClassProgress): string =>

@@ -1,5 +1,6 @@
 /** The live view: this page's own cluster, or a class that it has joined. */
 import { type ReactElement, useSyncExternalStore } from 'react';
+import { startProblem } from '../shared/start-problem.ts';
 import { ClusterPage } from './cluster-page.tsx';
 import { MemberPage } from './member-page.tsx';
 import { demoSession, type Session } from './session.ts';
@@ -25,11 +26,12 @@ function page(session: Session): ReactElement {
     case 'failed':
       return (
         <section className="card start">
-          <h2>You cannot join here</h2>
+          <h2>{location.hash === '' ? 'The cluster cannot start' : 'You cannot join here'}</h2>
           <p role="alert">{session.error}</p>
-          {isSecureContext && location.hash !== '' && (
+          {startProblem() === null && location.hash !== '' && (
             <button onClick={demoSession.leave}>Start your own cluster</button>
           )}
+          {startProblem() !== null && <a href="../lab/">Try a simulated cluster instead</a>}
         </section>
       );
   }

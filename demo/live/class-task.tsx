@@ -4,6 +4,7 @@
  */
 import { memo, type NamedExoticComponent, type ReactElement, type ReactNode, useEffect, useState } from 'react';
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
+import { tabStorage } from '../shared/page-storage.ts';
 import { tasks } from '../tasks/all.ts';
 import type { Task } from '../tasks/task.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
@@ -16,9 +17,8 @@ import './class-task.css';
 
 /** What this tab remembers over a reload: which tasks it has done. */
 const memory = {
-  has: (group: DemoGroup, what: string): boolean =>
-    sessionStorage.getItem(`flotilla class ${group.id} ${what}`) !== null,
-  keep: (group: DemoGroup, what: string): void => sessionStorage.setItem(`flotilla class ${group.id} ${what}`, 'yes'),
+  has: (group: DemoGroup, what: string): boolean => tabStorage.getItem(`flotilla class ${group.id} ${what}`) !== null,
+  keep: (group: DemoGroup, what: string): void => tabStorage.setItem(`flotilla class ${group.id} ${what}`, 'yes'),
 };
 
 interface ClassTaskProps {

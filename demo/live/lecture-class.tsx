@@ -6,6 +6,7 @@ import { createGroup, type GroupId, openGroup, RaftError } from 'flotilla';
 import { createRoot } from 'react-dom/client';
 import { LinkCode } from '../shared/link-code.tsx';
 import { linkForOthers, signalingHere, signalingOf } from '../shared/signaling.ts';
+import { canStore } from '../shared/start-problem.ts';
 import { ClassMember } from './class-member.ts';
 import { type ClassProgress, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
 import { tabOptions, type DemoGroup, classOptions } from './class-presence.ts';
@@ -30,6 +31,8 @@ export interface LectureClass {
 const options = { ...classOptions, ...tabOptions, autopilot: { voters: 1 } };
 
 async function open(id: string | undefined): Promise<DemoGroup> {
+  // Such a class ends with a reload, and the phones then need the new code.
+  if (!canStore()) return createGroup({ ...options, ...signalingHere(), storage: 'memory' });
   const create = (): Promise<DemoGroup> => createGroup({ ...options, ...signalingHere() });
   if (id === undefined) return create();
   try {

@@ -4,6 +4,7 @@ import { useOpenGroup } from 'flotilla/react';
 import { type ReactElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { inviteAt } from '../shared/signaling.ts';
+import { canStore } from '../shared/start-problem.ts';
 import { remote } from './machine.ts';
 import './remote.css';
 
@@ -39,6 +40,8 @@ function whyNot(error: unknown): string {
 }
 
 function waitingFor(cause: Cause | undefined): string {
+  if (cause?.kind === 'no-webrtc')
+    return 'This browser blocks WebRTC, so it cannot reach the visualizer. Open the link in another browser.';
   if (cause?.kind === 'server-unreachable')
     return 'Connecting to the visualizer… Its signaling server does not answer.';
   if (cause?.kind === 'no-members-online' && cause.isLocalOnly)
@@ -47,7 +50,8 @@ function waitingFor(cause: Cause | undefined): string {
 }
 
 function Remote(): ReactElement {
-  const opened = useOpenGroup(joinGroup, { machine: remote, invite: inviteAt(location.hash), iceServers: [] });
+  const storage = canStore() ? 'indexeddb' : 'memory';
+  const opened = useOpenGroup(joinGroup, { machine: remote, invite: inviteAt(location.hash), iceServers: [], storage });
   if (opened.status !== 'open') {
     const hasFailed = opened.status === 'failed';
     return (

@@ -3,7 +3,9 @@
  * because a worker's scope covers only its own folder and subfolders.
  */
 export async function keepOffline(): Promise<void> {
-  const { active, waiting, installing } = await navigator.serviceWorker.register('../offline.js');
+  // Where site data is blocked, the page works only online.
+  const registration = await navigator.serviceWorker.register('../offline.js').catch(() => null);
+  const { active, waiting, installing } = registration ?? {};
   const worker = active ?? waiting ?? installing;
   // What the page has loaded before its worker could see it.
   const loaded = performance.getEntriesByType('resource').map(({ name }) => name);

@@ -3,6 +3,7 @@ import { QRCodeSVG } from 'qrcode.react';
 import { type ReactElement, type ReactNode, useEffect, useState } from 'react';
 import { acceptsConnections } from './signaling-probe.ts';
 import { inviteAt, linkForOthers, shortLink, signalingHere, signalingOf, whyNotForOthers } from './signaling.ts';
+import { hasWebRtc, webRtcBlocked } from './start-problem.ts';
 import './link-code.css';
 
 const retryMs = 5000;
@@ -14,11 +15,15 @@ interface LinkCodeProps {
   readonly size?: number;
   /** A class has an address that users can type as well. */
   readonly isClass?: boolean;
+  /** Whether the page has found that WebRTC does not connect, although the browser has it. */
+  readonly lacksWebRtc?: boolean;
   /** Shown below the code, and so only if other devices can use the link. */
   readonly children?: ReactNode;
 }
 
-export function LinkCode({ address, title, size = 280, isClass = false, children }: LinkCodeProps): ReactElement {
+export function LinkCode(props: LinkCodeProps): ReactElement {
+  const { address, title, size = 280, isClass = false, lacksWebRtc = false, children } = props;
+  const [isSupported] = useState(hasWebRtc);
   const [short, setShort] = useState<string | null>(null);
   useEffect(() => {
     if (isClass) void shortLink(address).then(setShort);
@@ -27,10 +32,11 @@ export function LinkCode({ address, title, size = 280, isClass = false, children
   const invited = signalingOf(inviteAt(new URL(address).hash));
   const server = invited ?? signalingHere().signaling ?? null;
   const state = useServerState(server);
-  const problem =
+  const linkProblem =
     invited === null && state === 'reachable'
       ? 'Other devices cannot join, because this was created while the site had no signaling server. Create a new one.'
       : whyNotForOthers(address);
+  const problem = isSupported && !lacksWebRtc ? linkProblem : webRtcBlocked;
 
   const content = (): ReactElement => {
     if (state === 'probing') return <p className="quiet">One moment…</p>;

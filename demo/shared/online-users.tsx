@@ -3,6 +3,7 @@ import { definePresence, type PresenceDefinition } from 'flotilla';
 import { usePresence } from 'flotilla/react';
 import { type ReactElement, useEffect } from 'react';
 import { z } from 'zod';
+import { browserStorage } from './page-storage.ts';
 import { EditableText } from './editable-text.tsx';
 import { UntrustedValue } from './untrusted-value.tsx';
 import { keepUserName, userName } from './user-name.ts';
@@ -49,7 +50,7 @@ export function WhoIsHere(): ReactElement {
   const { all, self, invalid, update } = usePresence(here);
   useEffect(() => {
     // Another tab has changed the name.
-    const follow = (): void => update({ name: userName(localStorage) });
+    const follow = (): void => update({ name: userName(browserStorage) });
     addEventListener('storage', follow);
     return () => removeEventListener('storage', follow);
   }, [update]);

@@ -23,8 +23,10 @@ import { ConfirmJoin } from './confirm-join.tsx';
 import { here, type Here } from './online-users.tsx';
 import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList, OwnGroups } from './own-groups.tsx';
+import { browserStorage } from './page-storage.ts';
 import { SameName } from './same-name.tsx';
 import { inviteAt, signalingHere } from './signaling.ts';
+import { explainFailure } from './start-problem.ts';
 import { userName } from './user-name.ts';
 import './page.css';
 
@@ -63,7 +65,7 @@ async function enter<State, Command, Result>(
     return createGroup({ ...options, ...signalingHere() });
   };
   const group = await open();
-  group.presence.set({ name: userName(localStorage), does: null, to: null });
+  group.presence.set({ name: userName(browserStorage), does: null, to: null });
   // Upgrades a group created with an earlier version of this page. Only owners may, once most members run this version.
   if (machine.version > 1) group.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
   return group;
@@ -119,7 +121,7 @@ function OpenedPage<State, Command, Result>({
       )}
       {opened.status === 'failed' && (
         <Notice kind={kind} title={`This ${kind} could not be opened`}>
-          {opened.error instanceof RaftError ? opened.error.userMessage : String(opened.error)}
+          {explainFailure(opened.error)}
         </Notice>
       )}
     </>
