@@ -5,6 +5,7 @@
  * A frame is `waiting` for that invite, `opening` its group, `open`, `closed` by the user, or `failed`.
  */
 import type { NodeId } from 'flotilla';
+import { hasWebRtc } from '../shared/start-problem.ts';
 import type { ClusterSlot, SavedCluster } from './saved-cluster.ts';
 
 /** What an open frame gives its page. */
@@ -47,9 +48,12 @@ export class FrameCluster<Member> {
   #saved: SavedCluster | null = null;
   /** The members that were saved, until the frames have shown whether they still have their stores. */
   #resumed: readonly string[] | null = null;
-  #usesWebRtc = false;
-  /** Makes each address new, so that a frame loads again although only its fragment differs. */
-  #loads = 0;
+  #lacksWebRtc = !hasWebRtc();
+  /**
+   * Makes each address new, so that a frame loads again although only its fragment differs. It also differs between
+   * reloads, because `openFromUrl` would reopen the group of an earlier address instead of creating one.
+   */
+  #loads = Date.now();
 
   constructor(init: FrameClusterInit) {
     this.#init = init;
@@ -75,6 +79,15 @@ export class FrameCluster<Member> {
     return this.#saved;
   }
 
+  /** Whether WebRTC is blocked or has failed to connect, so that other devices cannot join. */
+  get lacksWebRtc(): boolean {
+    return this.#lacksWebRtc;
+  }
+
+  get usesWebRtc(): boolean {
+    return this.#init.signaling !== null && !this.#lacksWebRtc;
+  }
+
   get canAdd(): boolean {
     return this.#saved !== null && this.#frames.length < names.length;
   }
@@ -82,7 +95,6 @@ export class FrameCluster<Member> {
   #start(saved: SavedCluster | null): void {
     this.#saved = saved;
     this.#resumed = saved && Object.values(saved.members);
-    this.#usesWebRtc = this.#init.signaling !== null && typeof RTCPeerConnection !== 'undefined';
     const all = names.filter((name) => firstNames.includes(name) || saved?.members[name] !== undefined);
     this.#set(all.map((name, i) => (saved !== null || i === 0 ? this.#opening(name) : { name, state: 'waiting' })));
   }
@@ -90,7 +102,7 @@ export class FrameCluster<Member> {
   #opening(name: string): Frame<Member> {
     const { page, signaling } = this.#init;
     const query = new URLSearchParams({ name, load: String(++this.#loads), ...(signaling !== null && { signaling }) });
-    if (this.#usesWebRtc) query.set('links', 'webrtc');
+    if (this.usesWebRtc) query.set('links', 'webrtc');
     return { name, state: 'opening', src: `${page}?${query}${this.#saved?.invite ?? ''}` };
   }
 
@@ -145,18 +157,15 @@ export class FrameCluster<Member> {
     this.#replace(this.#opening(name));
   }
 
-  /** A new frame would take over the store of a closed one, as a new tab does, so those are reopened first. */
   add(): void {
     const name = names[this.#frames.length];
-    const closed = this.#frames.find(({ state }) => state === 'closed');
-    if (closed !== undefined) this.reopen(closed.name);
-    else if (name !== undefined) this.#set([...this.#frames, this.#opening(name)]);
+    if (name !== undefined) this.#set([...this.#frames, this.#opening(name)]);
   }
 
   /** Reloads the frames with BroadcastChannel links, for a browser whose WebRTC cannot reach its own computer. */
   avoidWebRtc(): void {
-    if (!this.#usesWebRtc) return;
-    this.#usesWebRtc = false;
+    if (!this.usesWebRtc) return;
+    this.#lacksWebRtc = true;
     this.#set(this.#frames.map((frame) => ('src' in frame ? this.#opening(frame.name) : frame)));
   }
 }

@@ -1,6 +1,6 @@
 /** The frames of a `FrameCluster` as small windows, each with its member's role and the faults that it can suffer. */
 import type { MemberPicture, Picture } from 'flotilla/devtools';
-import { type ReactElement, useEffect } from 'react';
+import type { ReactElement } from 'react';
 import { standing } from '../view/names.ts';
 import type { Frame, FrameCluster } from './frame-cluster.ts';
 import type { TraceCollector } from './trace-collector.ts';
@@ -14,16 +14,8 @@ interface MemberWindowsProps<Member> {
   readonly picture: Picture | null;
 }
 
-/** How long the frames may stay without any link before they stop trying WebRTC. */
-const webRtcTimeoutMs = 15_000;
-
 export function MemberWindows<Member>(props: MemberWindowsProps<Member>): ReactElement {
   const { cluster, frames, collector, picture } = props;
-  const isUnlinked = frames.every(({ state }) => state === 'open') && collector?.hasLinked === false;
-  useEffect(() => {
-    const timer = isUnlinked ? setTimeout(() => cluster.avoidWebRtc(), webRtcTimeoutMs) : undefined;
-    return () => clearTimeout(timer);
-  }, [cluster, isUnlinked]);
   return (
     <div className="windows">
       {frames.map((frame) => {
