@@ -148,7 +148,7 @@ export const ofTheClass: Measure = async (report) => {
         const added = Array.from({ length: Math.min(atOnce, size - phones.length) }, async (_, i) => {
           const host = await openNodeHost();
           hosts.push(host);
-          const phone = await host.join(classOptions.machine, invite, classOptions);
+          const phone = await host.join(classOptions.machine, invite, { ...classOptions, guest: true });
           new ClassMember(phone, { name: `Phone ${phones.length + i + 1}`, namedAt: Date.now() });
           return phone;
         });

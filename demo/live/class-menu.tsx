@@ -26,10 +26,11 @@ interface ClassMenuProps {
   /** The page's own cluster, if it has one. */
   readonly cluster?: FrameCluster<ClassMember>;
   readonly canAdd?: boolean;
+  readonly lacksWebRtc?: boolean;
 }
 
 export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function ClassMenu(props) {
-  const { group, classroom, cluster, canAdd = false } = props;
+  const { group, classroom, cluster, canAdd = false, lacksWebRtc = false } = props;
   const actions: Readonly<Record<string, () => void>> = {
     'Save the run': () => classroom && saveRun(classroom),
     ...(cluster ? { 'Start over': () => void cluster.startOver() } : { 'Leave the class': demoSession.leave }),
@@ -54,7 +55,7 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
             {({ close }) => (
               <>
                 <Heading slot="title">Join this class</Heading>
-                <ClassLink />
+                <ClassLink lacksWebRtc={lacksWebRtc} />
                 <Button className="primary" autoFocus onPress={close}>
                   Close
                 </Button>
@@ -80,7 +81,7 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
   );
 });
 
-function ClassLink(): ReactElement {
+function ClassLink({ lacksWebRtc }: { readonly lacksWebRtc: boolean }): ReactElement {
   const address = useLinkForOthers(location.href);
   const [copied, setCopied] = useState('Copy the link');
   if (address === null) return <p role="status">One moment…</p>;
@@ -94,7 +95,7 @@ function ClassLink(): ReactElement {
   };
   return (
     <>
-      <LinkCode address={address} title="Link to this class" isClass />
+      <LinkCode address={address} title="Link to this class" lacksWebRtc={lacksWebRtc} isClass />
       <Button onPress={() => void copy()}>{copied}</Button>{' '}
     </>
   );

@@ -25,6 +25,7 @@ interface Parts {
   readonly above?: ReactNode;
   readonly menu: ReactNode;
   readonly windows?: ReactNode;
+  readonly notice: ReactNode;
   readonly own: ReactNode;
 }
 
@@ -51,7 +52,7 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
   const self = group === null ? undefined : classroom?.cluster.shownId(group.memberId);
   const few = useMemo(() => closest(picture, self, member?.id), [picture, self, member?.id]);
   const cut = useCallback((one: NodeId, other: NodeId) => classroom?.cut(one, other), [classroom]);
-  const { above, menu, windows, own } = children({ picture: current, home });
+  const { above, menu, windows, notice, own } = children({ picture: current, home });
   const { incompatible = 0 } = classroom ?? {};
   const transports = classroom?.collector.transports ?? new Map<string, string>();
   return (
@@ -71,6 +72,7 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
           <p className="transports">{describeTransports(transports)}</p>
         </div>
         <div className="side">
+          {notice}
           {own}
           {incompatible > 0 && (
             <p className="quiet">{incompatible} more are using another version of this page and need to reload it.</p>

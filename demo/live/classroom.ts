@@ -7,7 +7,9 @@ import { lastOf, type MemberPicture, type Picture } from 'flotilla/devtools';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { TraceCollector } from '../cluster/trace-collector.ts';
 import { bestInformed } from '../view/geometry.ts';
+import { unreachable } from '../view/names.ts';
 import { inMs, keepDoing } from '../view/pace.ts';
+import { AbsentVoters } from './absent-voters.ts';
 import type { ClassMember } from './class-member.ts';
 import { uniqueNames, type ClassPresence, idOf, shortId } from './class-presence.ts';
 import { SummaryRecords } from './summary-records.ts';
@@ -30,6 +32,8 @@ export class Classroom {
   readonly #init: ClassroomInit;
   readonly #stopRefreshing: () => void;
   readonly #remote = new Map<NodeId, SummaryRecords>();
+  readonly #absentVoters = new AbsentVoters();
+  #absent: ReadonlyMap<NodeId, string> = new Map();
   #discards = 0;
   #ids: readonly NodeId[] = [];
   readonly collector: TraceCollector;
@@ -54,9 +58,9 @@ export class Classroom {
   pictureAt(time: number): Picture {
     const { timeline } = this.cluster;
     const picture = this.cluster.pictureAt(time);
-    const { voters = [] } = bestInformed(picture) ?? {};
+    const { voters = [], outgoing = [] } = bestInformed(picture) ?? {};
     const isShown = ({ id, condition }: MemberPicture): boolean => {
-      if (condition !== 'gone' || voters.includes(id)) return true;
+      if (condition !== 'gone' || voters.includes(id) || outgoing.includes(id)) return true;
       const since = timeline.intervals.get(id)?.findLast(({ from }) => from <= time)?.from ?? time;
       return time - since < departedShownMs;
     };
@@ -83,9 +87,14 @@ export class Classroom {
     const { members } = this.collector;
     const local = [...members].flatMap(([member, facts]) => (facts.isRunning ? { ...facts, member } : []));
     const remote = this.#present.flatMap(({ member, value }) => (members.has(member) ? [] : { ...value, member }));
-    const names = uniqueNames([...local, ...remote]);
+    const present = uniqueNames([...local, ...remote]);
+    const voters = this.#init.home()?.group.members.list.flatMap(({ id, kind }) => (kind === 'voter' ? id : []));
+    this.#absent = this.#absentVoters.update(voters ?? [], present);
+    // Absent voters come last, so that they take no name from a member that is here.
+    const absent = [...this.#absent].map(([member, name]) => ({ member, name, namedAt: Number.MAX_VALUE }));
+    const names = absent.length === 0 ? present : uniqueNames([...local, ...remote, ...absent]);
     const { own } = this.#init;
-    this.#ids = [...names.keys()];
+    this.#ids = [...present.keys()];
     this.cluster.setNames(new Map([...names].map(([id, name]) => [id, idOf(name, id === own?.id)])));
     const ownName = own && names.get(own.id);
     // The member's last report may precede a change of its name.
@@ -103,6 +112,16 @@ export class Classroom {
       else if (!heard.has(id)) records.addSilence();
     }
     cluster.advance();
+    this.#addUnseenVoters();
+  }
+
+  /** Draws the voters from which this page has no record, because they count towards the majority. */
+  #addUnseenVoters(): void {
+    const { cluster } = this;
+    for (const node of this.#absent.keys()) {
+      if (cluster.pictureAt(cluster.now).members.has(cluster.shownId(node))) continue;
+      cluster.add({ name: 'Condition', node, condition: 'gone', troubles: [unreachable] });
+    }
   }
 
   /** Returns the members on other devices that have a current summary. */

@@ -7,6 +7,7 @@ import { ClassMenu } from './class-menu.tsx';
 import { Score } from './class-task.tsx';
 import { ClassView } from './class-view.tsx';
 import { Classroom } from './classroom.ts';
+import { ClusterNotice } from './cluster-notice.tsx';
 import { CommandLine } from './command-line.tsx';
 
 type Cluster = FrameCluster<ClassMember>;
@@ -38,7 +39,15 @@ export function ClusterPage({ cluster }: { readonly cluster: Cluster }): ReactEl
     <ClassView classroom={classroom} home={() => homeOf(cluster, classroom)}>
       {({ picture, home }) => ({
         above: home && <Score group={home.group} />,
-        menu: <ClassMenu {...{ classroom, cluster }} group={home?.group ?? null} canAdd={cluster.canAdd} />,
+        menu: (
+          <ClassMenu
+            {...{ classroom, cluster }}
+            group={home?.group ?? null}
+            canAdd={cluster.canAdd}
+            lacksWebRtc={cluster.lacksWebRtc}
+          />
+        ),
+        notice: <ClusterNotice {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />,
         windows: <MemberWindows {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />,
         own: (
           <section className="panel my-place" aria-label="Client">

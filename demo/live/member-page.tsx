@@ -7,6 +7,7 @@ import { ClassMenu } from './class-menu.tsx';
 import { ClassTask } from './class-task.tsx';
 import { ClassView } from './class-view.tsx';
 import { Classroom } from './classroom.ts';
+import { VisitorNotice } from './cluster-notice.tsx';
 import { OwnPanel } from './own-panel.tsx';
 import { demoSession } from './session.ts';
 import { useStatus } from './use-group.ts';
@@ -30,6 +31,7 @@ export function MemberPage({ member }: { readonly member: ClassMember }): ReactE
       <ClassView classroom={classroom} home={() => member}>
         {({ picture }) => ({
           menu: <ClassMenu {...{ classroom, group }} />,
+          notice: status.noLeader !== null && status.stopped === null && <VisitorNotice picture={picture} />,
           own: (
             <OwnPanel
               {...{ member, status }}

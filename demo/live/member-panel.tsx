@@ -17,6 +17,7 @@ interface MemberPanelProps {
 export function MemberPanel({ group, classroom, member }: MemberPanelProps): ReactElement {
   const [problem, setProblem] = useState('');
   const id = classroom.idOf(member.id);
+  const isUnseen = member.condition === 'gone' && member.term === 0;
   const lead = (of: NodeId): void => {
     setProblem('');
     group?.members.transferLeadership(of).catch((error: unknown) => {
@@ -28,24 +29,28 @@ export function MemberPanel({ group, classroom, member }: MemberPanelProps): Rea
       <h2>
         <bdi>{letterOf(member.id)}</bdi> <small>{standing(member)}</small>
       </h2>
-      <dl>
-        <div>
-          <dt>Term</dt>
-          <dd>{member.term}</dd>
-        </div>
-        <div>
-          <dt>Voted for</dt>
-          <dd>{member.vote === null ? 'none' : letterOf(member.vote)}</dd>
-        </div>
-        <div>
-          <dt>Last index</dt>
-          <dd>{lastOf(member.log)}</dd>
-        </div>
-        <div>
-          <dt>Committed</dt>
-          <dd>{member.commit}</dd>
-        </div>
-      </dl>
+      {isUnseen ? (
+        <p className="quiet">This page has not seen its term or its log.</p>
+      ) : (
+        <dl>
+          <div>
+            <dt>Term</dt>
+            <dd>{member.term}</dd>
+          </div>
+          <div>
+            <dt>Voted for</dt>
+            <dd>{member.vote === null ? 'none' : letterOf(member.vote)}</dd>
+          </div>
+          <div>
+            <dt>Last index</dt>
+            <dd>{lastOf(member.log)}</dd>
+          </div>
+          <div>
+            <dt>Committed</dt>
+            <dd>{member.commit}</dd>
+          </div>
+        </dl>
+      )}
       {id !== undefined && (
         <div className="button-row">
           <Button
@@ -55,7 +60,7 @@ export function MemberPanel({ group, classroom, member }: MemberPanelProps): Rea
           >
             Isolate for {cutMs / 1000} s
           </Button>
-          {member.role !== 'leader' && (
+          {member.role !== 'leader' && member.voters.includes(member.id) && (
             <Button
               onPress={() => {
                 lead(id);

@@ -8,8 +8,10 @@ import { FrameCluster } from '../cluster/frame-cluster.ts';
 import { claimSlot, claimSlotOf } from '../cluster/saved-cluster.ts';
 import { timing } from '../cluster/timing.ts';
 import type { MemberName } from '../cluster/trace-channel.ts';
+import { tabStorage } from '../shared/page-storage.ts';
 import { reachableSignaling } from '../shared/signaling-probe.ts';
 import { inviteAt } from '../shared/signaling.ts';
+import { canStore, storageBlocked } from '../shared/start-problem.ts';
 import { userName } from '../shared/user-name.ts';
 import { ClassMember } from './class-member.ts';
 import { tabOptions, type DemoGroup, classOptions } from './class-presence.ts';
@@ -40,22 +42,25 @@ async function enter(open: () => Promise<Session>): Promise<void> {
 
 /** The name of this tab: the one that its user has chosen in any tab, or else a random one. */
 function ownName(): MemberName {
-  const kept = sessionStorage.getItem(nameKey);
+  const kept = tabStorage.getItem(nameKey);
   const name = kept === null ? { name: userName(), namedAt: Date.now() } : (JSON.parse(kept) as MemberName);
-  sessionStorage.setItem(nameKey, JSON.stringify(name));
+  tabStorage.setItem(nameKey, JSON.stringify(name));
   return name;
 }
 
 async function join(invite: string): Promise<Session> {
   // With `immediate`, the page shows how a newcomer waits.
   const options = { ...classOptions, ...tabOptions, timing, autopilot: { minVoters: 3 }, immediate: true };
-  const group = await joinGroup({ ...options, invite });
+  // A visitor that leaves with a vote can cost the cluster its majority.
+  const guest = new URLSearchParams(location.search).get('voters') !== 'all';
+  const group = await joinGroup({ ...options, invite, guest });
   history.replaceState(null, '', group.invite);
   return { kind: 'member', member: new ClassMember(group, ownName(), breaker) };
 }
 
 async function openByAddress(): Promise<Session> {
   if (!isSecureContext) return { kind: 'failed', error: notSecure };
+  if (!canStore()) return { kind: 'failed', error: storageBlocked };
   const { hash } = location;
   const slot = await (hasInvite(hash) ? claimSlotOf('live', hash) : claimSlot('live'));
   if (slot === null) return join(inviteAt(hash));
@@ -76,7 +81,7 @@ export const demoSession = {
   get: (): Session => session,
   /** Renames the page's member for this tab alone: the name may have got a number. */
   rename(member: ClassMember, name: MemberName): void {
-    sessionStorage.setItem(nameKey, JSON.stringify(name));
+    tabStorage.setItem(nameKey, JSON.stringify(name));
     member.rename(name);
   },
   /** Rejoins as a new member, after the class has removed this one. */

@@ -1,0 +1,79 @@
+/** Explains why a cluster makes no progress, and offers the remedies. */
+import type { Picture } from 'flotilla/devtools';
+import type { ReactElement, ReactNode } from 'react';
+import type { Frame, FrameCluster } from '../cluster/frame-cluster.ts';
+import { isPartitioned, missingQuorum } from '../cluster/quorum.ts';
+import type { TraceCollector } from '../cluster/trace-collector.ts';
+import { useLinkFallback } from '../cluster/use-link-fallback.ts';
+import { letterOf } from '../view/names.ts';
+import type { ClassMember } from './class-member.ts';
+import { demoSession } from './session.ts';
+
+const list = new Intl.ListFormat('en-GB');
+
+function describeQuorum(picture: Picture): string | null {
+  if (isPartitioned(picture)) return 'Cut links separate the voters. Nothing commits until they reconnect.';
+  const missing = missingQuorum(picture);
+  // A voter that is not drawn yet may still be connecting.
+  if (missing?.absent.every((id) => picture.members.has(id)) !== true) return null;
+  const { voters, absent } = missing;
+  const names = list.format(absent.map(letterOf));
+  if (voters.length === 1) return `${names} is the only voter. Nothing commits until it returns.`;
+  const needed = Math.floor(voters.length / 2) + 1;
+  return `A commit needs ${needed} of the ${voters.length} voters, but ${names} ${absent.length === 1 ? 'is' : 'are'} absent.`;
+}
+
+interface ClusterNoticeProps {
+  readonly cluster: FrameCluster<ClassMember>;
+  readonly frames: readonly Frame<ClassMember>[];
+  readonly collector: TraceCollector | null;
+  readonly picture: Picture;
+}
+
+/** For the page that runs the cluster. */
+export function ClusterNotice({ cluster, frames, collector, picture }: ClusterNoticeProps): ReactElement {
+  const fallback = useLinkFallback(cluster, frames, collector);
+  if (fallback !== null) return <Notice title="Still connecting" text={fallback} />;
+  const failed = frames.find((frame) => frame.state === 'failed');
+  const down = frames.flatMap(({ name, state }) => (state === 'closed' || state === 'failed' ? name : []));
+  const quorum = frames.some(({ state }) => state === 'opening') ? null : describeQuorum(picture);
+  const reopen = (): void => {
+    for (const name of down) cluster.reopen(name);
+  };
+  return (
+    <Notice title={failed ? `${failed.name} cannot run` : 'No majority'} text={failed?.problem ?? quorum}>
+      {down.length > 0 && <button onClick={reopen}>Bring back {list.format(down)}</button>}
+      <button title="Deletes this cluster and creates a new one" onClick={() => void cluster.startOver()}>
+        Start over
+      </button>
+    </Notice>
+  );
+}
+
+/** For a tab or phone that has joined. It cannot tell absent voters from a fault of its own connection. */
+export function VisitorNotice({ picture }: Pick<ClusterNoticeProps, 'picture'>): ReactElement {
+  return (
+    <Notice title="No majority in reach" text={describeQuorum(picture)}>
+      <button onClick={demoSession.leave}>Start your own cluster</button>
+    </Notice>
+  );
+}
+
+interface NoticeProps {
+  readonly title: string;
+  /** Null if there is nothing to report. */
+  readonly text: string | null;
+  readonly children?: ReactNode;
+}
+
+function Notice({ title, text, children }: NoticeProps): ReactElement | null {
+  if (text === null) return null;
+  return (
+    <div className="panel cluster-notice">
+      <p role="alert">
+        <strong>{title}</strong> {text}
+      </p>
+      {children}
+    </div>
+  );
+}
