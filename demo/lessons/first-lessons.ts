@@ -178,7 +178,8 @@ export const replication: Lesson = {
     {
       say:
         'One follower restarts. In its log, ▲ marks matchIndex, the last entry that the leader knows it has. △ ' +
-        'marks nextIndex, the entry that the leader sends next.',
+        'marks nextIndex, the entry that the leader sends next. It moves back when the follower reports a gap ' +
+        '(§5.3).',
       introduces: ['progress'],
       ask: {
         question: 'What happens to x = 3?',

@@ -128,7 +128,7 @@ export const figure7: Lesson = {
     ],
   },
   source: 'Raft paper, section 5.3',
-  assumes: [...basicNotation, 'clients', 'conflicts', 'progress'],
+  assumes: [...basicNotation, 'clients', 'conflicts', 'progress', 'no-ops'],
   steps: [
     {
       say:
