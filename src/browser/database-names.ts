@@ -13,3 +13,6 @@ export function isTabDatabase(name: string): boolean {
 /** The names of the locks on the databases that only one tab can use at a time. */
 export const tabDatabaseLock = (name: string): string => `${name}.host`;
 export const customDatabaseLock = (host: string): string => `flotilla.host.${host}`;
+
+/** The name of the lock by which a tab keeps a database for one of its frames. */
+export const reservationLock = (name: string): string => `${name}.reserved`;

@@ -1,8 +1,10 @@
 /** Chooses and locks the database of a tab that is its own member (`member: 'tab'`). */
 import { RaftError } from '../errors.ts';
 import type { StoreLock } from '../host/platform.ts';
-import { databasePrefix, tabDatabaseLock } from './database-names.ts';
+import { databasePrefix, reservationLock, tabDatabaseLock } from './database-names.ts';
+import { awaitRelease, isAnyHeld, isReservedElsewhere, ownReservations, reserve } from './frame-reservations.ts';
 import { requestLock } from './web-locks.ts';
+import { originStorage, tabStorage, type WebStorage } from './web-storage.ts';
 
 /** The `sessionStorage` key for the number of this tab's database. */
 const tabKey = 'flotilla.slot';
@@ -16,14 +18,14 @@ const reloadGraceMs = 2000;
 /** The maximum number of per-tab databases, chosen to exceed any realistic number of tabs. */
 const maxTabDatabases = 1000;
 
-/** The global object. A worker has neither `sessionStorage` nor `localStorage`, and takes the first free database. */
-const scope = globalThis as Partial<typeof globalThis>;
+/** The global object. A worker has neither `top` nor `window`. */
+const scope = globalThis as { readonly name?: string; readonly top?: unknown; readonly window?: unknown };
+
+const isFrame = (): boolean => scope.top !== scope.window;
+const nameOf = (number: number): string => `${databasePrefix}${number}`;
 
 /** The frames of a tab share its `sessionStorage`, so a frame with a name has a key of its own. */
-function rememberedKey(): string {
-  const { name, top, window } = scope as { readonly name?: string; readonly top?: unknown; readonly window?: unknown };
-  return top === window || !name ? tabKey : `${tabKey}.${name}`;
-}
+const rememberedKey = (): string => (isFrame() && scope.name ? `${tabKey}.${scope.name}` : tabKey);
 
 export interface LockedDatabase {
   readonly name: string;
@@ -33,7 +35,8 @@ export interface LockedDatabase {
 /**
  * Locks a database for a tab that is its own host (`member: 'tab'`). A reloaded tab gets its previous database. A new
  * tab takes an unused one, which brings back the member of a closed tab, or otherwise creates one. The most recently
- * closed database is tried first: it has the latest state, and may hold the only remaining voter.
+ * closed database is tried first: it has the latest state, and may hold the only remaining voter. The database of
+ * a frame does not count as unused while its tab reserves it.
  * @param lost called if the tab loses the lock
  * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
  */
@@ -48,46 +51,77 @@ export async function takeDatabase(lost: (reason: RaftError) => void): Promise<L
 
 async function lockFirstFree(): Promise<LockedDatabase> {
   const key = rememberedKey();
-  // Before 0.5, a frame used the tab's key.
-  const remembered = readNumber(scope.sessionStorage, key) ?? readNumber(scope.sessionStorage, tabKey);
+  await renewReservations();
+  const remembered = rememberedNumber(key);
   if (remembered !== null) {
-    const database = await lock(remembered, { signal: AbortSignal.timeout(reloadGraceMs) });
-    if (database !== null) return remember(key, remembered, database);
+    const signal = AbortSignal.timeout(reloadGraceMs);
+    await awaitRelease(nameOf(remembered), signal);
+    const database = await take(remembered, key, signal.aborted ? { ifAvailable: true } : { signal });
+    if (database !== null) return database;
   }
   for (const number of candidates()) {
-    const database = await lock(number, { ifAvailable: true });
-    if (database !== null) return remember(key, number, database);
+    const database = isOfAnotherFrame(number, key) ? null : await take(number, key, { ifAvailable: true });
+    if (database !== null) return database;
   }
   throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are in use: close some tabs`);
 }
 
-function remember(key: string, number: number, database: LockedDatabase): LockedDatabase {
-  if (readNumber(scope.sessionStorage, key) !== number) scope.sessionStorage?.setItem(key, String(number));
-  return database;
+function rememberedNumber(key: string): number | null {
+  // Before 0.5, a frame used the tab's key.
+  const ofTab = readNumber(tabStorage, tabKey);
+  return readNumber(tabStorage, key) ?? (ofTab === null || isOfAnotherFrame(ofTab, key) ? null : ofTab);
+}
+
+/** Returns the databases that the named frames of this tab have used, each with the key of its frame. */
+function namedFrames(): ReadonlyMap<string, string> {
+  const frames = new Map<string, string>();
+  for (const key of tabStorage.keys()) {
+    const number = key.startsWith(`${tabKey}.`) ? readNumber(tabStorage, key) : null;
+    if (number !== null) frames.set(nameOf(number), key);
+  }
+  return frames;
+}
+
+function isOfAnotherFrame(number: number, key: string): boolean {
+  const owner = ownReservations().get(nameOf(number)) ?? namedFrames().get(nameOf(number));
+  return owner !== undefined && owner !== key;
+}
+
+/** A reload ends the tab's reservations, also those of frames that are closed and cannot renew their own. */
+async function renewReservations(): Promise<void> {
+  for (const [name, key] of namedFrames()) {
+    if (ownReservations().has(name)) continue;
+    if (!(await isAnyHeld(reservationLock(name), tabDatabaseLock(name)))) await reserve(name, key);
+  }
 }
 
 function* candidates(): Generator<number> {
-  const closedLast = readNumber(scope.localStorage, closedLastKey);
+  const closedLast = readNumber(originStorage, closedLastKey);
   if (closedLast !== null) yield closedLast;
   for (let number = 1; number <= maxTabDatabases; number++) yield number;
 }
 
-function rememberClosed(number: number): void {
-  try {
-    scope.localStorage?.setItem(closedLastKey, String(number));
-  } catch {
-    // `localStorage` is full. The next tab then takes the first free database.
-  }
-}
-
-function readNumber(storage: Storage | undefined, key: string): number | null {
-  const number = Number(storage?.getItem(key) ?? 0);
+function readNumber(storage: WebStorage, key: string): number | null {
+  const number = Number(storage.get(key) ?? 0);
   return Number.isSafeInteger(number) && number > 0 ? number : null;
 }
 
-/** Locks the per-tab database with this number. Returns null if another tab holds its lock. */
-async function lock(number: number, options: LockOptions): Promise<LockedDatabase | null> {
-  const name = `${databasePrefix}${number}`;
-  const held = await requestLock(navigator.locks, tabDatabaseLock(name), options, () => () => rememberClosed(number));
-  return held && { name, lock: held };
+/** Locks a database, and remembers it under `key`. Returns null if it is in use, or reserved by another tab. */
+async function take(number: number, key: string, options: LockOptions): Promise<LockedDatabase | null> {
+  const name = nameOf(number);
+  let isTaken = false;
+  const released = (): void => {
+    if (isTaken) originStorage.set(closedLastKey, String(number));
+  };
+  const lock = await requestLock(navigator.locks, tabDatabaseLock(name), options, () => released);
+  if (lock === null) return null;
+  // Checked under the lock, because a frame reserves its database before it releases that lock.
+  if (await isReservedElsewhere(name)) {
+    lock.release();
+    return null;
+  }
+  isTaken = true;
+  if (readNumber(tabStorage, key) !== number) tabStorage.set(key, String(number));
+  if (isFrame()) await reserve(name, key);
+  return { name, lock };
 }
