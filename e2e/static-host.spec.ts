@@ -106,7 +106,7 @@ test('a lesson runs in a frame that is sandboxed without `allow-same-origin` @lo
   await expect(frame.locator('[data-role="follower"]')).toHaveCount(5);
   await frame.getByText('It requests votes from the other members').click();
   await frame.getByRole('button', { name: 'Show me' }).click();
-  await expect(frame.locator('[data-role="candidate"]')).toHaveCount(1);
+  await expect(frame.locator('[data-role="leader"]')).toHaveCount(1);
 });
 
 test('a sandboxed frame links to its lesson if the host does not allow its origin @long', async ({ openTab, demo }) => {
