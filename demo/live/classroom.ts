@@ -59,8 +59,10 @@ export class Classroom {
     const { timeline } = this.cluster;
     const picture = this.cluster.pictureAt(time);
     const { voters = [], outgoing = [] } = bestInformed(picture) ?? {};
-    const isShown = ({ id, condition }: MemberPicture): boolean => {
+    const isShown = ({ id, condition, term }: MemberPicture): boolean => {
       if (condition !== 'gone' || voters.includes(id) || outgoing.includes(id)) return true;
+      // A member that was never seen is drawn only for its vote.
+      if (term === 0) return false;
       const since = timeline.intervals.get(id)?.findLast(({ from }) => from <= time)?.from ?? time;
       return time - since < departedShownMs;
     };
@@ -88,8 +90,8 @@ export class Classroom {
     const local = [...members].flatMap(([member, facts]) => (facts.isRunning ? { ...facts, member } : []));
     const remote = this.#present.flatMap(({ member, value }) => (members.has(member) ? [] : { ...value, member }));
     const present = uniqueNames([...local, ...remote]);
-    const voters = this.#init.home()?.group.members.list.flatMap(({ id, kind }) => (kind === 'voter' ? id : []));
-    this.#absent = this.#absentVoters.update(voters ?? [], present);
+    const home = this.#init.home();
+    this.#absent = home === null ? new Map() : this.#absentVoters.update(home.group, present);
     // Absent voters come last, so that they take no name from a member that is here.
     const absent = [...this.#absent].map(([member, name]) => ({ member, name, namedAt: Number.MAX_VALUE }));
     const names = absent.length === 0 ? present : uniqueNames([...local, ...remote, ...absent]);

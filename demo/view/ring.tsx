@@ -281,8 +281,8 @@ const Member = memo(function Member({
   const facts = [what, ...(notation.has('terms') ? [`term ${term}`] : []), ...troubles];
   const name = letterOf(id);
   const initials = initialsOf(id);
-  // Beside a name there is room for what is unusual.
-  const isUsual = condition === 'running' && role === 'follower';
+  // Beside a name there is room for what is unusual. Next to each other, labels with "Unreachable" would overlap.
+  const isNameEnough = (condition === 'running' && role === 'follower') || member.troubles.includes(unreachable);
   return (
     <g
       className={`member ${condition} ${role} ${colourClass(notation, term)}`}
@@ -306,7 +306,7 @@ const Member = memo(function Member({
         <path className="crown" d="M-13 -14 l-3 -13 l9 6 l7 -10 l7 10 l9 -6 l-3 13z" />
       )}
       <text className="standing" y={isLabelAbove({ x, y }) ? -nodeRadius - 23 : nodeRadius + 35}>
-        {initials === plainName(id) ? what : isUsual ? name : `${name}, ${what}`}
+        {initials === plainName(id) ? what : isNameEnough ? name : `${name}, ${what}`}
         {troubles.length > 0 && `, ${troubles.join(', ')}`}
       </text>
       {notation.has('terms') && <TermBadge term={term} {...badgePlaceOf({ x, y })} />}
