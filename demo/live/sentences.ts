@@ -1,5 +1,6 @@
 /** The class page's messages for users when something goes wrong, with advice on what to do. */
 import { type Cause, type GroupStatus, RaftError, type RaftErrorCode } from 'flotilla';
+import { hasWebRtc } from '../shared/start-problem.ts';
 
 const otherVersion = 'This page and the class use different versions. Reload the page, or scan the code again.';
 const noStorage =
@@ -37,7 +38,7 @@ const whole = (text: string): string => `${capital(text).replace(/\.$/, '')}.`;
 export function sentenceFor(error: unknown): string {
   if (!isSecureContext) return notSecure;
   if (!(error instanceof RaftError)) return whole(error instanceof Error ? error.message : String(error));
-  if (error.code === 'NOT_SUPPORTED' && typeof RTCPeerConnection === 'undefined') return noWebRtc;
+  if (error.code === 'NOT_SUPPORTED' && !hasWebRtc()) return noWebRtc;
   return sentences[error.code] ?? whole(error.userMessage);
 }
 
@@ -45,6 +46,7 @@ export function sentenceFor(error: unknown): string {
 const advice: Partial<Record<Cause['kind'], string>> = {
   loading: 'Loading the class…',
   'no-members-online': 'Looking for the class… If this takes a while, ask your teacher to open the page.',
+  'no-quorum': 'Waiting for the voters… If this lasts, tell your teacher.',
   'no-webrtc': noWebRtc,
   'peers-unreachable':
     'The class is online, but cannot be reached. Check that you are on the same Wi-Fi as the others.',

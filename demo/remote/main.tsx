@@ -4,7 +4,7 @@ import { useOpenGroup } from 'flotilla/react';
 import { type ReactElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { inviteAt } from '../shared/signaling.ts';
-import { canStore } from '../shared/start-problem.ts';
+import { canStore, hasWebRtc, needsWebRtc } from '../shared/start-problem.ts';
 import { remote } from './machine.ts';
 import './remote.css';
 
@@ -36,12 +36,12 @@ function classOf(key: string): string {
 function whyNot(error: unknown): string {
   if (!isSecureContext)
     return 'This phone cannot control the visualizer, because its browser requires an https address.';
+  if (!hasWebRtc()) return needsWebRtc;
   return `Could not connect to the visualizer: ${error instanceof RaftError ? error.userMessage : String(error)}`;
 }
 
 function waitingFor(cause: Cause | undefined): string {
-  if (cause?.kind === 'no-webrtc')
-    return 'This browser blocks WebRTC, so it cannot reach the visualizer. Open the link in another browser.';
+  if (cause?.kind === 'no-webrtc') return needsWebRtc;
   if (cause?.kind === 'server-unreachable')
     return 'Connecting to the visualizer… Its signaling server does not answer.';
   if (cause?.kind === 'no-members-online' && cause.isLocalOnly)

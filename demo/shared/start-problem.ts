@@ -5,6 +5,8 @@ export const storageBlocked: string =
   'Allow cookies and site data for this site, then reload the page.';
 
 export const webRtcBlocked = 'Other devices cannot join, because WebRTC does not work in this browser.';
+export const needsWebRtc =
+  'This browser blocks WebRTC, so it cannot reach other devices. Open the link in another browser.';
 
 export function canStore(): boolean {
   try {
@@ -33,6 +35,7 @@ export function startProblem(): string | null {
 /** Explains why a group did not open. It never returns the text of a browser's exception. */
 export function explainFailure(error: unknown): string {
   // Not `instanceof RaftError`, because some pages load the library later.
-  const { userMessage } = (error ?? {}) as { readonly userMessage?: string };
-  return startProblem() ?? userMessage ?? 'Something went wrong. Reload the page to try again.';
+  const { code, userMessage } = (error ?? {}) as { readonly code?: string; readonly userMessage?: string };
+  const sentence = code === 'NOT_SUPPORTED' && !hasWebRtc() ? needsWebRtc : userMessage;
+  return startProblem() ?? sentence ?? 'Something went wrong. Reload the page to try again.';
 }
