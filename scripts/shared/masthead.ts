@@ -50,10 +50,11 @@ function repositoryLink(): string {
   return url === null ? '' : `<a href="${url}">Source on GitHub</a>`;
 }
 
-/** Highlights a source file of the demo, without its header comment. */
+/** Highlights a file, named relative to the demo, without its header comment or whatever precedes a marker. */
 async function highlight(file: string): Promise<string> {
   const source = readFileSync(at(`demo/${file}`), 'utf8')
     .replace(/^\/\*\*.*?\*\/\n/s, '')
+    .replace(/^.*\/\/ The page displays the rest of this file\.\n/s, '')
     .trim();
   // Imported on demand: every test run loads this file through the Vite configuration.
   const { codeToHtml } = await import('shiki');
