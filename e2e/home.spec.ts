@@ -1,9 +1,20 @@
 /** The landing page: its introduction, its real cluster, and the redirect of old links to the visualizer. */
 import { readFileSync } from 'node:fs';
-import { AxeBuilder } from '@axe-core/playwright';
 import type { Page } from 'playwright/test';
+import { seededRandom } from '../src/core/random.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
-import { expectBoats, expectTruth, frameOf, memberIds, performStory } from './landing-story.ts';
+import {
+  expectBoats,
+  expectScore,
+  expectTruth,
+  frameOf,
+  leaderIn,
+  memberIds,
+  names,
+  performStory,
+  sinkBoat,
+} from './landing-story.ts';
 
 const expectReady = (page: Page): Promise<void> =>
   expect(page.getByRole('button', { name: 'Add a boat' })).toBeVisible();
@@ -17,11 +28,14 @@ test('shows its text, its code and the place of the cluster before the library h
   const { promise: released, resolve: release } = withResolvers();
   await page.route('**/*.js', (route) => released.then(() => route.continue()));
   await page.goto(demo, { waitUntil: 'commit' });
-  await expect(page.getByRole('heading', { level: 1 })).toContainText('One consistent state');
-  await expect(page.getByLabel('Install command')).toBeInViewport();
+  await expect(page.getByRole('heading', { level: 1 })).toContainText('Try to lose a boat');
+  await expect(page.getByLabel('Install command')).toBeVisible();
+  await expect(page.getByRole('contentinfo')).toContainText('Apache 2.0');
+  await expect(page.getByRole('link', { name: 'Lessons' })).toHaveAttribute('href', 'lab/#lesson=basics');
+  await expect(page.locator('[aria-labelledby="test"] code')).toHaveText(/^test\('a boat outlives/);
   const colourOf = (token: string): Promise<string> =>
     page
-      .getByRole('figure')
+      .locator('#build')
       .getByText(token, { exact: true })
       .first()
       .evaluate((span) => getComputedStyle(span).color);
@@ -33,8 +47,7 @@ test('shows its text, its code and the place of the cluster before the library h
   expect(await cluster.boundingBox()).toEqual(box);
   await expect(cluster).toBeInViewport({ ratio: 1 });
   await page.setViewportSize({ width: 390, height: 844 });
-  const { y = 0, height = Infinity } = (await cluster.boundingBox()) ?? {};
-  expect(y + height).toBeLessThan(2 * 844);
+  for (const sea of await page.locator('.sea').all()) await expect(sea).toBeInViewport({ ratio: 0.8 });
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
 });
 
@@ -90,17 +103,114 @@ test('a page whose members have lost their stores starts a new cluster @long', a
 test('a minority cannot write, and the page is accessible in both colour schemes @long', async ({ openTab, demo }) => {
   const page = await openTab(demo);
   await expectReady(page);
-  await page.getByRole('button', { name: 'Isolate B' }).click();
+  await page.getByRole('button', { name: 'Cut cable A–B' }).click();
+  await expect(page.locator('#story')).toContainText('One cable is cut');
   await page.getByRole('button', { name: 'Close C' }).click();
   await expect(page.locator('#story')).toContainText('Without a majority, nothing commits');
-  await frameOf(page, 'A').getByRole('button', { name: 'Place 1, free' }).click();
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
-    expect(violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])).toEqual([]);
-  }
+  await frameOf(page, 'A').getByRole('button', { name: 'Place 1, free' }).press('ArrowDown');
+  await page.keyboard.press('Enter');
+  await expect(frameOf(page, 'A').getByRole('button', { name: 'Place 7, not committed' })).toBeFocused();
+  await page.getByRole('button', { name: 'Show messages' }).click();
+  expect(await accessibilityViolations(page)).toEqual([]);
+  await expectScore(page, 0);
   await expectBoats(page, 2, ['A', 'B']);
   await page.getByRole('button', { name: 'Bring all back' }).click();
+  await expectBoats(page, 3);
+});
+
+test('the score counts a planted loss, but not a member that is behind', async ({ openTab, demo }) => {
+  const page = await openTab(demo);
+  await expectReady(page);
+  const leader = leaderIn(await expectTruth(page)).name;
+  const behind = names.find((name) => name !== leader) ?? '';
+  const cables = page.getByRole('button', { name: new RegExp(` cable .*${behind}`) });
+  for (const cable of await cables.all()) await cable.click();
+  await frameOf(page, leader).getByRole('button', { name: 'Place 1, free' }).click();
+  await expectScore(page, 1);
+  // The cuts outlast the member's page.
+  await page.getByRole('button', { name: `Close ${behind}` }).click();
+  await page.getByRole('button', { name: `Reopen ${behind}` }).click();
+  await expectTruth(page);
+  await expectBoats(page, 2, [behind]);
+  await page.reload();
+  await expectReady(page);
+  await expectBoats(page, 3);
+  await expectScore(page, 1);
+  await sinkBoat(page, 1);
+  await expectScore(page, 1, 1);
+  await expect(page.locator('#story')).toContainText('You lost a boat');
+  await page.locator('.prompt').getByRole('button', { name: 'Start over' }).click();
+  await expectReady(page);
+  await expectScore(page, 0);
+});
+
+test('no fault is possible before all three vote, and a stalled start offers to start over @long', async ({
+  browserContext,
+  demo,
+}) => {
+  const page = await browserContext.newPage();
+  await page.route(/name=C/, (route) => route.abort());
+  await page.goto(demo);
+  await expectBoats(page, 2, ['A']);
+  const startOver = page.locator('.prompt').getByRole('button', { name: 'Start over' });
+  await expect(startOver).toBeVisible();
+  await expect(page.locator('.seas button:disabled')).toHaveCount(6);
+  await page.unrouteAll();
+  await startOver.click();
+  await page.getByRole('button', { name: 'Close A' }).click();
+  await expect(page.locator('.prompt').getByRole('button', { name: 'Reopen A' })).toBeVisible();
+});
+
+test('after random clicks, every wait ends, the page is true, and no boat counts as lost @long', async ({
+  openTab,
+  demo,
+}) => {
+  const page = await openTab(demo);
+  await expectReady(page);
+  const random = seededRandom(1);
+  const next = page.locator('.prompt button');
+  for (let place = 1; place <= 18; place++) {
+    const sea = frameOf(page, names[random.below(3)] ?? 'A');
+    if (await sea.owner().isVisible()) await sea.getByRole('button', { name: `Place ${place},` }).click();
+    for (let click = 0; click < 2; click++) await page.locator('.seas button').nth(random.below(6)).click();
+    await expect(next).toBeEnabled();
+    await expect(next).not.toHaveText('Start over');
+    if (place % 3 > 0) continue;
+    if (
+      (await page
+        .locator('.seas')
+        .getByLabel(/^(Repair|Reopen)/)
+        .count()) > 0
+    )
+      await next.getByText(/^(Re|Bring)/).click();
+    await expect(next).toHaveText(/^(Add|Claim|Cut|Close)/);
+    await expectTruth(page);
+  }
+  await expect(page.locator('#score dd').last()).toHaveText('0');
+});
+
+test('WebRTC that never connects is explained, and the members switch to BroadcastChannel @long', async ({
+  browserContext,
+  demo,
+  signaling,
+}) => {
+  const page = await browserContext.newPage();
+  await page.addInitScript(() => {
+    // Without a TURN server, this policy finds no candidate.
+    globalThis.RTCPeerConnection = class extends RTCPeerConnection {
+      constructor() {
+        super({ iceServers: [], iceTransportPolicy: 'relay' });
+      }
+    };
+  });
+  // In the address at load, `?signaling` would redirect to the visualizer.
+  await page.addInitScript((url) => {
+    if (self !== top) return;
+    document.addEventListener('readystatechange', () => history.replaceState(null, '', `?signaling=${url}`));
+  }, signaling.url);
+  await page.goto(demo);
+  await expect(page.locator('#story')).toContainText('WebRTC has not connected yet');
+  await page.getByRole('button', { name: 'Add a boat' }).click();
   await expectBoats(page, 3);
 });
 

@@ -1,6 +1,7 @@
 /** The landing page. Its text and layout are static, and the cluster loads afterwards. */
 const place = document.querySelector('#cluster');
-if (place === null) throw new Error('the page has no place for the cluster');
+const score = document.querySelector('#score');
+if (place === null || score === null) throw new Error('the page has no place for the cluster');
 
 // The members leave their group when the page enters the back-forward cache.
 addEventListener('pageshow', ({ persisted }) => {
@@ -10,7 +11,7 @@ addEventListener('pageshow', ({ persisted }) => {
 try {
   if (!isSecureContext) throw new Error('Browsers run Flotilla only at an https address, or on localhost.');
   const { showCluster } = await import('./boat-cluster.tsx');
-  await showCluster(place);
+  await showCluster(place, score);
 } catch (error) {
   const reason = error instanceof Error ? error.message : String(error);
   place.querySelector('p')?.replaceChildren(`The cluster cannot start. ${reason}`);

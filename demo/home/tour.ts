@@ -1,148 +1,173 @@
 /**
  * Chooses the landing page's one prompt. It describes what the members have really done, so it stays true whether the
- * visitor follows it or uses the members' own buttons.
+ * visitor follows it or cuts cables and closes members in any order.
  */
-import { lastOf, type MemberPicture, type NodeId, type Picture, termIn } from 'flotilla/devtools';
+import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
+import { type Boats, type Move, parseMove } from '../live-example/boat.ts';
 import { leaderOf } from '../view/timeline.ts';
+import { type Cable, cables, names } from './cables.ts';
+import type { Totals } from './score.ts';
 
-/** A member that the visitor has taken away. */
-export interface Absence {
-  readonly name: NodeId;
-  readonly kind: 'isolated' | 'closed';
-}
-
-export interface Scene {
+/** A cluster whose three members all have a vote. */
+interface Scene {
   readonly picture: Picture;
-  readonly absences: readonly Absence[];
+  readonly closed: readonly string[];
+  readonly cuts: ReadonlySet<Cable>;
+  readonly boats: Boats;
+  readonly hasFreePlace: boolean;
+  readonly totals: Totals;
 }
 
-export type Step = 'write' | 'contend' | 'isolate' | 'close' | 'restore' | 'reload';
+export type Step = 'write' | 'contend' | 'isolate' | 'close' | 'restore' | 'start-over' | 'invite';
 
 export interface Prompt {
+  /** What has happened. */
+  readonly title: string;
+  /** Why, or what to try next. */
   readonly text: string;
-  readonly action?: { readonly label: string; readonly step: Step };
+  /** The label of the prompt's button. */
+  readonly label: string;
+  /** Null while the page waits for the members. */
+  readonly step: Step | null;
+  /** Whether the text refers to the election timers. */
+  readonly showsTimers?: boolean;
 }
 
-interface Fault extends Absence {
-  /** The term that the member was leading; null if it was a follower. */
-  readonly ledTerm: number | null;
-  /** The first index at which its log conflicted with the new leader's. */
-  conflict: number | null;
+/** A member that reaches neither of the others. */
+interface Fault {
+  readonly name: NodeId;
+  readonly kind: 'cut off' | 'closed';
+  readonly wasLeader: boolean;
+  /** A boat in its log that the new leader's log lacks. */
+  stranded: Move | null;
+  isOver: boolean;
 }
-
-const size = 3;
 
 export class Tour {
-  #hasWritten = false;
-  #contest: { readonly winner: string; readonly loser: string } | null = null;
-  /** The last fault, until the visitor causes the next one. */
+  readonly #done = new Set<Step>();
+  /** The result of the visitor's last command. */
+  #result = 'Each sea is a real Raft member, running in this page.';
+  /** The last fault, until the visitor does something else. */
   #fault: Fault | null = null;
-  #isFaultActive = false;
-  /** The leader before any fault. A closing leader has handed over by the time it is seen as closed. */
-  #leader: MemberPicture | null = null;
-  readonly #seenWithLeader = new Set<Absence['kind']>();
+  /** The last leader that reached a majority. */
+  #leader: NodeId | null = null;
 
-  written(): void {
-    this.#hasWritten = true;
+  written({ place, boat }: Move): void {
+    this.#done.add('write');
+    if (this.#fault?.stranded?.boat !== boat) this.#report(`A majority stored boat ${place}, so it is acknowledged.`);
   }
 
   contested(winner: string, loser: string): void {
-    this.#contest = { winner, loser };
-    this.#fault = null;
+    this.#done.add('contend');
+    this.#report(`${winner}’s boat came first in the log, so ${loser}’s was refused.`);
   }
 
-  prompt({ picture, absences }: Scene): Prompt {
-    const leader = leaderOf(picture);
-    const [absence] = absences;
-    if (absence === undefined) {
-      this.#isFaultActive = false;
-      this.#leader = leader ?? this.#leader;
-      return this.#whileAllArePresent(picture, leader);
-    }
-    const fault = this.#faultOf(absence);
-    if (absences.length > 1) {
-      const text = 'No two of the three voters can reach each other. Without a majority, nothing commits.';
-      return { text, action: { label: 'Bring all back', step: 'restore' } };
-    }
-    return whileAbsent(fault, picture, leader);
+  #report(result: string): void {
+    this.#result = result;
+    if (this.#fault?.isOver === true) this.#fault = null;
   }
 
-  #faultOf(absence: Absence): Fault {
-    if (this.#isFaultActive && this.#fault?.name === absence.name && this.#fault.kind === absence.kind) {
-      return this.#fault;
+  prompt(scene: Scene): Prompt {
+    const { picture, closed, cuts, totals } = scene;
+    if (totals.lost > 0) {
+      const text = 'A member lacks a boat that was acknowledged. Please report how you did it.';
+      return { title: 'You lost a boat!', text, label: 'Start over', step: 'start-over' };
     }
-    const ledTerm = this.#leader?.id === absence.name ? this.#leader.term : null;
-    if (ledTerm !== null) this.#seenWithLeader.add(absence.kind);
-    this.#isFaultActive = true;
-    this.#leader = null;
-    this.#fault = { ...absence, ledTerm, conflict: null };
-    return this.#fault;
-  }
-
-  #whileAllArePresent(picture: Picture, leader: MemberPicture | null): Prompt {
+    const working = cables.filter((cable) => !cuts.has(cable) && !closed.some((name) => cable.includes(name)));
+    if (working.length === 0) {
+      this.#fault = null;
+      this.#leader = null;
+      this.#result = 'The majority is back.';
+      const text = 'Without a majority, nothing commits, and no new boat is acknowledged.';
+      return { title: 'No two members can reach each other.', text, label: 'Bring all back', step: 'restore' };
+    }
+    const absent = names.find((name) => !working.some((cable) => cable.includes(name))) as NodeId | undefined;
+    this.#noteFault(absent, closed.length > 0 ? 'closed' : 'cut off');
     const fault = this.#fault;
-    if (leader === null || leader.voters.length < size || leader.outgoing.length > 0 || picture.members.size < size) {
-      return {
-        text: fault === null ? 'Three real members are connecting in this page…' : 'The members are reconnecting…',
-      };
+    const leader = leaderOf(picture);
+    if (leader === null || leader.id === absent) {
+      const title = fault?.isOver === false ? `${fault.name} is ${fault.kind}.` : 'There is no leader.';
+      const text = 'The first member whose timer runs out asks for votes.';
+      return { title, text, label: 'Electing…', step: null, showsTimers: true };
     }
-    if (fault === null) return this.#suggest(this.#lastResult());
-    const member = picture.members.get(fault.name);
-    if (member?.condition !== 'running' || member.term !== leader.term || firstConflict(member, leader) !== null) {
-      return { text: `${fault.name} is reconnecting, and will learn of ${leader.id}’s log…` };
+    this.#leader = leader.id;
+    if (fault?.isOver === false) return this.#whileAbsent(fault, leader, scene);
+    if (cuts.size > 0) {
+      const title = `One cable is cut, but the leader, ${leader.id}, still reaches a majority.`;
+      return { title, text: 'Two of three are enough. Cut another one.', label: 'Repair the cable', step: 'restore' };
     }
-    if (fault.conflict === null) return this.#suggest(`${fault.name} is back, and follows the same log as the others.`);
-    return this.#suggest(
-      `${fault.name}’s log is repaired: the new leader replaced its uncommitted entry ${fault.conflict}, and its command was retried.`,
-    );
+    const behind = names.find((name) => !follows(picture.members.get(name as NodeId), leader));
+    if (behind !== undefined) {
+      const text = `It has to catch up with ${leader.id}’s log.`;
+      return { title: `${behind} is reconnecting.`, text, label: 'Connecting…', step: null };
+    }
+    return this.#suggest(fault === null ? this.#result : recoveryFrom(fault, scene.boats), scene);
   }
 
-  #lastResult(): string {
-    const contest = this.#contest;
-    if (contest !== null)
-      return `${contest.winner}’s command came first in the log, so ${contest.loser}’s was refused.`;
-    return this.#hasWritten
-      ? 'The leader appended your command, a majority stored it, and every member applied it.'
-      : 'These are three real members, each with its own store and vote.';
+  #noteFault(name: NodeId | undefined, kind: Fault['kind']): void {
+    const last = this.#fault;
+    if (name === undefined) {
+      if (last !== null) last.isOver = true;
+    } else if (last?.name !== name || last.kind !== kind || last.isOver) {
+      this.#fault = { name, kind, wasLeader: this.#leader === name, stranded: null, isOver: false };
+    }
   }
 
-  /** Adds the first step that the visitor has not tried. */
-  #suggest(result: string): Prompt {
-    const offer = (text: string, label: string, step: Step): Prompt => ({
-      text: `${result} ${text}`,
-      action: { label, step },
-    });
-    if (!this.#hasWritten) return offer('Click the water in any of them.', 'Add a boat', 'write');
-    if (this.#contest === null) return offer('What if two want the same place?', 'Claim one place twice', 'contend');
-    if (!this.#seenWithLeader.has('isolated')) {
-      return offer('Now cut the leader off, with a command on its way.', 'Isolate the leader', 'isolate');
+  #whileAbsent(fault: Fault, leader: MemberPicture, { picture, cuts }: Scene): Prompt {
+    const { name, kind } = fault;
+    const verb = kind === 'cut off' ? 'Reconnect' : cuts.size > 0 ? 'Reopen and reconnect' : 'Reopen';
+    const action = { label: `${verb} ${name}`, step: 'restore' } as const;
+    if (!fault.wasLeader) {
+      return { title: `${name} is ${kind}.`, text: 'The other two are a majority, and can still commit.', ...action };
     }
-    if (!this.#seenWithLeader.has('closed')) return offer('What if a tab closes?', 'Close the leader', 'close');
-    return offer('It all survives a reload, too.', 'Reload the page', 'reload');
+    this.#done.add(kind === 'closed' ? 'close' : 'isolate');
+    fault.stranded = strandedBoat(picture.members.get(name), leader);
+    const text =
+      fault.stranded === null
+        ? 'Only a member with every acknowledged boat can win.'
+        : `${name}’s boat ${fault.stranded.place} never reached a majority, so it is not acknowledged.`;
+    return { title: `${leader.id} won the election for term ${leader.term}.`, text, ...action };
+  }
+
+  /** Offers the first step that the visitor has not tried, and that is possible. */
+  #suggest(title: string, { hasFreePlace }: Scene): Prompt {
+    const next = suggestions.find(({ step, needsPlace }) => !this.#done.has(step) && (hasFreePlace || !needsPlace));
+    if (next !== undefined) return { title, ...next };
+    const text = hasFreePlace
+      ? 'Still no boat lost. Keep trying, or pick what’s next.'
+      : 'No boat lost. The sea is full: start over to add more.';
+    return { title, text, label: 'Add your phone', step: 'invite' };
   }
 }
 
-function whileAbsent(fault: Fault, picture: Picture, leader: MemberPicture | null): Prompt {
-  const { name, kind, ledTerm } = fault;
-  const action = { label: `${kind === 'closed' ? 'Reopen' : 'Reconnect'} ${name}`, step: 'restore' } as const;
-  if (leader === null || leader.id === name) {
-    const state = kind === 'closed' ? 'is closed' : 'cannot reach a majority, so it cannot commit';
-    return { text: `${name} ${state}. Watch the timers: the first of the others to time out starts an election.` };
-  }
-  if (ledTerm === null)
-    return { text: `${name} is ${kind}. The other two are a majority, and keep committing.`, action };
-  const member = picture.members.get(name);
-  fault.conflict ??= member === undefined ? null : firstConflict(member, leader);
-  const won = `${leader.id} won the election for term ${leader.term} with two of three votes.`;
-  const rest =
-    fault.conflict === null
-      ? 'No committed command was lost.'
-      : `${name}’s entry ${fault.conflict} never reached a majority, and now conflicts with the leader’s log.`;
-  return { text: `${won} ${rest}`, action };
+const suggestions = [
+  {
+    step: 'write',
+    needsPlace: true,
+    label: 'Add a boat',
+    text: 'Click the water to add a boat, or a cable to cut it.',
+  },
+  { step: 'contend', needsPlace: true, label: 'Claim one place twice', text: 'What if two want the same place?' },
+  { step: 'isolate', needsPlace: false, label: 'Cut off the leader', text: 'Now cut both of the leader’s cables.' },
+  { step: 'close', needsPlace: false, label: 'Close the leader', text: 'What if the leader’s tab closes?' },
+] as const;
+
+function recoveryFrom({ name, stranded }: Fault, boats: Boats): string {
+  const isRetried = stranded !== null && boats[stranded.place] === stranded.boat;
+  return isRetried
+    ? `${name}’s log is repaired, and boat ${stranded.place} was retried.`
+    : `${name} is back, and follows the same log.`;
 }
 
-function firstConflict({ log }: MemberPicture, leader: MemberPicture): number | null {
-  const differs = ({ index, term }: { readonly index: number; readonly term: number }): boolean =>
-    index > lastOf(leader.log) ? term < leader.term : (termIn(leader.log, index) ?? term) !== term;
-  return log.entries.find(differs)?.index ?? null;
+/** Returns whether a member has committed an entry of the leader's term, and therefore shares the log up to it. */
+function follows(member: MemberPicture | undefined, leader: MemberPicture): boolean {
+  if (member?.condition !== 'running' || member.leader !== leader.id) return false;
+  const { log, commit } = member;
+  return (log.entries.find(({ index }) => index === commit) ?? log.start).term === leader.term;
+}
+
+function strandedBoat(member: MemberPicture | undefined, leader: MemberPicture): Move | null {
+  const uncommitted = member?.log.entries.filter(({ index }) => index > member.commit) ?? [];
+  const missing = uncommitted.filter(({ text }) => !leader.log.entries.some((entry) => entry.text === text));
+  return missing.flatMap(({ text }) => parseMove(text) ?? [])[0] ?? null;
 }

@@ -1,39 +1,42 @@
 /** Renders one member's boats, and connects the member to the landing page when it runs in a frame there. */
-import type { Group, RaftError } from 'flotilla';
+import type { Group, NodeId, RaftError } from 'flotilla';
 import { breakableLinks } from 'flotilla/devtools';
-import { frameName, handOver } from '../cluster/member-frame.ts';
+import { frameName, frameOptions, handOver } from '../cluster/member-frame.ts';
 import { TraceReporter } from '../cluster/trace-reporter.ts';
+import { explainFailure } from '../shared/start-problem.ts';
+import { type Boats, type Move, newMove, printMove } from './boat.ts';
+import { Water } from './water.ts';
 
-/** The boat at each place that is taken. */
-export type Boats = Readonly<Record<number, string>>;
+export type { Boats, Move } from './boat.ts';
 
-export interface Move {
-  readonly place: number;
-  /** The colour of the boat. */
-  readonly boat: string;
-}
-
-export type Outcome = 'added' | 'removed' | 'refused' | 'failed';
+type Outcome = 'acknowledged' | 'refused' | 'failed';
 
 /** What the landing page can do with a member. */
 export interface BoatMember {
+  readonly group: Group<Boats, Move, string>;
   /** The places that have no boat, and for which this member has no pending command. */
   freePlaces(): readonly number[];
   /** Acts like a click on the place. */
-  click(place: number): Promise<Outcome>;
-  /** Called with the outcome of each click. */
-  onOutcome: (outcome: Outcome) => void;
+  launch(place: number): Promise<Outcome>;
+  /** Drops all messages to and from a peer, or delivers them again. */
+  setCut(peer: NodeId, isCut: boolean): void;
+  /** Sets the one listener that is called when a command of this member succeeds. */
+  onAcknowledged(listener: (move: Move) => void): void;
 }
 
 type Propose = (move: Move) => Promise<string> & { readonly settled: Promise<string> };
 
-export { frameOptions as options } from '../cluster/member-frame.ts';
+/** An invited phone is a guest, so that it cannot take a vote away from the landing page. */
+export const options: typeof frameOptions & { readonly guest?: boolean } = {
+  ...frameOptions,
+  ...(new URLSearchParams(location.search).has('guest') && { guest: true }),
+};
 
 const breaker = breakableLinks();
-const places = 12;
 /** How long a refusal shows. */
 const refusalMs = 4000;
-const boat = { B: 'orange', C: 'green' }[frameName ?? ''] ?? 'blue';
+/** About 25 days. */
+const longestTimerMs = 2 ** 31 - 1;
 
 const find = (selector: string): HTMLElement => {
   const element = document.querySelector<HTMLElement>(selector);
@@ -42,70 +45,77 @@ const find = (selector: string): HTMLElement => {
 };
 
 const status = find('output');
-const water = find('.water');
-const buttons = Array.from({ length: places }, (_, i) => {
-  const button = document.createElement('button');
-  button.disabled = true;
-  button.setAttribute('aria-label', `Place ${i + 1}`);
-  button.addEventListener('click', () => void member.click(i + 1));
-  water.append(button);
-  return button;
-});
+const water = new Water(find('.water'), (place) => void launch(place));
+const pending = new Set<number>();
 
-document.documentElement.dataset.boat = boat;
-find('main').setAttribute('aria-label', `Boats of member ${frameName ?? ''}`.trim());
+find('main').ariaLabel = `Boats of member ${frameName ?? ''}`.trim();
 find('.alone').hidden = frameName !== null;
 
+let boats: Boats = {};
 let propose: Propose | null = null;
+let acknowledge: ((move: Move) => void) | null = null;
 let clearStatus: ReturnType<typeof setTimeout> | undefined;
 
-const member: BoatMember = {
-  freePlaces: () => buttons.flatMap(({ dataset, ariaBusy }, i) => (dataset.boat || ariaBusy ? [] : i + 1)),
-  async click(place) {
-    const button = buttons[place - 1];
-    if (propose === null || button === undefined) return 'failed';
-    status.textContent = '';
-    button.ariaBusy = 'true';
-    const proposed = propose({ place, boat });
-    // A command of an isolated member may time out, and still be committed later.
-    proposed.catch(() => undefined);
-    const outcome = await proposed.settled.then((result) => result as Outcome, showFailure);
-    button.ariaBusy = null;
-    member.onOutcome(outcome);
-    return outcome;
-  },
-  onOutcome: () => undefined,
-};
-
-function showFailure({ code, userMessage }: RaftError): Outcome {
-  status.textContent = userMessage;
-  clearTimeout(clearStatus);
-  clearStatus = setTimeout(() => (status.textContent = ''), refusalMs);
-  return code === 'REJECTED' ? 'refused' : 'failed';
+async function launch(place: number): Promise<Outcome> {
+  if (propose === null || pending.has(place)) return 'failed';
+  const move = newMove(place);
+  status.textContent = '';
+  pending.add(place);
+  water.draw(boats, pending);
+  const proposed = propose(move);
+  // A command of an isolated member may time out, and still be committed later.
+  proposed.catch(() => undefined);
+  const outcome = await proposed.settled.then((): Outcome => 'acknowledged', showFailure);
+  pending.delete(place);
+  water.draw(boats, pending);
+  if (outcome === 'acknowledged') acknowledge?.(move);
+  return outcome;
 }
 
-export function draw(boats: Boats): void {
-  for (const [i, button] of buttons.entries()) {
-    const there = boats[i + 1];
-    button.disabled = false;
-    button.dataset.boat = there ?? '';
-    button.setAttribute('aria-label', `Place ${i + 1}, ${there === undefined ? 'free' : `${there} boat`}`);
-  }
+function showFailure({ code, userMessage }: RaftError): Outcome {
+  const isRefused = code === 'REJECTED';
+  status.textContent = isRefused ? `Refused. ${userMessage}` : userMessage;
+  clearTimeout(clearStatus);
+  clearStatus = setTimeout(() => (status.textContent = ''), refusalMs);
+  return isRefused ? 'refused' : 'failed';
+}
+
+export function draw(state: Boats): void {
+  boats = state;
+  water.draw(boats, pending);
 }
 
 export function onClick(listener: Propose): void {
   propose = listener;
 }
 
-/** Sends the member's trace to the landing page. */
-export function visualize(group: Group<Boats, Move, string>): void {
-  if (frameName === null) return;
+/** Gives the landing page the member and its trace. A page of its own shows whether it is connected instead. */
+export function visualize(group: BoatMember['group']): void {
+  if (frameName === null) {
+    const showConnection = (): void => {
+      find('.waiting').hidden = group.status().member.leader !== null;
+    };
+    group.on('status', showConnection);
+    showConnection();
+    return;
+  }
   const name = { name: frameName, namedAt: 0 };
-  new TraceReporter({ group, breaker, name: () => name, print: (move: Move) => `${move.boat} ${move.place}` });
+  new TraceReporter({ group, breaker, name: () => name, print: printMove });
+  const member: BoatMember = {
+    group,
+    launch,
+    freePlaces: () => water.freePlaces,
+    setCut(peer, isCut) {
+      if (isCut || breaker.isCut(peer)) breaker.cut(peer, isCut ? longestTimerMs : 0);
+    },
+    onAcknowledged(listener) {
+      acknowledge = listener;
+    },
+  };
   handOver(group, member);
 }
 
 // Also reports a failure to open the group, because `main.ts` awaits it at the top level.
 addEventListener('error', ({ error }: ErrorEvent) => {
-  status.textContent = (error as Partial<RaftError> | null)?.userMessage ?? String(error);
+  status.textContent = explainFailure(error);
 });
