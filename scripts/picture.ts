@@ -1,5 +1,5 @@
 /** `npx tsx scripts/picture.ts`: takes the README's screenshots and the site's link preview. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright';
@@ -34,21 +34,33 @@ async function takeVisualizer(page: Page, site: string): Promise<void> {
   await page.screenshot({ path: at('docs/visualizer.png') });
 }
 
-/** The landing page, with an isolated leader whose last entry conflicts with the new leader's log. */
+/** Leaves the name, the title, the score and the seas. */
+const sceneOnly = `
+  .masthead a + a, .prompt, .tools, .boat-legend, .sea header button, #cluster ~ *, footer { display: none }
+  body .masthead { height: 4.2rem; padding: 1rem 1.5rem 0; font-size: 1.7rem; border: 0 }
+  body .masthead svg { width: 2.4rem }
+  .hero { margin: 0.5rem 0 }
+  .stage { grid-template-rows: 0 27rem 0 }`;
+
+/** The landing page, with a former leader that is cut off and has a boat that it cannot commit. */
 async function takeCluster(page: Page, site: string): Promise<void> {
-  await page.setViewportSize({ width: 1280, height: 720 });
+  await page.setViewportSize({ width: 1200, height: 630 });
+  await page.emulateMedia({ reducedMotion: 'reduce' });
   await page.goto(site);
   const prompt = page.locator('.prompt');
-  for (const name of ['Add a boat', 'Claim one place twice', 'Isolate the leader']) {
+  for (const name of ['Add a boat', 'Claim one place twice', 'Cut off the leader']) {
     await prompt.getByRole('button', { name }).click();
   }
-  await prompt.getByText('now conflicts').waitFor();
-  await page.locator('.quorum .enough').waitFor({ state: 'attached' });
+  await prompt.getByText('never reached a majority').waitFor();
+  const sea = page.frameLocator('.sea[data-role="leader"]:not(.cut-off) iframe');
+  for (const place of [12, 16]) await sea.getByLabel(`Place ${place}, free`).click();
+  await page.locator('#score').getByText('4').waitFor();
+  for (const frame of page.frames()) await frame.getByText('Refused. ').waitFor({ state: 'hidden' });
+  await page.locator('.cut-off[data-role="leader"]').waitFor({ state: 'hidden' });
   await page.mouse.move(0, 0);
-  await page.locator('#cluster').screenshot({ path: at('docs/cluster.png') });
-  await page.setViewportSize({ width: 1200, height: 630 });
-  await page.addStyleTag({ content: '.masthead { display: none } #cluster { height: 32.5rem }' });
+  await page.addStyleTag({ content: sceneOnly });
   await page.screenshot({ path: at('demo/public/preview.png') });
+  copyFileSync(at('demo/public/preview.png'), at('docs/cluster.png'));
 }
 
 const profile = mkdtempSync(join(tmpdir(), 'flotilla-picture-'));

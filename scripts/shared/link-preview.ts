@@ -24,7 +24,7 @@ export function previewTags(page: PreviewedPage, site: string | null = siteUrl()
     'og:image': `${root}preview.png`,
     'og:image:width': '1200',
     'og:image:height': '630',
-    'og:image:alt': 'A Raft cluster of three members in a browser',
+    'og:image:alt': 'Flotilla: try to lose a boat. Three Raft members are drawn as seas, joined by cables.',
   };
   return [
     ...Object.entries(properties).map(([property, content]) => ({ property, content })),
