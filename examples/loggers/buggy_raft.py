@@ -59,7 +59,7 @@ class Server:
         self.log = [0]  # The term of each entry, after a dummy at index 0.
         self.commit = 0
         self.timer = 0
-        self.trace = RaftLog(name)
+        self.trace = RaftLog(name, NAMES)
         self.say("starts")
         self.set_timer(1000, 2000, self.campaign)
 

@@ -3,7 +3,7 @@ use std::{collections::BTreeMap, fs, io::Write, sync::Mutex, time::UNIX_EPOCH};
 
 pub type Clock = BTreeMap<String, u64>;
 
-pub struct RaftLog { process: String, state: Mutex<(fs::File, Clock)> }
+pub struct RaftLog { process: String, voters: Mutex<String>, state: Mutex<(fs::File, Clock)> }
 
 impl RaftLog {
     pub fn new(process: impl ToString) -> RaftLog {
@@ -12,7 +12,14 @@ impl RaftLog {
         // After a crash the file goes on, and so does the count of its events.
         let count = fs::read_to_string(&path).map_or(0, |text| text.lines().count() as u64);
         let file = fs::OpenOptions::new().create(true).append(true).open(path).expect("a file for the log");
-        RaftLog { state: Mutex::new((file, Clock::from([(process.clone(), count)]))), process }
+        let voters = Mutex::default();
+        RaftLog { state: Mutex::new((file, Clock::from([(process.clone(), count)]))), process, voters }
+    }
+
+    /// Takes all voting servers, including this one. `old` is `&[]`, except in a joint configuration.
+    pub fn set_voters<Name: ToString>(&self, voters: &[Name], old: &[Name]) {
+        let list = |names: &[Name]| names.iter().map(|name| quoted(&name.to_string())).collect::<Vec<_>>().join(",");
+        *self.voters.lock().unwrap() = format!("[{}],[{}]", list(voters), list(old));
     }
 
     /// Takes the clock that arrived, or `&Clock::new()`, and returns the clock to send.
@@ -29,7 +36,8 @@ impl RaftLog {
         let (process, text, role) = (quoted(&self.process), quoted(text), quoted(role));
         let vote = quoted(&voted_for.unwrap_or_default());
         let line = format!(r#"{{"process":{process},"event":{text},"clock":{{{counts}}},"time":{time},"term":{term}"#)
-            + &format!(r#","role":{role},"votedFor":{vote},"commit":{commit},"log":{log:?},"first":{first}}}"#) + "\n";
+            + &format!(r#","role":{role},"votedFor":{vote},"commit":{commit},"log":{log:?},"first":{first}"#)
+            + &format!(r#","voters":[{}]}}"#, self.voters.lock().unwrap()) + "\n";
         file.write_all(line.as_bytes()).expect("space for the log");
         clock.clone()
     }

@@ -13,6 +13,7 @@ type RaftLog struct {
 	process string
 	file    *os.File
 	clock   map[string]int
+	voters  []any
 }
 
 func NewRaftLog(process any) *RaftLog {
@@ -22,7 +23,13 @@ func NewRaftLog(process any) *RaftLog {
 	if err != nil {
 		panic(err)
 	}
-	return &RaftLog{name, file, map[string]int{name: bytes.Count(before, []byte("\n"))}}
+	return &RaftLog{name, file, map[string]int{name: bytes.Count(before, []byte("\n"))}, nil}
+}
+
+// SetVoters needs your Raft's lock. It takes a slice of all voting servers, including this one, or two slices in a
+// joint configuration.
+func (l *RaftLog) SetVoters(voters ...any) {
+	l.voters = voters
 }
 
 // Event needs your Raft's lock. It takes the clock that arrived, or nil, and returns the clock to send.
@@ -39,6 +46,6 @@ func (l *RaftLog) Event(text string, heard map[string]int, term int, role, voted
 	l.clock = clock
 	json.NewEncoder(l.file).Encode(map[string]any{"process": l.process, "event": text, "clock": clock,
 		"time": time.Now().UnixMilli(), "term": term, "role": fmt.Sprint(role), "votedFor": votedFor,
-		"commit": commit, "log": append([]int{}, log...), "first": first})
+		"commit": commit, "log": append([]int{}, log...), "first": first, "voters": l.voters})
 	return clock
 }
