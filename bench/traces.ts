@@ -16,7 +16,15 @@ const processes = ['a', 'b', 'c'];
 function loggerFields(step: number, length: number): object {
   const role = step % processes.length === 0 ? 'leader' : 'follower';
   const log = Array<number>(length).fill(1);
-  return { time: 1_800_000_000_000 + 10 * step, role, votedFor: 'a', commit: length, log, first: 1 };
+  return {
+    time: 1_800_000_000_000 + 10 * step,
+    role,
+    votedFor: 'a',
+    commit: step < processes.length ? 0 : length - 1,
+    log,
+    first: 1,
+    voters: processes,
+  };
 }
 
 /** The optional fields of each event, by the kind of trace. */
@@ -45,13 +53,18 @@ interface Cost {
   readonly kilobytes: number;
 }
 
-const printPeak = 'data:text/javascript,process.on("exit", () => console.error(process.resourceUsage().maxRSS))';
-
+/** Adds up the peaks of the command's process and its child. */
 function inNode(cli: string, file: string): Cost {
+  const peaks = `${file}.peaks`;
+  const hook = `import { appendFileSync, readFileSync } from 'node:fs';
+    process.on('exit', () => appendFileSync(${JSON.stringify(peaks)}, readFileSync('/proc/self/status')));`;
+  writeFileSync(peaks, '');
+  const args = ['--import', `data:text/javascript,${encodeURIComponent(hook)}`, cli, 'check', file];
   const start = performance.now();
-  const run = spawnSync(process.execPath, ['--import', printPeak, cli, 'check', file], { encoding: 'utf8' });
+  const run = spawnSync(process.execPath, args, { encoding: 'utf8' });
   if (run.status !== 0) throw new Error(`flotilla check failed: ${run.stdout}${run.stderr}`);
-  return { seconds: (performance.now() - start) / 1000, kilobytes: Number(run.stderr) };
+  const each = [...readFileSync(peaks, 'utf8').matchAll(/VmHWM:\s*(\d+)/g)].map(([, peak]) => Number(peak));
+  return { seconds: (performance.now() - start) / 1000, kilobytes: each.reduce((sum, peak) => sum + peak) };
 }
 
 async function inChromium(site: string, file: string): Promise<Cost> {

@@ -31,7 +31,7 @@ function checkAsJson(...files: readonly string[]): CheckReport & { readonly stat
 const leads = (process: string, term = 1): object => ({ process, event: 'leads', clock: {}, term, role: 'leader' });
 
 test('exits with 0 for a correct run, also if a file is named twice', () => {
-  const file = saved('correct.jsonl', linesOf(...election, { ...leads('a', 2), clock: { a: 3 } }));
+  const file = saved('correct.jsonl', linesOf(...election, { ...leads('a', 2), role: 'candidate', clock: { a: 3 } }));
   expect(check(file, `./${file}`)).toMatchObject({ status: 0, stdout: 'No violation in 4 events of 2 processes.\n' });
 });
 
@@ -63,6 +63,7 @@ test('--json locates a violation among several files, and says what was skipped 
     notes: [
       'Some rules are not checked: no event has "votedFor" or "log" or "commit".',
       'Skipped lines that are not complete events: n2.jsonl, line 1.',
+      'The trace does not show that a leader waited for a majority before it took office: n1.jsonl, line 1.',
     ],
   });
 });
@@ -75,6 +76,43 @@ test('lists ten violations as text, and all of them as JSON', () => {
   expect(checkAsJson(file).violations).toHaveLength(12);
 });
 
+test('--voters turns a missed majority from a note into a violation', () => {
+  const file = saved('minority.jsonl', linesOf(...election, { ...leads('a', 2), clock: { a: 3 } }));
+  expect(checkAsJson(file)).toMatchObject({ status: 0, notes: [expect.stringContaining('--voters')] });
+  expect(checkAsJson('--voters', 'a,b', file)).toMatchObject({
+    status: 1,
+    violations: [{ rule: 'election-majority' }],
+  });
+  expect(check('--voters', 'a,,b', file).status).toBe(2);
+});
+
+test('expands patterns, but not in a name that exists', () => {
+  mkdirSync(join(folder, 'run [1]/deep'), { recursive: true });
+  for (const name of ['a', 'b', 'c', '.d', 'deep/e']) saved(`run [1]/${name}.log`, linesOf(leads(name)));
+  expect(checkAsJson('run [1]/*.log').processes).toEqual(['a', 'b', 'c']);
+  expect(checkAsJson('r?n*/**/[!ab].log').processes).toEqual(['c', 'deep/e']);
+});
+
+function checkInSmallHeap(content: string): object {
+  const args = ['--max-old-space-size=32', cli, 'check', '--json', saved('heap.jsonl', content)];
+  const { status, stdout } = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
+  return { status, ...(JSON.parse(stdout) as CheckReport) };
+}
+
+test('checks 30,000 events in a heap of 32 MB', () => {
+  const events = Array.from({ length: 30_000 }, (_, i) => ({ ...leads('a'), clock: { a: i + 1 }, log: [1, 1] }));
+  expect(checkInSmallHeap(linesOf(...events))).toMatchObject({ status: 0, events: 30_000 });
+});
+
+test('exits with 2 and prints a report if memory runs out', () => {
+  const event = `{"process":"a","event":"x","clock":{},"data":[${'{},'.repeat(1_500_000)}{}]}`;
+  expect(checkInSmallHeap(event)).toMatchObject({
+    status: 2,
+    result: 'unreadable',
+    notes: [expect.stringContaining('out of memory')],
+  });
+});
+
 mkdirSync(join(folder, 'folder'));
 truncateSync(join(folder, saved('large.jsonl', '')), maxTraceMegabytes * 1e6 + 1);
 
@@ -82,7 +120,8 @@ test.each([
   ['missing.jsonl', 'missing.jsonl does not exist'],
   ['folder', 'folder is not a file'],
   [saved('empty.jsonl', ''), 'it is empty'],
-  [saved('invalid.jsonl', linesOf({ ...leads('a'), term: 'x' })), 'invalid.jsonl, line 1, "term"'],
+  [saved('invalid.jsonl', linesOf({ ...leads('a'), clock: 'x' })), 'invalid.jsonl, line 1, "clock"'],
+  ['none-*.jsonl', 'No file matches none-*.jsonl'],
   ['large.jsonl', `the limit is ${maxTraceMegabytes} MB`],
 ])('exits with 2 for %s', (file, reason) => {
   expect(checkAsJson(file)).toMatchObject({

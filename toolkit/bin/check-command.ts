@@ -1,13 +1,11 @@
 /** `flotilla check`: checks the trace of any Raft implementation against the paper's safety rules, for graders. */
-import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
-import { arrayBuffer } from 'node:stream/consumers';
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { failure, finish } from '../../src/cli/command-line.ts';
 import { type CheckReport, checkTrace, emptyReport } from '../trace/formats/check-trace.ts';
-import { loadTraceFiles, maxTraceMegabytes } from '../trace/formats/trace-files.ts';
+import { checkTraceSize, maxTraceMegabytes } from '../trace/formats/trace-files.ts';
+import { checkInChild, isChild, outOfMemory } from './check-process.ts';
+import { findFiles, openFile } from './trace-paths.ts';
 
 const exitStatus: Readonly<Record<CheckReport['result'], number>> = {
   ok: 0,
@@ -19,32 +17,36 @@ const exitStatus: Readonly<Record<CheckReport['result'], number>> = {
 /** Without `--json`, only this many violations are listed, because the later ones tend to follow from the first. */
 const listedViolations = 10;
 
-type Source = Parameters<typeof loadTraceFiles>[0][number];
+/** A trace up to this size needs less memory than a child process would. */
+const inProcessBytes = 250_000;
 
-async function sourceAt(path: string): Promise<Source> {
-  const stats = await stat(path).catch((cause: unknown) => {
-    const { code } = cause as NodeJS.ErrnoException;
-    throw new Error(code === 'ENOENT' ? `${path} does not exist.` : `${path} cannot be read (${code}).`, { cause });
-  });
-  // A pipe or a device has no size that could be checked before reading it.
-  if (!stats.isFile()) throw new Error(`${path} is not a file. Name the trace files, such as raft-*.jsonl.`);
-  return { name: path, size: stats.size, arrayBuffer: () => arrayBuffer(createReadStream(path)) };
+interface Options {
+  readonly json?: boolean;
+  readonly voters?: readonly string[];
+}
+
+function parseVoters(text: string): string[] {
+  // PowerShell can pass an unquoted `a,b,c` to a script as `a b c`.
+  const names = text.split(text.includes(',') ? ',' : ' ').map((name) => name.trim());
+  if (!names.includes('') && new Set(names).size === names.length) return names;
+  throw new InvalidArgumentError('It must name each voter once, such as a,b,c.');
 }
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-async function reportOn(paths: readonly string[]): Promise<CheckReport> {
-  // The second copy of a file that overlapping patterns name twice would look like a restart that lost its state.
-  const distinct = new Map(paths.map((path) => [resolve(path), path]));
+async function reportOn(names: readonly string[], voters: Options['voters']): Promise<CheckReport> {
   let files;
   try {
-    files = await loadTraceFiles(await Promise.all([...distinct.values()].map(sourceAt)));
+    const found = findFiles(names);
+    if (checkTraceSize(found) > inProcessBytes && !isChild) return await checkInChild();
+    files = found.map(openFile);
   } catch (error) {
     return emptyReport('unreadable', messageOf(error));
   }
   try {
-    return checkTrace(files);
+    return checkTrace(files, voters);
   } catch (error) {
+    if (error instanceof RangeError) return outOfMemory(error.message);
     return emptyReport('unreadable', `This is not a valid trace: ${messageOf(error)}`);
   }
 }
@@ -73,8 +75,8 @@ function print(report: CheckReport, isJson: boolean): void {
 }
 
 const exitHelp = `
-Exit status: 0 if no rule is violated, 1 if one is, 2 if the input is unreadable,
-3 if the trace contains nothing that can be checked.`;
+Exit status: 0 if no rule is violated, 1 if one is, 2 if the input is unreadable
+or memory runs out, 3 if the trace contains nothing that can be checked.`;
 
 export function addCheck(program: Command): void {
   program
@@ -85,13 +87,18 @@ export function addCheck(program: Command): void {
         'with its file and line. Reads JSON Lines with vector clocks, DisViz logs and the traces of etcd-io/raft. ' +
         'docs/teaching.md in this package describes the format.',
     )
-    .argument('<files...>', `the trace files of one run, up to ${maxTraceMegabytes} MB in total`)
+    .argument(
+      '<files...>',
+      `the trace files of one run, or patterns such as raft-*.jsonl, up to ${maxTraceMegabytes} MB in total`,
+    )
     .option('--json', 'print the result as one line of JSON, also for unreadable input')
+    .option('--voters <names>', 'the voters of a run without membership changes, such as a,b,c', parseVoters)
     .addHelpText('after', exitHelp)
-    .action((paths: readonly string[], { json = false }: { readonly json?: boolean }) =>
+    .action((paths: readonly string[], { json = false, voters }: Options) =>
       finish(async () => {
-        const report = await reportOn(paths);
-        print(report, json);
+        const report = await reportOn(paths, voters);
+        if (isChild) process.send?.(report);
+        else print(report, json);
         return exitStatus[report.result];
       }),
     );

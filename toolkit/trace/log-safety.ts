@@ -4,10 +4,18 @@
  * its index and term alone.
  */
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
-import { lastOf, type LogPicture, type MemberPicture, termIn } from './picture.ts';
-import type { RuleViolation } from './safety.ts';
+import { RangeMap } from './range-map.ts';
+import type { ByTerm, Judged, LogTerms, RuleViolation } from './safety.ts';
 
-type Judged = Pick<MemberPicture, 'id' | 'role' | 'term' | 'commit' | 'log'>;
+/** A committed entry's term, and the member and earliest term in which it was seen as committed. */
+interface Committed {
+  readonly term: Term;
+  readonly by: NodeId;
+  readonly in: Term;
+}
+
+const isSame = (one: Committed, other: Committed): boolean =>
+  one.term === other.term && one.by === other.by && one.in === other.in;
 
 const rules = {
   appendOnly: {
@@ -38,16 +46,12 @@ const rules = {
   },
 };
 
-/** Returns the term of the entry at `index`; undefined if the log does not contain it. */
-const held = (log: LogPicture, index: Index): Term | undefined =>
-  index > log.start.index ? termIn(log, index) : undefined;
-
 /** Returns the last index up to which `log` still has the entries of `before`, or has compacted them. */
-export function keptUpTo(log: LogPicture, before: LogPicture): Index {
-  if (log === before) return lastOf(log);
-  if (log.start.index < before.start.index) return log.start.index;
-  let index = log.start.index;
-  while (index < lastOf(log) && held(log, index + 1) === held(before, index + 1)) index++;
+export function keptUpTo(log: LogTerms, before: LogTerms): Index {
+  if (log === before) return log.last;
+  if (log.start < before.start) return log.start;
+  let index = log.start;
+  while (index < log.last && log.termAt(index + 1) === before.termAt(index + 1)) index++;
   return index;
 }
 
@@ -55,43 +59,51 @@ export class LogJudge {
   readonly #members: Map<NodeId, Judged> = new Map();
   /** The state of each member when it was last seen as leader. */
   readonly #leaders: Map<NodeId, Judged> = new Map();
-  /** For each committed index: the entry's term, and the member and earliest term in which it was seen as committed. */
-  readonly #committed: Map<Index, { readonly term: Term; readonly by: NodeId; readonly in: Term }> = new Map();
-  /** For each entry (by index and term), the term of the preceding entry in the first log that had both. */
-  readonly #previous: Map<string, { readonly term: Term; readonly of: NodeId }> = new Map();
+  readonly #committed: RangeMap<Committed> = new RangeMap(isSame);
+  /** For each term: the index of its first entry, and the preceding term, in the first log that showed both. */
+  readonly #firsts: ByTerm<{ readonly index: Index; readonly after: Term; readonly of: NodeId }> = [];
+  /** For each term: the span of its entries that were seen to follow another of its entries. */
+  readonly #spans: ByTerm<{ first: Index; last: Index }> = [];
   /** The terms with an entry that has reached a follower. */
   readonly #replicated: Set<Term> = new Set();
 
   /**
    * Checks a member's next state against the log rules. Returns the first violation, or null.
    * @param isRestart whether the member may have restarted, losing entries that were not yet durable
+   * @param voters returns the member's voters, or an empty list if they are unknown
    */
-  judge(after: Judged, isRestart: boolean): RuleViolation | null {
+  judge(after: Judged, isRestart: boolean, voters: () => readonly NodeId[]): RuleViolation | null {
     const { id, role, term, log } = after;
     const before = this.#members.get(id);
     this.#members.set(id, after);
     if (role === 'leader') this.#leaders.set(id, after);
-    else this.#replicated.add(held(log, lastOf(log)) ?? 0);
+    else this.#replicated.add(log.termAt(log.last) ?? 0);
     const kept = before === undefined ? 0 : keptUpTo(log, before.log);
     const leadsOn = role === 'leader' && before?.role === 'leader' && before.term === term;
     // Run all checks even after one fails, because each updates its own state.
     const broken = [
       before === undefined || isRestart ? null : checkDeletion(after, before, kept, leadsOn),
-      role === 'leader' && !leadsOn ? this.#checkLeader(after, this.#committed.keys()) : null,
-      leadsOn ? this.#checkCounting(after, before) : null,
+      role === 'leader' && !leadsOn ? this.#checkLeader(after, 1, Number.POSITIVE_INFINITY) : null,
+      leadsOn ? this.#checkCounting(after, before, voters) : null,
       this.#checkCommitted(after, Math.min(kept, before?.commit ?? 0)),
       this.#checkMatching(after, kept),
     ];
     return broken.find((rule) => rule !== null) ?? null;
   }
 
-  #checkLeader({ id, term, log }: Judged, indexes: Iterable<Index>): RuleViolation | null {
-    for (const index of indexes) {
-      const entry = this.#committed.get(index);
-      if (entry === undefined || entry.in >= term || index <= log.start.index) continue;
-      if (held(log, index) === entry.term) continue;
-      const lacks = `${id} leads term ${term} without entry ${index}, which ${entry.by} has committed in term ${entry.in}`;
-      return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...rules.completeness };
+  /** Discards a member's last state, because the trace does not show what followed it. */
+  forget(id: NodeId): void {
+    this.#members.delete(id);
+  }
+
+  #checkLeader({ id, term, log }: Judged, from: Index, to: Index): RuleViolation | null {
+    for (const { first, last, value: entry } of this.#committed.between(Math.max(from, log.start + 1), to)) {
+      if (entry.in >= term) continue;
+      for (let index = first; index <= last; index++) {
+        if (log.termAt(index) === entry.term) continue;
+        const lacks = `${id} leads term ${term} without entry ${index}, which ${entry.by} has committed in term ${entry.in}`;
+        return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...rules.completeness };
+      }
     }
     return null;
   }
@@ -101,42 +113,71 @@ export class LogJudge {
    * successor is elected.
    */
   #checkCommitted({ id, term, commit, log }: Judged, checked: Index): RuleViolation | null {
-    const indexes: Index[] = [];
-    for (let index = Math.max(checked, log.start.index) + 1; index <= Math.min(commit, lastOf(log)); index++) {
+    // Without the member's term, it is unknown which leaders came after the commit.
+    if (term === 0) return null;
+    let first = Number.POSITIVE_INFINITY;
+    let last = 0;
+    for (let index = Math.max(checked, log.start) + 1; index <= Math.min(commit, log.last); index++) {
       if ((this.#committed.get(index)?.in ?? Number.POSITIVE_INFINITY) <= term) continue;
-      this.#committed.set(index, { term: held(log, index) ?? 0, by: id, in: term });
-      indexes.push(index);
+      this.#committed.set(index, { term: log.termAt(index) ?? 0, by: id, in: term });
+      first = Math.min(first, index);
+      last = index;
     }
-    if (indexes.length === 0) return null;
-    const broken = [...this.#leaders.values()].map((leader) => this.#checkLeader(leader, indexes));
+    if (last < first) return null;
+    const broken = [...this.#leaders.values()].map((leader) => this.#checkLeader(leader, first, last));
     return broken.find((rule) => rule !== null) ?? null;
   }
 
   /**
    * Checks that a leader does not commit an earlier term's entry by counting replicas (section 5.4.2). Two cases are
-   * allowed: intermediate steps toward an entry of its own term, and an entry that every server stores.
+   * allowed: intermediate steps toward an entry of its own term, and an entry that every voter stores.
    */
-  #checkCounting({ id, term, commit, log }: Judged, before: Judged): RuleViolation | null {
-    const ofEntry = held(log, commit) ?? term;
+  #checkCounting(
+    { id, term, commit, log }: Judged,
+    before: Judged,
+    votersOf: () => readonly NodeId[],
+  ): RuleViolation | null {
+    const ofEntry = log.termAt(commit) ?? term;
     if (commit <= before.commit || ofEntry >= term) return null;
-    if (this.#committed.has(commit) || this.#replicated.has(term)) return null;
-    const logs = [...this.#members.values()].map((member) => member.log);
-    if (logs.every((other) => commit <= other.start.index || held(other, commit) === ofEntry)) return null;
+    if (this.#committed.get(commit) !== undefined || this.#replicated.has(term)) return null;
+    const voters = votersOf();
+    const members = [...this.#members.values()].filter((member) => voters.length === 0 || voters.includes(member.id));
+    const logs = members.map((member) => member.log);
+    if (logs.every((other) => commit <= other.start || other.termAt(commit) === ofEntry)) return null;
     const commits = `${id} commits entry ${commit} of term ${ofEntry} before any entry of its own term ${term}`;
     return { message: `${commits} (section 5.4.2, figure 8)`, ...rules.counting };
   }
 
   #checkMatching({ id, log }: Judged, kept: Index): RuleViolation | null {
-    for (let index = Math.max(kept, log.start.index + 1) + 1; index <= lastOf(log); index++) {
-      const entry = `entry ${index} of term ${held(log, index)}`;
-      const term = held(log, index - 1) ?? 0;
-      const known = this.#previous.get(entry) ?? { term, of: id };
-      this.#previous.set(entry, known);
-      if (known.term === term) continue;
-      const differs = `${id} has ${entry} after one of term ${term}, and ${known.of} had it after one of term ${known.term}`;
+    for (let index = Math.max(kept, log.start + 1) + 1; index <= log.last; index++) {
+      const term = log.termAt(index) ?? 0;
+      const after = log.termAt(index - 1) ?? 0;
+      const known = this.#predecessorOf(index, term);
+      if (known === undefined) this.#recordPredecessor(index, term, after, id);
+      if (known === undefined || known.after === after) continue;
+      const differs = `${id} has entry ${index} of term ${term} after one of term ${after}, and ${known.of} had it after one of term ${known.after}`;
       return { message: `${differs}, which violates Log Matching (section 5.3)`, ...rules.matching };
     }
     return null;
+  }
+
+  #predecessorOf(index: Index, term: Term): { readonly after: Term; readonly of: string } | undefined {
+    const first = this.#firsts[term];
+    if (first?.index === index) return first;
+    const span = this.#spans[term];
+    const isInside = span !== undefined && span.first <= index && index <= span.last;
+    return isInside ? { after: term, of: 'an earlier log' } : undefined;
+  }
+
+  #recordPredecessor(index: Index, term: Term, after: Term, of: NodeId): void {
+    if (after !== term) {
+      this.#firsts[term] ??= { index, after, of };
+      return;
+    }
+    const span = this.#spans[term] ?? { first: index, last: index };
+    span.first = Math.min(span.first, index);
+    span.last = Math.max(span.last, index);
+    this.#spans[term] = span;
   }
 }
 
@@ -145,8 +186,8 @@ export class LogJudge {
  * entry.
  */
 function checkDeletion({ id, term }: Judged, before: Judged, kept: Index, leadsOn: boolean): RuleViolation | null {
-  const last = lastOf(before.log);
-  if (kept >= last || kept < before.log.start.index) return null;
+  const last = before.log.last;
+  if (kept >= last || kept < before.log.start) return null;
   if (leadsOn) {
     const message = `${id} deletes entry ${kept + 1} while it leads term ${term}, which violates Leader Append-Only (section 5.3)`;
     return { message, ...rules.appendOnly };
@@ -154,6 +195,6 @@ function checkDeletion({ id, term }: Judged, before: Judged, kept: Index, leadsO
   const why = 'only a conflict may shorten a log (figure 2)';
   if (kept < before.commit)
     return { message: `${id} deletes entry ${kept + 1}, which it had committed: ${why}`, ...rules.conflict };
-  if (held(before.log, last) !== term) return null;
+  if (before.log.termAt(last) !== term) return null;
   return { message: `${id} deletes entry ${last}, which is of the present term ${term}: ${why}`, ...rules.conflict };
 }

@@ -5,6 +5,7 @@
  */
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } from './picture.ts';
+import { RangeMap } from './range-map.ts';
 import type { EventRecord } from './records.ts';
 
 /** A violation of a Raft safety property, found in a trace. */
@@ -20,7 +21,27 @@ export interface RuleViolation extends BrokenRule {
   readonly id: string;
 }
 
-type Judged = Pick<MemberPicture, 'id' | 'role' | 'term' | 'vote' | 'commit' | 'log'>;
+/** A sparse array. Terms are mostly consecutive, so it needs a fraction of the memory of a `Map`. */
+export type ByTerm<Value> = (Value | undefined)[];
+
+/** The terms of a log's entries. */
+export interface LogTerms {
+  /** The index before the first entry. */
+  readonly start: Index;
+  readonly last: Index;
+  /** Returns undefined for an entry that the log does not contain. */
+  termAt(index: Index): Term | undefined;
+}
+
+export interface Judged extends Pick<MemberPicture, 'id' | 'role' | 'term' | 'vote' | 'commit'> {
+  readonly log: LogTerms;
+}
+
+function judgedOf({ id, role, term, vote, commit, log }: MemberPicture): Judged {
+  const start = log.start.index;
+  const termAt = (index: Index): Term | undefined => (index > start ? termIn(log, index) : undefined);
+  return { id, role, term, vote, commit, log: { start, last: lastOf(log), termAt } };
+}
 
 const rules = {
   term: {
@@ -49,11 +70,16 @@ const rules = {
 
 /** Checks the states that members report against each other. */
 export class SafetyJudge {
-  readonly #leaders: Map<Term, NodeId> = new Map();
-  /** The candidate that each member voted for in each term, keyed by `member term`. */
-  readonly #votes: Map<string, NodeId> = new Map();
+  readonly #leaders: ByTerm<NodeId> = [];
+  /** The candidate that each member voted for in each term. */
+  readonly #votes: Map<NodeId, ByTerm<NodeId>> = new Map();
   /** The term of the committed entry at each log index. */
-  readonly #committed: Map<Index, Term> = new Map();
+  readonly #committed: RangeMap<Term> = new RangeMap();
+
+  /** Returns the member that was last seen to lead `term`. */
+  leaderOf(term: Term): NodeId | undefined {
+    return this.#leaders[term];
+  }
 
   /**
    * Checks a member's next state. Returns the first violation, or null.
@@ -69,16 +95,17 @@ export class SafetyJudge {
       const message = `${id} goes back from term ${before.term} to ${term}: a term must never decrease (figure 2)`;
       return { message, ...rules.term };
     }
-    const leader = this.#leaders.get(term);
-    if (role === 'leader') this.#leaders.set(term, id);
+    const leader = this.#leaders[term];
+    if (role === 'leader') this.#leaders[term] = id;
     if (role === 'leader' && leader !== undefined && leader !== id) {
       const message = `${leader} and ${id} both lead term ${term}, which violates Election Safety (section 5.2)`;
       return { message, ...rules.leader };
     }
     if (vote === null) return null;
-    const key = `${id} ${term}`;
-    const known = this.#votes.get(key);
-    this.#votes.set(key, vote);
+    const votes = this.#votes.get(id) ?? [];
+    const known = votes[term];
+    votes[term] = vote;
+    this.#votes.set(id, votes);
     if (known === undefined || known === vote) return null;
     const message = `${id} votes for ${known} and for ${vote} in term ${term}: only one vote per term is allowed (figure 2)`;
     return { message, ...rules.vote };
@@ -89,8 +116,8 @@ export class SafetyJudge {
       const message = `${id} lowers its commit index from ${before} to ${commit}: it must never decrease (section 5.3)`;
       return { message, ...rules.commit };
     }
-    for (let index = Math.max(checked, log.start.index) + 1; index <= Math.min(commit, lastOf(log)); index++) {
-      const term = termIn(log, index);
+    for (let index = Math.max(checked, log.start) + 1; index <= Math.min(commit, log.last); index++) {
+      const term = log.termAt(index);
       if (term === undefined) continue;
       const known = this.#committed.get(index);
       this.#committed.set(index, term);
@@ -129,6 +156,6 @@ export class TraceSafety {
     const after = next.members.get(node);
     if (after === undefined) return null;
     const isSameRun = before !== undefined && record.name !== 'InitState';
-    return this.#judge.judge(after, isSameRun ? before : null)?.message ?? null;
+    return this.#judge.judge(judgedOf(after), isSameRun ? judgedOf(before) : null)?.message ?? null;
   }
 }

@@ -66,7 +66,7 @@ describe('reading trace files', () => {
 
   test.each([
     [`${votes.slice(0, -1)}\n${votes}`, 'b.jsonl, line 1 is not valid JSON'],
-    [`\n${votes.replace('"term":1', '"term":"x"')}`, 'b.jsonl, line 2, "term"'],
+    [`\n${votes.replace('"b":1', '"b":"x"')}`, 'b.jsonl, line 2, "clock.b"'],
   ])('names the file and the line in an error', async (content, message) => {
     await expect(readFiles([file(stands), file(content, 'b.jsonl')])).rejects.toThrow(message);
   });

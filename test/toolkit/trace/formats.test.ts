@@ -102,12 +102,6 @@ describe('JSON lines', () => {
       '{"process":"a","event":"x"}',
       'line 2, "clock": expected an object with a count for each process, but the field is missing',
     ],
-    ['{"Process":"a","Event":"x","Clock":{},"Role":"king"}', 'line 2, "Role": expected follower, candidate or leader'],
-    [
-      '{"process":"a","event":"x","clock":{},"log":[1,"x"]}',
-      'line 2, "log": expected a list with the term of each entry',
-    ],
-    ['{"process":"a","event":"x","clock":{},"term":1.5}', 'line 2, "term": expected a whole number, but found 1.5'],
     ['{"event":"x","clock":{}}', 'line 2, "process": expected a name or a number, but the field is missing'],
   ])('reports the line and the problem for the invalid event %s', (line, message) => {
     expect(() => readTrace(`{"process":"a","event":"x","clock":{}}\n${line}`)).toThrow(message);

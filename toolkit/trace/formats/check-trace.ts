@@ -1,8 +1,10 @@
 /** Checks a trace for `flotilla check`, without building the records that the visualizer needs. */
+import { checkProcessCount, EventTable } from './event-table.ts';
 import type { TraceFile } from './lines.ts';
-import { parseTrace } from './read-trace.ts';
-import { stepsOf } from './states.ts';
-import { type Verdict, verdictOn } from './verdict.ts';
+import { recordOf } from './own-records.ts';
+import { formatOf, objectsOf, readEvents } from './read-trace.ts';
+import { readShiViz } from './shiviz.ts';
+import { type Verdict, verdictOn, withoutTerms } from './verdict.ts';
 
 export interface ReportedViolation {
   /** The rule's identifier, such as `election-safety`. */
@@ -22,7 +24,7 @@ export interface CheckReport {
   readonly processes: readonly string[];
   /** The distinct violations, earliest first. */
   readonly violations: readonly ReportedViolation[];
-  /** Sentences that say what was not read or not checked, and why. */
+  /** Sentences that say what was guessed, not read or not checked, and why. */
   readonly notes: readonly string[];
 }
 
@@ -34,26 +36,44 @@ export function emptyReport(result: 'unreadable' | 'unchecked', reason: string):
 /** Removes the marks that `isolated` adds for web pages. */
 const withoutIsolates = (text: string): string => text.replaceAll(/[\u2068\u2069]/g, '');
 
-/** @throws Error that identifies the first invalid line and field */
-export function checkTrace(files: readonly TraceFile[]): CheckReport {
-  const parsed = parseTrace(files);
-  if (parsed.kind === 'records') {
+/** Counts the events of a ShiViz log, which has no state that could be checked. */
+function shiVizReport(files: readonly TraceFile[]): CheckReport {
+  const processes = new Set<string>();
+  let events = 0;
+  for (const file of files) {
+    for (const { process, place } of readShiViz(file)) {
+      checkProcessCount(processes.add(process).size, place);
+      events++;
+    }
+  }
+  return { ...emptyReport('unchecked', withoutTerms), events, processes: [...processes] };
+}
+
+/**
+ * @param voters the voters of a run without membership changes
+ * @throws Error that identifies the first invalid line and field
+ */
+export function checkTrace(files: readonly TraceFile[], voters?: readonly string[]): CheckReport {
+  const format = formatOf(files);
+  if (format === 'shiviz') return shiVizReport(files);
+  if (format === 'records') {
+    for (const line of objectsOf(files)) recordOf(line);
     // A verdict among the records is ignored, because anyone can edit it.
     return emptyReport('unchecked', 'Nothing was checked: this is a Flotilla recording, not the log of another Raft.');
   }
-  const { events, remarks } = parsed;
-  const { result, violations, gaps } = verdictOn(stepsOf(events));
+  const table = new EventTable('check');
+  const { result, violations, notes } = verdictOn(readEvents(files, format, table), voters);
   return {
     result,
-    events: events.length,
-    processes: [...new Set(events.map(({ process }) => process))],
-    violations: violations.map(({ id, message, rule, step: { event } }) => ({
+    events: table.length,
+    processes: [...table.lanes.keys()],
+    violations: violations.map(({ id, message, rule, step: { row } }) => ({
       rule: id,
-      ...event.place,
-      process: event.process,
+      ...table.placeAt(row),
+      process: table.processAt(row),
       message: withoutIsolates(message),
       quote: rule,
     })),
-    notes: [...gaps, ...remarks],
+    notes: notes.map(withoutIsolates),
   };
 }

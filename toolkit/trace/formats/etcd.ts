@@ -2,6 +2,9 @@
  * Reads the trace events that etcd-io/raft writes with the build tag `with_tla`, for validation against its TLA+
  * specification. They include each message and the length of each log, but not the log's contents.
  */
+import { CountColumn, DictionaryColumn } from './columns.ts';
+import type { EventTable } from './event-table.ts';
+import { votersOf } from './json-fields.ts';
 import { isObject } from './lines.ts';
 import { inOrder } from './order.ts';
 import {
@@ -11,7 +14,6 @@ import {
   nameOf,
   type SourceLocation,
   roleOf,
-  type ReportedState,
   timeOf,
   type TracedEvent,
   unreadable,
@@ -39,57 +41,58 @@ const kinds: Readonly<Record<string, string>> = {
 const isShown = /^(?:Become|Commit|InitState|Ready|Receive|Replicate|Send)/;
 
 interface Event extends TracedEvent {
-  readonly heard: ReceivedMessage[];
-  readonly causes: TracedEvent[];
   readonly message: Fields | null;
-  readonly last: number;
   readonly name: string;
-  said: ReportedState;
-  isRestart: boolean;
-  isVolatile: boolean;
 }
+
+/** The messages between different nodes, by row. */
+interface Messages {
+  /** Each message as JSON, which is the same for its sender and its receiver. */
+  readonly texts: DictionaryColumn<string>;
+  readonly directions: DictionaryColumn<'sent' | 'received'>;
+}
+
+const messageAt = ({ texts }: Messages, row: number): Fields => JSON.parse(texts.get(row) ?? '{}') as Fields;
 
 /**
- * Converts etcd trace lines into `TracedEvent`s.
+ * Adds the events of etcd trace lines to a table.
  * @throws Error that names the first invalid line and field
  */
-export function readEtcd(lines: readonly JsonLine[]): TracedEvent[] {
-  const events = withoutBlankStarts(
-    lines.map((line) => eventOf(eventIn(line), timeOf(line.value.ts) ?? null, line.place)),
-  );
-  linkMessages(events);
-  markVolatile(events);
-  guessLogs(events);
-  return events;
-}
-
-/** Drops the term 0 events (`InitState` and configuration) that a restarting node emits before it loads its term. */
-function withoutBlankStarts(events: readonly Event[]): Event[] {
-  const known = new Set<string>();
+export function readEtcd(lines: Iterable<JsonLine>, table: EventTable): void {
+  table.hasOnlyLogLengths = true;
+  const messages: Messages = { texts: new DictionaryColumn(), directions: new DictionaryColumn() };
   const starting = new Set<string>();
-  return events.filter((event) => {
-    const { process, name, said } = event;
-    if (name === 'InitState' && known.has(process)) starting.add(process);
-    known.add(process);
-    if (!starting.has(process)) return true;
-    if (said.term === 0 && (name === 'InitState' || name === 'ApplyConfChange')) return false;
-    starting.delete(process);
-    event.isRestart = true;
-    return true;
-  });
+  for (const line of lines) {
+    const event = eventOf(eventIn(line), timeOf(line.value.ts) ?? null, line.place);
+    const { process, name, said, message } = event;
+    if (name === 'InitState' && table.lanes.has(process)) starting.add(process);
+    // A restarting node emits these events before it loads its term.
+    if (starting.has(process) && said.term === 0 && (name === 'InitState' || name === 'ApplyConfChange')) continue;
+    const row = table.add(event);
+    if (starting.delete(process) || name === 'InitState') table.mark(row, 'restart');
+    if (message === null || message.from === message.to) continue;
+    messages.texts.set(row, JSON.stringify(message));
+    messages.directions.set(row, name.startsWith('Send') ? 'sent' : 'received');
+  }
+  linkMessages(table, messages);
+  markVolatile(table);
+  if (table.display !== null) guessLogs(table, messages);
 }
 
 /**
  * Marks the events whose state may have been lost in a crash. Events report in-memory state, which must be durable only
  * once a message is sent.
  */
-function markVolatile(events: readonly Event[]): void {
-  const heard = new Set(events.flatMap(({ causes }) => causes));
-  const beforeCrash = new Set<string>();
-  for (const event of events.toReversed()) {
-    if (heard.has(event)) beforeCrash.delete(event.process);
-    event.isVolatile = beforeCrash.has(event.process) && !event.isRestart;
-    if (event.isRestart) beforeCrash.add(event.process);
+function markVolatile(table: EventTable): void {
+  const isReceived = new Uint8Array(table.length);
+  for (let row = 0; row < table.length; row++) for (const cause of table.causes.get(row) ?? []) isReceived[cause] = 1;
+  for (const rows of table.lanes.values()) {
+    let isBeforeCrash = false;
+    for (const row of rows.toReversed()) {
+      if (isReceived[row] === 1) isBeforeCrash = false;
+      if (table.hasMark(row, 'restart')) isBeforeCrash = true;
+      else if (isBeforeCrash) table.mark(row, 'volatile');
+    }
   }
 }
 
@@ -103,7 +106,6 @@ function eventOf(fields: Fields, time: number | null, place: SourceLocation): Ev
   const role = roleOf(fields.role);
   if (role === undefined)
     throw unreadable(place, 'event.role', 'StateFollower, StateCandidate or StateLeader', fields.role);
-  const [voters] = Array.isArray(fields.conf) ? (fields.conf as readonly unknown[]) : [];
   const name = nameOf(fields.name) ?? '';
   const vote = nameOf(state.vote) ?? '0';
   return {
@@ -116,16 +118,13 @@ function eventOf(fields: Fields, time: number | null, place: SourceLocation): Ev
       term: counted('state.term', state.term),
       commit: counted('state.commit', state.commit),
       vote: vote === '0' ? null : vote,
-      voters: Array.isArray(voters) && voters.length > 0 ? voters.map(String) : undefined,
       role,
+      // An empty log that ends at the reported index.
+      log: [],
+      first: counted('log', fields.log) + 1,
     },
-    last: counted('log', fields.log),
-    message: isObject(fields.msg) ? { ...fields.msg, isSent: name.startsWith('Send') } : null,
-    isRestart: name === 'InitState',
-    isLogGuessed: true,
-    isVolatile: false,
-    heard: [],
-    causes: [],
+    voters: votersOf(fields.conf) ?? [],
+    message: isObject(fields.msg) ? fields.msg : null,
   };
 }
 
@@ -134,28 +133,36 @@ function eventOf(fields: Fields, time: number | null, place: SourceLocation): Ev
  * precede receives in the trace, the newest matching send is chosen. Otherwise the oldest is, which is certain to be
  * earlier.
  */
-function linkMessages(events: readonly Event[]): void {
-  const timed = events.every(({ time }) => time !== null);
-  const ordered = timed ? events.toSorted((one, other) => (one.time ?? 0) - (other.time ?? 0)) : events;
-  const messages = ordered.flatMap((event) => {
-    const { message } = event;
-    if (message === null || message.from === message.to) return [];
-    return [{ event, message, isSent: message.isSent === true, key: JSON.stringify({ ...message, isSent: true }) }];
-  });
-  const sent = new Map<string, Event[]>();
-  const send = (key: string, event: Event): void => {
-    if (sent.get(key)?.push(event) === undefined) sent.set(key, [event]);
+function linkMessages(table: EventTable, messages: Messages): void {
+  const { texts, directions } = messages;
+  const rows = Uint32Array.from({ length: table.length }, (_, row) => row).filter(
+    (row) => texts.get(row) !== undefined,
+  );
+  if (table.hasTimes) rows.sort((one, other) => table.times.get(one) - table.times.get(other));
+  const idAt = (row: number): number => texts.idAt(row) ?? 0;
+  const isSent = (row: number): boolean => directions.get(row) === 'sent';
+  // The unmatched sends of each message form a stack: its top by message id, and the next send by row.
+  const tops = new CountColumn();
+  const below = new CountColumn();
+  const send = (row: number): void => {
+    below.set(row, tops.get(idAt(row)));
+    tops.set(idAt(row), row);
   };
-  const firstSent = new Map<string, number>();
-  for (const [i, { isSent, key }] of messages.entries()) if (isSent && !firstSent.has(key)) firstSent.set(key, i);
-  const isInOrder = messages.every(({ key }, i) => (firstSent.get(key) ?? 0) <= i);
-  if (!isInOrder) for (const { event, isSent, key } of messages.toReversed()) if (isSent) send(key, event);
-  for (const { event, message, isSent, key } of messages) {
-    if (isSent && isInOrder) send(key, event);
-    const from = isSent ? undefined : sent.get(key)?.pop();
-    if (from === undefined) continue;
-    event.causes.push(from);
-    event.heard.push({ from, message: messageOf(message) });
+  const receive = (row: number): void => {
+    const from = tops.get(idAt(row));
+    if (from === undefined) return;
+    tops.set(idAt(row), below.get(from));
+    table.causes.set(row, [from]);
+    table.display?.received.set(row, [{ from, message: messageOf(messageAt(messages, row)) }]);
+  };
+  const firstSent = new CountColumn();
+  for (const [i, row] of rows.entries()) if (isSent(row)) firstSent.set(idAt(row), firstSent.get(idAt(row)) ?? i);
+  const isInOrder = rows.every((row, i) => (firstSent.get(idAt(row)) ?? 0) <= i);
+  if (!isInOrder) for (const row of rows.toReversed()) if (isSent(row)) send(row);
+  for (const row of rows) {
+    if (firstSent.get(idAt(row)) === undefined) table.truncated.add(String(messageAt(messages, row).from));
+    else if (!isSent(row)) receive(row);
+    else if (isInOrder) send(row);
   }
 }
 
@@ -182,13 +189,16 @@ interface Tail {
  * Infers the terms of each node's log entries: a leader appends entries of its own term, and a follower that
  * acknowledges an entry has the leader's log up to that entry.
  */
-function guessLogs(events: readonly Event[]): void {
+function guessLogs(table: EventTable, messages: Messages): void {
   const tails = new Map<string, Tail>();
   const termAt = (tail: Tail | undefined, index: number): number | undefined => tail?.log[index - tail.first];
-  for (const { event } of inOrder(events)) {
-    const { process, last, said, message } = event;
+  for (const { row } of inOrder(table)) {
+    const process = table.processAt(row);
+    const said = table.stateAt(row);
+    const last = (said.first ?? 1) - 1;
+    const message = messages.directions.get(row) === 'sent' ? messageAt(messages, row) : null;
     const own = tails.get(process);
-    const isAck = message?.type === 'MsgAppResp' && message.isSent === true && message.reject !== true;
+    const isAck = message?.type === 'MsgAppResp' && message.reject !== true;
     const acknowledged = isAck ? (countOf(message.index) ?? 0) : 0;
     const leaders = isAck ? tails.get(String(message.to)) : undefined;
     const first = Math.max(1, last - guessedEntries + 1);
@@ -197,6 +207,6 @@ function guessLogs(events: readonly Event[]): void {
     const isSame = own !== undefined && !isAck && own.first + own.log.length - 1 === last;
     const tail = isSame ? own : { first, log: Array.from({ length: last - first + 1 }, (_, i) => termOf(first + i)) };
     tails.set(process, tail);
-    event.said = { ...said, ...tail };
+    table.setState(row, tail);
   }
 }

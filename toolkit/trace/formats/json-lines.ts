@@ -2,42 +2,10 @@
  * Reads JSON Lines with a process, an event and a vector clock, as described in docs/teaching.md and as GoVector writes
  * them for DisViz. Field names may use Go style (`Term`) or snake case (`voted_for`).
  */
-import { isObject, jsonOf } from './lines.ts';
-import type { StampedEvent } from './vector-clocks.ts';
-import {
-  countOf,
-  countsOf,
-  type JsonLine,
-  nameOf,
-  type SourceLocation,
-  roleOf,
-  type ReportedState,
-  shortened,
-  timeOf,
-  unreadable,
-} from './traced-event.ts';
-
-/**
- * Each field's name, with its accepted lowercase aliases. An invalid value under an alias is ignored instead of
- * rejected, because the alias may mean something else.
- */
-const namesOf = {
-  process: ['processid', 'node', 'server', 'host'],
-  event: ['message', 'msg'],
-  clock: ['vcstring', 'vectorclock'],
-  time: ['ts', 'timestamp'],
-  term: ['currentterm'],
-  role: ['state'],
-  votedFor: ['vote'],
-  commit: ['commitindex'],
-  log: ['entries'],
-  first: ['firstindex', 'firstlogindex'],
-  snapshot: ['snapshotindex', 'lastincludedindex', 'lastsnapshotindex'],
-} as const;
-
-type FieldName = keyof typeof namesOf;
-
-const lettersOf = (name: string): string => name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
+import type { EventTable } from './event-table.ts';
+import { commitOf, type FieldName, Fields, logOf, snapshotOf, voteOf, votersOf } from './json-fields.ts';
+import { countOf, type JsonLine, roleOf, shortened, timeOf } from './traced-event.ts';
+import type { VectorClocks } from './vector-clocks.ts';
 
 const isClock = (name: string): boolean => /^(?:clock|vcstring|vector_?clock)$/i.test(name);
 
@@ -51,143 +19,151 @@ export const hasClock = ({ value }: JsonLine): boolean =>
 export const isEvent = ({ value }: JsonLine): boolean =>
   Object.keys(value).some((name) => isClock(name) || name.toLowerCase() === 'process');
 
-/** The fields of one line. */
-class Fields {
-  readonly #place: SourceLocation;
-  readonly #fields: Map<string, readonly [name: string, value: unknown]> = new Map();
-  /** Whether the line is in DisViz format. Such lines may have arbitrary fields, so invalid values are ignored. */
-  readonly #isDisViz: boolean;
+/**
+ * Adds the events of JSON lines to a table.
+ * @throws Error that names the first line without a valid process, event or clock
+ */
+export function readJsonLines(lines: Iterable<JsonLine>, table: EventTable, clocks: VectorClocks): void {
+  const reader = new JsonReader(table, clocks);
+  for (const line of lines) reader.add(line);
+  reader.finish();
+}
 
-  constructor({ place, value }: JsonLine) {
-    this.#place = place;
-    for (const [name, field] of Object.entries(value)) this.#fields.set(lettersOf(name), [name, field]);
-    this.#isDisViz = this.#fields.has('vcstring');
+const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? shortened(value) : undefined);
+
+/** The aliases whose values do not show that they mean the field. They are displayed, but prove no violation. */
+const ambiguous = [
+  { alias: 'vote', field: 'votedFor', key: 'vote', doubt: 'votes' },
+  { alias: 'entries', field: 'log', key: 'log', doubt: 'logs' },
+] as const;
+
+/** Reads lines one by one, and then settles what depends on the whole trace. */
+class JsonReader {
+  readonly #table: EventTable;
+  readonly #clocks: VectorClocks;
+  /** The rows in which each field was read from its ambiguous alias. */
+  readonly #aliased: Record<'votedFor' | 'log', number[]> = { votedFor: [], log: [] };
+  /** The fields that some event has under their proper name. */
+  readonly #named: Set<FieldName> = new Set();
+  #mentionsSnapshot = false;
+  #startsAfterSnapshot = false;
+
+  constructor(table: EventTable, clocks: VectorClocks) {
+    this.#table = table;
+    this.#clocks = clocks;
+  }
+
+  add(line: JsonLine): void {
+    const { place } = line;
+    const fields = new Fields(line, this.#table.notes);
+    const clock = fields.clock();
+    const process = fields.process(clock);
+    const text = fields.required('event', 'a text', textOf);
+    const time = fields.optional('time', 'a time in milliseconds', timeOf) ?? null;
+    const log = fields.optional('log', 'a list with the term of each entry', logOf);
+    const role = fields.optional('role', 'follower, candidate or leader', roleOf);
+    const said = {
+      term: fields.optional('term', 'a whole number', countOf),
+      // Every rule for a follower holds for the other roles too.
+      role: fields.dropped.includes('role') ? 'follower' : role,
+      vote: fields.optional('votedFor', 'a process or null', voteOf),
+      commit: fields.optional('commit', 'the index of an entry', commitOf),
+      log: log?.terms,
+      first: this.#firstIn(fields, fields.guessed.includes('log') ? undefined : log?.first),
+    } as const;
+    const voters = fields.optional('voters', 'a list of processes, or two lists', votersOf);
+    const row = this.#clocks.add({ place, process, text, clock, time, said, voters });
+    this.#mentionsSnapshot ||= /snapshot|compact/i.test(text);
+    for (const field of fields.dropped) this.#drop(row, field);
+    if (fields.guessed.includes('role')) this.#table.notes.add('Read "state" as "role"', place);
+    if (fields.guessed.includes('process')) this.#clocks.areProcessesGuessed = true;
+    for (const { field, key } of ambiguous) {
+      if (fields.guessed.includes(field)) this.#aliased[field].push(row);
+      else if (said[key] !== undefined) this.#named.add(field);
+    }
+  }
+
+  #firstIn(fields: Fields, ofEntry: number | undefined): number | undefined {
+    const first = fields.optional('first', 'the index of the first entry', countOf) ?? ofEntry;
+    if (first !== undefined) return first;
+    const snapshot = fields.optional('snapshot', 'the index of its last entry', snapshotOf);
+    if (snapshot === undefined) return undefined;
+    this.#startsAfterSnapshot ||= snapshot > 0;
+    return snapshot + 1;
+  }
+
+  /** Records that a field's previous value may be out of date, because its new one is unreadable. */
+  #drop(row: number, field: FieldName): void {
+    const table = this.#table;
+    if (field === 'term') table.mark(row, 'unreadableTerm');
+    if (field === 'log') table.mark(row, 'unreadableLog');
+    if (field === 'first' || field === 'snapshot') table.doubts.add('logs');
+    else if (field === 'voters') table.doubts.add('voters');
+    else if (field !== 'time') table.garbled.add(table.processAt(row));
+  }
+
+  finish(): void {
+    const table = this.#table;
+    for (const { alias, field, key, doubt } of ambiguous) {
+      const isIgnored = this.#named.has(field);
+      const note = isIgnored
+        ? `Ignored "${alias}", because other events have "${field}"`
+        : `Read "${alias}" as "${field}", but it proves no violation unless it has that name`;
+      for (const row of this.#aliased[field]) {
+        table.notes.add(note, table.placeAt(row));
+        if (isIgnored) table.setState(row, { [key]: undefined });
+        else table.doubts.add(doubt);
+      }
+    }
+    this.#countFromOne();
+  }
+
+  /** Returns whether `holds` is true for the `first` and the first term of any event's log. */
+  #hasLog(holds: (first: number | undefined, term: number | undefined) => boolean): boolean {
+    for (let row = 0; row < this.#table.length; row++) {
+      const { first, log } = this.#table.stateAt(row);
+      if (holds(first, log?.at(0))) return true;
+    }
+    return false;
+  }
+
+  /** Returns whether the run has snapshots, and a process reports its log but never where that starts. */
+  #hidesSnapshots(): boolean {
+    if (!this.#mentionsSnapshot && !this.#hasLog((first = 0) => first > 1)) return false;
+    const reports = (rows: readonly number[], field: 'log' | 'first'): boolean =>
+      rows.some((row) => this.#table.stateAt(row)[field] !== undefined);
+    return [...this.#table.lanes.values()].some((rows) => !reports(rows, 'first') && reports(rows, 'log'));
   }
 
   /**
-   * Reads an optional field.
-   * @param read parses the value, and returns undefined if it is invalid
+   * Normalizes logs to start at index 1, as in the paper, and drops a dummy first entry. If a real entry has index 0,
+   * all indexes shift up by one; the commit index does not, because it may be a count of entries.
    */
-  optional<Value>(name: FieldName, expected: string, read: (value: unknown) => Value | undefined): Value | undefined {
-    const ours = this.#fields.get(lettersOf(name));
-    if (ours?.[1] !== undefined && (ours[1] !== null || name === 'votedFor')) {
-      const value = read(ours[1]);
-      if (value === undefined && !this.#isDisViz) throw unreadable(this.#place, ours[0], expected, ours[1]);
-      return value;
+  #countFromOne(): void {
+    const table = this.#table;
+    const shift = this.#hasLog((first, term = 0) => first === 0 && term > 0) ? 1 : 0;
+    const hasDummyAtOne = this.#hasLog((first, term) => first === 1 && term === 0);
+    // Ignore `first` if it counts the dummy as entry 1, or if it stays at 1 although the trace mentions snapshots.
+    const isFirstWrong = this.#hasLog((first = 0) => first > 1)
+      ? hasDummyAtOne
+      : this.#mentionsSnapshot && this.#hasLog((first) => first === 1);
+    if (this.#hidesSnapshots()) table.doubts.add('logs');
+    if (shift === 1) table.notes.add('Log indexes are reported one higher than in the trace, whose logs start at 0');
+    if (isFirstWrong) table.notes.add('Ignored "first", which does not seem to follow the snapshots');
+    if (hasDummyAtOne) {
+      table.notes.add('Read a first entry of term 0 as a dummy at index 0, although its index is given as 1');
+      table.doubts.add('dummy index');
     }
-    for (const other of namesOf[name]) {
-      const value = this.#fields.has(other) ? read(this.#fields.get(other)?.[1]) : undefined;
-      if (value !== undefined) return value;
+    if (this.#startsAfterSnapshot) {
+      table.notes.add('Assumed that "log" starts after the last entry of the snapshot, because "first" is missing');
+      // A log with a dummy may keep the last entry of the snapshot as its next dummy.
+      if (this.#hasLog((_, term) => term === 0)) table.doubts.add('logs');
     }
-    return undefined;
+    for (let row = 0; row < table.length; row++) {
+      const { log, first } = table.stateAt(row);
+      const hasDummy = log?.at(0) === 0;
+      const index = first === undefined ? undefined : Math.max(1, first + (hasDummy && first > 1 ? 1 : shift));
+      table.setState(row, { log: hasDummy ? log.slice(1) : log, first: isFirstWrong ? undefined : index });
+    }
   }
-
-  needed<Value>(name: FieldName, expected: string, read: (value: unknown) => Value | undefined): Value {
-    const value = this.optional(name, expected, read);
-    if (value === undefined) throw unreadable(this.#place, name, expected, undefined);
-    return value;
-  }
-
-  /** Returns the line's vector clock. A clock given as an array, such as a Go slice, numbers the processes from 0. */
-  clock(): ReadonlyMap<string, number> {
-    const given = this.needed('clock', 'an object with a count for each process', (value) => {
-      const clock = typeof value === 'string' ? jsonOf(value) : value;
-      return isObject(clock) ? clock : undefined;
-    });
-    return countsOf(given, this.#place);
-  }
-}
-
-const nobody = new Set(['', '-1', 'none', 'nil', 'null']);
-
-/** Parses a vote. `-1`, an empty string, `none`, `nil` and `null` mean no vote. */
-function voteOf(value: unknown): string | null | undefined {
-  const name = value === null || value === '' ? '' : nameOf(value);
-  return name !== undefined && nobody.has(name.toLowerCase()) ? null : name;
-}
-
-/** Parses a commit index. -1, which logs indexed from 0 use for "nothing committed", becomes 0. */
-const commitOf = (value: unknown): number | undefined => (value === -1 ? 0 : countOf(value));
-
-interface LogField {
-  readonly terms: readonly number[];
-  readonly first: number | undefined;
-}
-
-/**
- * Parses a log: an array of terms, or of entries with a `term` and an optional `index`. A dummy first entry may have
- * term -1.
- */
-function logOf(value: unknown): LogField | undefined {
-  if (!Array.isArray(value)) return undefined;
-  const fieldOf = (entry: unknown, name: string): unknown =>
-    isObject(entry) ? Object.entries(entry).find(([key]) => lettersOf(key) === name)?.[1] : undefined;
-  const terms: number[] = [];
-  for (const entry of value as readonly unknown[]) {
-    const given = isObject(entry) ? fieldOf(entry, 'term') : entry;
-    const term = given === -1 && terms.length === 0 ? 0 : countOf(given);
-    if (term === undefined) return undefined;
-    terms.push(term);
-  }
-  return { terms, first: countOf(fieldOf(value[0], 'index')) };
-}
-
-/** Parses a snapshot's last included index, given as a number or as a field of an object. */
-function snapshotOf(value: unknown): number | undefined {
-  if (typeof value !== 'object' || value === null) return countOf(value);
-  return countOf(Object.entries(value).find(([key]) => lettersOf(key).endsWith('index'))?.[1]);
-}
-
-function saidIn(fields: Fields): ReportedState {
-  const log = fields.optional('log', 'a list with the term of each entry', logOf);
-  const snapshot = fields.optional('snapshot', 'the index of its last entry', snapshotOf);
-  const first = fields.optional('first', 'the index of the first entry', countOf) ?? log?.first;
-  return {
-    term: fields.optional('term', 'a whole number', countOf),
-    role: fields.optional('role', 'follower, candidate or leader', roleOf),
-    vote: fields.optional('votedFor', 'a process or null', voteOf),
-    commit: fields.optional('commit', 'the index of an entry', commitOf),
-    log: log?.terms,
-    first: first ?? (snapshot === undefined ? undefined : snapshot + 1),
-  };
-}
-
-/**
- * Converts JSON lines into events with vector clocks.
- * @throws Error that names the first invalid line and field
- */
-export function readJsonLines(lines: readonly JsonLine[]): StampedEvent[] {
-  const events = lines.map((line) => {
-    const fields = new Fields(line);
-    return {
-      place: line.place,
-      process: fields.needed('process', 'a name or a number', nameOf),
-      text: fields.needed('event', 'a text', (value) => (typeof value === 'string' ? shortened(value) : undefined)),
-      clock: fields.clock(),
-      time: fields.optional('time', 'a time in milliseconds', timeOf) ?? null,
-      said: saidIn(fields),
-    };
-  });
-  return countedFromOne(events);
-}
-
-/**
- * Normalizes logs to start at index 1, as in the paper, and drops a dummy first entry. If a real entry has index 0, all
- * indexes shift up by one; the commit index does not, because it may be a count of entries.
- */
-function countedFromOne(events: StampedEvent[]): StampedEvent[] {
-  const has = (holds: (said: ReportedState, text: string) => boolean): boolean =>
-    events.some(({ said, text }) => holds(said, text));
-  const shift = has(({ first, log }) => first === 0 && (log?.[0] ?? 0) > 0) ? 1 : 0;
-  // Ignore `first` if it counts the dummy as entry 1, or if it stays at 1 although the trace mentions snapshots.
-  const isFirstWrong = has(({ first = 0 }) => first > 1)
-    ? has(({ first, log }) => first === 1 && log?.[0] === 0)
-    : has(({ first }, text) => first === 1 && /snapshot|compact/i.test(text));
-  return events.map((event) => {
-    const { log, first } = event.said;
-    const hasDummy = log?.[0] === 0;
-    const index = first === undefined ? undefined : Math.max(1, first + (hasDummy && first > 1 ? 1 : shift));
-    const said = { ...event.said, log: hasDummy ? log.slice(1) : log, first: isFirstWrong ? undefined : index };
-    return { ...event, said };
-  });
 }

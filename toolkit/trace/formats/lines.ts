@@ -8,15 +8,16 @@ import type { JsonLine, SourceLocation } from './traced-event.ts';
 export interface TraceFile {
   /** The file name, used in errors and violation messages. May be empty. */
   readonly name: string;
-  readonly text: string;
+  /** Reads the text from its start, in pieces of any size. */
+  chunks(): Iterable<string>;
 }
 
-export interface Lines {
-  readonly objects: readonly JsonLine[];
-  /** The locations of lines without a JSON object, and of truncated objects. */
-  readonly others: readonly SourceLocation[];
-  /** The location of the first line that looks like an event but is invalid JSON; null if there is none. */
-  readonly damaged: SourceLocation | null;
+/** A line, or a part of one, without a complete JSON object. */
+interface OtherLine {
+  readonly place: SourceLocation;
+  readonly value: null;
+  /** Whether it looks like an event, and a crash does not explain why it is invalid. */
+  readonly isDamaged: boolean;
 }
 
 export const placeIn = ({ name }: TraceFile, line: number): SourceLocation => ({ file: name, line });
@@ -39,25 +40,61 @@ const fieldOfEvent = /"(?:process|clock|VCString|nid|at)"\s*:/i;
 
 const isCut = (text: string): boolean => text.split('{').length > text.split('}').length;
 
-export function linesOf(files: readonly TraceFile[]): Lines {
-  const objects: JsonLine[] = [];
-  const others: SourceLocation[] = [];
-  let damaged: SourceLocation | null = null;
+/** A line above this length is yielded in pieces if it consists of several objects. */
+const longLine = 250_000;
+
+/** Returns where the last object starts in a line of several; 0 if the line does not start with a complete one. */
+function lastObjectIn(line: string): number {
+  const found = opening.exec(line);
+  if (found === null) return 0;
+  const second = line.indexOf(found[0], found.index + 1);
+  const first = line.slice(found.index, line.lastIndexOf('}', second) + 1);
+  return second !== -1 && jsonOf(first) !== undefined ? line.lastIndexOf(found[0]) : 0;
+}
+
+/** Yields the lines of a file with their numbers. Accepts all line endings, and removes byte order marks. */
+export function* textLinesOf(file: TraceFile): Generator<{ readonly text: string; readonly number: number }> {
+  let number = 1;
+  let pending = '';
+  let endsInReturn = false;
+  for (const given of file.chunks()) {
+    if (given === '') continue;
+    const chunk: string = endsInReturn && given.startsWith('\n') ? given.slice(1) : given;
+    endsInReturn = chunk.endsWith('\r');
+    const lines = chunk.replaceAll('\u{FEFF}', '').split(/\r\n?|\n/);
+    const rest = lines.pop() ?? '';
+    for (const line of lines) {
+      yield { text: pending + line, number: number++ };
+      pending = '';
+    }
+    const wasShort = pending.length <= longLine;
+    pending += rest;
+    const end = wasShort && pending.length > longLine ? lastObjectIn(pending) : 0;
+    if (end === 0) continue;
+    yield { text: pending.slice(0, end), number };
+    pending = pending.slice(end);
+  }
+  yield { text: pending, number };
+}
+
+/** Yields the JSON objects of the files, and the locations of everything else but blank lines. */
+export function* linesOf(files: readonly TraceFile[]): Generator<JsonLine | OtherLine> {
   for (const file of files) {
-    const lines = file.text.trimEnd().split('\n');
-    for (const [i, line] of lines.entries()) {
-      if (line.trim() === '') continue;
-      const place = placeIn(file, i + 1);
-      const parts = partsOf(line);
-      for (const [j, { text, value }] of parts.entries()) {
-        const mayBeCut = i === lines.length - 1 || j < parts.length - 1;
-        if (isObject(value)) objects.push({ place, value });
-        else if (fieldOfEvent.test(text) && !(mayBeCut && isCut(text))) damaged ??= place;
-        else others.push(place);
+    // A truncated event is explained by a crash if it ends the file, or if another event follows on its line.
+    let cut: SourceLocation | null = null;
+    for (const line of textLinesOf(file)) {
+      if (line.text.trim() === '') continue;
+      const place = placeIn(file, line.number);
+      for (const { text, value } of partsOf(line.text)) {
+        if (cut !== null) yield { place: cut, value: null, isDamaged: cut.line !== place.line };
+        cut = null;
+        if (isObject(value)) yield { place, value };
+        else if (fieldOfEvent.test(text) && isCut(text)) cut = place;
+        else yield { place, value: null, isDamaged: fieldOfEvent.test(text) };
       }
     }
+    if (cut !== null) yield { place: cut, value: null, isDamaged: false };
   }
-  return { objects, others, damaged };
 }
 
 /**

@@ -30,19 +30,22 @@ const byName = new Map<unknown, Needs>([
   ['Operation', { node: 'a text', text: 'a text' }],
 ]);
 
+/** @throws Error that names the line and its first invalid field */
+export function recordOf({ place, value }: JsonLine): TraceRecord {
+  for (const needs of [ofAll, byName.get(value.name) ?? ('node' in value ? ofEvent : {})]) {
+    for (const [field, kind] of Object.entries(needs)) {
+      if (!kinds[kind](value[field])) throw unreadable(place, field, kind, value[field]);
+    }
+  }
+  return value as unknown as TraceRecord;
+}
+
 /**
  * Validates Flotilla trace records, and sorts them by time.
  * @throws Error that names the first invalid line and field
  */
-export function readOwn(lines: readonly JsonLine[]): ReadTrace {
-  const records = lines.map(({ place, value }) => {
-    for (const needs of [ofAll, byName.get(value.name) ?? ('node' in value ? ofEvent : {})]) {
-      for (const [field, kind] of Object.entries(needs)) {
-        if (!kinds[kind](value[field])) throw unreadable(place, field, kind, value[field]);
-      }
-    }
-    return value as unknown as TraceRecord;
-  });
+export function readOwn(lines: Iterable<JsonLine>): ReadTrace {
+  const records = Array.from(lines, recordOf);
   records.sort((one, other) => one.at - other.at);
   for (const record of records) {
     if (record.name !== 'Note' || !isObject(record.broken)) continue;

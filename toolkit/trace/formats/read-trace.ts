@@ -1,12 +1,15 @@
 /** Reads a trace in any supported format: Flotilla's own records, or the logs of other Raft implementations. */
 import { isEtcd, readEtcd } from './etcd.ts';
+import { EventTable } from './event-table.ts';
 import { hasClock, isEvent, readJsonLines } from './json-lines.ts';
 import { linesOf, type TraceFile } from './lines.ts';
 import { isOwn, readOwn, shortenerOf } from './own-records.ts';
+import { ReadingNotes } from './reading-notes.ts';
 import { type ReadTrace, replay } from './replay.ts';
 import { readShiViz } from './shiviz.ts';
-import { type JsonLine, placeText, type SourceLocation, type TracedEvent } from './traced-event.ts';
-import { linkByClocks } from './vector-clocks.ts';
+import { type JsonLine, placeText, type SourceLocation } from './traced-event.ts';
+import { VectorClocks } from './vector-clocks.ts';
+import type { ForeignTrace } from './verdict.ts';
 
 /**
  * Parses a trace: Flotilla records, JSON Lines with vector clocks, ShiViz and DisViz logs, or etcd-io/raft events.
@@ -15,54 +18,80 @@ import { linkByClocks } from './vector-clocks.ts';
  * @throws Error that identifies the first invalid line and field
  */
 export function readTrace(trace: string | readonly { readonly name: string; readonly text: string }[]): ReadTrace {
-  const parsed = parseTrace(typeof trace === 'string' ? [{ name: '', text: trace }] : trace);
-  return parsed.kind === 'records' ? parsed.trace : replay(parsed.events, parsed.remarks);
+  const texts = typeof trace === 'string' ? [{ name: '', text: trace }] : trace;
+  const files = texts.map(({ name, text }) => ({ name, chunks: () => [text] }));
+  const format = formatOf(files);
+  if (format !== 'records') return replay(readEvents(files, format, new EventTable('display')));
+  const own = readOwn(objectsOf(files));
+  const shorten = shortenerOf(texts.map(({ text }) => text).join('\n'), own.records);
+  if (shorten === null) return own;
+  return readOwn(objectsOf(texts.map(({ name, text }) => ({ name, chunks: () => [shorten(text)] }))));
 }
 
-/** Flotilla's own records, or the events of another implementation with remarks about its files. */
-type ParsedTrace =
-  | { readonly kind: 'records'; readonly trace: ReadTrace }
-  | { readonly kind: 'events'; readonly events: readonly TracedEvent[]; readonly remarks: readonly string[] };
+type ForeignFormat = 'json' | 'etcd' | 'shiviz';
+
+/** Detects the format of a trace from its first event. An unknown format is `json`, whose reader explains the error. */
+export function formatOf(files: readonly TraceFile[]): ForeignFormat | 'records' {
+  let isFirst = true;
+  for (const line of linesOf(files)) {
+    if (line.value === null) continue;
+    if (isFirst && isOwn(line)) return 'records';
+    if (isEtcd(line)) return 'etcd';
+    if (hasClock(line)) return 'json';
+    isFirst = false;
+  }
+  for (const file of files) {
+    const [event] = readShiViz(file);
+    if (event !== undefined) return 'shiviz';
+  }
+  return 'json';
+}
 
 /**
- * Detects the format of a trace, and parses it.
+ * Reads the events of another implementation into an empty table.
  * @throws Error that identifies the first invalid line and field
  */
-export function parseTrace(given: readonly TraceFile[]): ParsedTrace {
-  const files = given.map(({ name, text }) => ({
-    name,
-    text: text.replaceAll('\u{FEFF}', '').replaceAll(/\r\n?/g, '\n'),
-  }));
-  const { objects, others, damaged } = linesOf(files);
-  const isOurs = objects[0] !== undefined && isOwn(objects[0]);
-  const isOfEtcd = !isOurs && objects.some(isEtcd);
-  if (!isOurs && !isOfEtcd && !objects.some(hasClock)) {
-    const events = files.flatMap(readShiViz);
-    if (events.length > 0) return { kind: 'events', events: linkByClocks(events), remarks: [] };
+export function readEvents(files: readonly TraceFile[], format: ForeignFormat, table: EventTable): ForeignTrace {
+  if (format === 'etcd') {
+    readEtcd(objectsOf(files, isEtcd, table.notes), table);
+    return { table, clocks: null };
   }
-  if (damaged !== null)
-    throw new Error(`${placeText(damaged)} is not valid JSON: write each event as one object per line`);
-  if (objects.length === 0)
-    throw new Error(others[0] === undefined ? 'it is empty' : `${placeText(others[0])} is not a JSON object`);
-  if (isOurs) return { kind: 'records', trace: withShortIds(files, readOwn(objects)) };
-  const isTold = isOfEtcd ? isEtcd : isEvent;
-  // If no line is an event, parse all lines, so that the error names what the first one lacks.
-  const lines = objects.some(isTold) ? objects.filter(isTold) : objects;
-  const remarks = leftOut([...others, ...objects.filter((line) => !isTold(line)).map(placeOf)]);
-  return { kind: 'events', events: isOfEtcd ? readEtcd(lines) : linkByClocks(readJsonLines(lines)), remarks };
+  const clocks = new VectorClocks(table);
+  if (format === 'json') readJsonLines(objectsOf(files, isEvent, table.notes), table, clocks);
+  else for (const file of files) for (const event of readShiViz(file)) clocks.add(event);
+  clocks.link();
+  return { table, clocks };
 }
 
-const placeOf = ({ place }: JsonLine): SourceLocation => place;
-
-function leftOut([first, ...more]: readonly SourceLocation[]): readonly string[] {
-  if (first === undefined) return [];
-  return [
-    `Skipped lines that are not complete events: ${placeText(first)}${more.length === 0 ? '' : ` and ${more.length} more`}.`,
-  ];
-}
-
-function withShortIds(files: readonly TraceFile[], trace: ReadTrace): ReadTrace {
-  const shorten = shortenerOf(files.map(({ text }) => text).join('\n'), trace.records);
-  if (shorten === null) return trace;
-  return readOwn(linesOf(files.map(({ name, text }) => ({ name, text: shorten(text) }))).objects);
+/**
+ * Yields the JSON objects that `isWanted` accepts, and notes what it skips.
+ * @throws Error if an event is not valid JSON, or if there is no object
+ */
+export function* objectsOf(
+  files: readonly TraceFile[],
+  isWanted: (line: JsonLine) => boolean = () => true,
+  notes: ReadingNotes = new ReadingNotes(),
+): Generator<JsonLine> {
+  const withEvents = new Set<string>();
+  let firstObject: JsonLine | undefined;
+  let firstSkipped: SourceLocation | undefined;
+  for (const line of linesOf(files)) {
+    if (line.value !== null) firstObject ??= line;
+    else if (line.isDamaged) {
+      throw new Error(`${placeText(line.place)} is not valid JSON: write each event as one object per line`);
+    }
+    if (line.value !== null && isWanted(line)) {
+      withEvents.add(line.place.file);
+      yield line;
+    } else {
+      firstSkipped ??= line.place;
+      notes.add('Skipped lines that are not complete events', line.place);
+    }
+  }
+  if (firstObject === undefined) {
+    throw new Error(firstSkipped === undefined ? 'it is empty' : `${placeText(firstSkipped)} is not a JSON object`);
+  }
+  // If no line is an event, the reader's error names what the first object lacks.
+  if (withEvents.size === 0) yield firstObject;
+  for (const { name } of files) if (!withEvents.has(name)) notes.add(`${name} has no events`);
 }

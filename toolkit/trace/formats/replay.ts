@@ -1,11 +1,13 @@
 /** Converts the events of a third-party trace into trace records: states, messages, and the verdict as notes. */
 import type { NodeId, Term } from '../../../src/core/types.ts';
-import { lastOf } from '../picture.ts';
-import type { TraceRecord } from '../records.ts';
-import type { BrokenRule } from '../safety.ts';
-import { idOf, type Step, stepsOf } from './states.ts';
-import { isolated, placeText, type TracedEvent } from './traced-event.ts';
-import { verdictOn } from './verdict.ts';
+import { lastOf, type LogPicture, termIn } from '../picture.ts';
+import type { EntryRecord, TraceRecord } from '../records.ts';
+import type { BrokenRule, LogTerms } from '../safety.ts';
+import { CountColumn, NumberColumn } from './columns.ts';
+import type { EventTable } from './event-table.ts';
+import { idOf, stepsOf } from './states.ts';
+import { isolated, placeText } from './traced-event.ts';
+import { type ForeignTrace, verdictOn } from './verdict.ts';
 
 /** The result of `readTrace`. */
 export interface ReadTrace {
@@ -14,23 +16,20 @@ export interface ReadTrace {
   readonly broken: (BrokenRule & { readonly at: number }) | null;
 }
 
-/**
- * Converts events into trace records, and checks them against Raft's safety rules.
- * @param remarks notes about the input files, shown to the user
- */
-export function replay(events: readonly TracedEvent[], remarks: readonly string[]): ReadTrace {
-  const steps = stepsOf(events);
-  const { result, violations, gaps } = verdictOn(steps);
-  const passed = result === 'ok' ? [`No rule is broken in these ${steps.length} events.`] : [];
+/** Converts events into trace records, and checks them against Raft's safety rules. */
+export function replay(trace: ForeignTrace): ReadTrace {
+  const { table } = trace;
+  const { result, violations, notes } = verdictOn(trace);
+  const passed = result === 'ok' ? [`No rule is broken in these ${table.length} events.`] : [];
   const rules = violations.map(({ message, rule, step }) => ({
     at: step.at,
     node: step.state.id,
-    broken: { message: `${message}, in ${isolated(placeText(step.event.place))}`, rule },
+    broken: { message: `${message}, in ${isolated(placeText(table.placeAt(step.row)))}`, rule },
   }));
-  const all = [...passed, ...gaps, ...remarks];
+  const all = [...passed, ...notes];
   const records: TraceRecord[] = [
     ...all.map((text) => ({ at: 0, name: 'Note', text: isolated(text), nodes: [], isRemark: true }) as const),
-    ...recordsOf(steps, [...new Set(events.map(({ process }) => process))].map(idOf)),
+    ...recordsOf(table),
     ...rules.map(({ at, node, broken }) => {
       return { at, name: 'Note', text: `BROKEN: ${broken.message}`, nodes: [node], broken } as const;
     }),
@@ -42,26 +41,49 @@ export function replay(events: readonly TracedEvent[], remarks: readonly string[
   };
 }
 
-function recordsOf(steps: readonly Step[], all: readonly NodeId[]): TraceRecord[] {
+function recordsOf(table: EventTable): TraceRecord[] {
+  const all = [...table.lanes.keys()].map(idOf);
   const leaders = new Map<Term, NodeId>();
-  const done = new Map<TracedEvent, Step>();
+  const logs = new Map<NodeId, { readonly terms: LogTerms; readonly picture: LogPicture }>();
+  const times = new NumberColumn();
+  const terms = new CountColumn();
   const records: TraceRecord[] = [];
   let flights = 0;
-  for (const step of steps) {
-    const { event, at, state } = step;
-    const { id, term, role, vote, commit, log } = state;
-    done.set(event, step);
+  for (const { row, at, state } of stepsOf(table)) {
+    const { id, term, role, vote, commit, voters } = state;
+    times.set(row, at);
+    terms.set(row, term);
     if (role === 'leader') leaders.set(term, id);
-    for (const { from, message } of event.heard) {
-      const { at: sent, state: sender } = done.get(from) ?? step;
-      const msg = { term: sender.term, ...message, from: idOf(from.process), to: id };
+    for (const { from, message } of table.display?.received.get(row) ?? []) {
+      // In a causal cycle, the sending event can come later.
+      const sent = terms.get(from) === undefined ? at : times.get(from);
+      const msg = { term: terms.get(from) ?? term, ...message, from: idOf(table.processAt(from)), to: id };
       records.push({ at: sent, name: 'Flight', id: ++flights, msg, sent, due: at, lost: null });
     }
-    const voters = event.said.voters?.map(idOf) ?? all;
-    const replica = { node: id, role, state: { term, commit, vote }, last: lastOf(log), conf: [voters, []] as const };
+    const before = logs.get(id);
+    const log = before?.terms === state.log ? before.picture : pictureOf(state.log, before?.picture ?? emptyLog);
+    logs.set(id, { terms: state.log, picture: log });
+    const conf = [voters[0]?.map(idOf) ?? all, voters[1]?.map(idOf) ?? []] as const;
+    const replica = { node: id, role, state: { term, commit, vote }, last: lastOf(log), conf };
     const rest = { learners: [], leader: leaders.get(term) ?? null, timer: null, applied: commit };
     records.push({ at, name: 'InitState', ...replica, ...rest, ...log });
-    if (event.text !== '') records.push({ at, name: 'Note', text: `${id}: ${isolated(event.text)}`, nodes: [id] });
+    const text = table.display?.texts[row] ?? '';
+    if (text !== '') records.push({ at, name: 'Note', text: `${id}: ${isolated(text)}`, nodes: [id] });
   }
   return records;
+}
+
+const emptyLog: LogPicture = { start: { index: 0, term: 0 }, entries: [] };
+
+/** Builds the picture of a log. Reuses the entries of `before`, because a process reports its whole log each time. */
+function pictureOf(log: LogTerms, before: LogPicture): LogPicture {
+  const entries = Array.from({ length: log.last - log.start }, (_, i): EntryRecord => {
+    const index = log.start + i + 1;
+    const term = log.termAt(index) ?? 0;
+    const old = before.entries[index - before.start.index - 1];
+    return old?.term === term ? old : { index, term, kind: 'command' };
+  });
+  const hasSameRange = log.start === before.start.index && log.last === lastOf(before);
+  if (hasSameRange && entries.every((entry, i) => entry === before.entries[i])) return before;
+  return { start: { index: log.start, term: termIn(before, log.start) ?? 0 }, entries };
 }

@@ -3,7 +3,7 @@
  * ShiVector writes the clock second; GoVector writes it first, optionally after a timestamp. A file may instead start
  * with a ShiViz regular expression that describes any other format.
  */
-import { isObject, jsonOf, placeIn, type TraceFile } from './lines.ts';
+import { isObject, jsonOf, placeIn, textLinesOf, type TraceFile } from './lines.ts';
 import { countsOf, type SourceLocation, shortened, timeOf, unreadable } from './traced-event.ts';
 import type { StampedEvent } from './vector-clocks.ts';
 
@@ -16,32 +16,56 @@ interface Parts {
 }
 
 /**
- * Parses a ShiViz log.
- * @returns an empty array if the file has another format
+ * Yields the events of a ShiViz log, or nothing if the file has another format.
  * @throws Error that names the line with an invalid clock
  */
-export function readShiViz(file: TraceFile): StampedEvent[] {
-  const described = byExpression(file);
-  return described.length > 0 ? described : byLines(file);
+export function* readShiViz(file: TraceFile): Generator<StampedEvent> {
+  let isDescribed = false;
+  for (const event of byExpression(file)) {
+    isDescribed = true;
+    yield event;
+  }
+  if (!isDescribed) yield* byLines(file);
 }
 
 const isExpression = (line: string): boolean => line.includes('(?<host>') && line.includes('(?<clock>');
 
-function byExpression(file: TraceFile): StampedEvent[] {
-  const { text } = file;
-  const [head = '', source = ''] = /^\s*(.*)/.exec(text) ?? [];
-  const expression = isExpression(source) ? compiled(source.trim()) : null;
-  if (expression === null) return [];
-  expression.lastIndex = head.length;
-  const events: StampedEvent[] = [];
+/** An expression is matched against a sliding window of the file. It sees at least this many characters ahead. */
+const lookahead = 100_000;
+
+function* byExpression(file: TraceFile): Generator<StampedEvent> {
+  let expression: RegExp | null = null;
+  let window = '';
   let line = 1;
-  let counted = 0;
-  for (const { groups: { host, clock, event, timestamp } = {}, index } of text.matchAll(expression)) {
-    for (; counted < index; counted++) if (text[counted] === '\n') line++;
-    if (host === undefined || host === '' || clock === undefined) continue;
-    events.push(eventOf({ host, clock, event, timestamp }, placeIn(file, line)));
+  /** Yields the matches that start before `end`, and removes the text up to there from the window. */
+  function* matchUntil(pattern: RegExp, end: number): Generator<StampedEvent> {
+    let counted = 0;
+    const countLines = (until: number): void => {
+      for (; counted < until; counted++) if (window[counted] === '\n') line++;
+    };
+    for (const { 0: match, groups: { host, clock, event, timestamp } = {}, index } of window.matchAll(pattern)) {
+      if (index >= end) break;
+      countLines(index);
+      if (host !== undefined && host !== '' && clock !== undefined) {
+        yield eventOf({ host, clock, event, timestamp }, placeIn(file, line));
+      }
+      countLines(index + match.length);
+    }
+    countLines(end);
+    window = window.slice(counted);
   }
-  return events;
+  for (const { text, number } of textLinesOf(file)) {
+    if (expression !== null) {
+      window += `\n${text}`;
+      if (window.length > 2 * lookahead)
+        yield* matchUntil(expression, window.lastIndexOf('\n', window.length - lookahead));
+    } else if (text.trim() !== '') {
+      expression = isExpression(text) ? compiled(text.trim()) : null;
+      if (expression === null) return;
+      line = number;
+    }
+  }
+  if (expression !== null) yield* matchUntil(expression, window.length);
 }
 
 function compiled(source: string): RegExp | null {
@@ -55,20 +79,35 @@ function compiled(source: string): RegExp | null {
 /** Matches a blank line, or the separator between two executions in one file. */
 const divider = /^\s*(?:===.*===\s*)?$/;
 
-function byLines(file: TraceFile): StampedEvent[] {
-  const lines = file.text
-    .split('\n')
-    .flatMap((line, i) =>
-      divider.test(line) || isExpression(line) ? [] : [{ line, number: i + 1, stamp: stampIn(line) }],
-    );
-  const first = lines.findIndex(({ stamp }) => stamp !== null);
-  // The description follows the clock in GoVector logs, which start with "Initialization Complete".
-  const step = first === 0 || lines[first + 1]?.line.includes('Initialization Complete') === true ? 1 : -1;
-  return lines.flatMap(({ stamp, number }, i) => {
-    const what = lines[i + step];
-    const event = what?.stamp === null ? what.line : '';
-    return stamp === null ? [] : [eventOf({ ...stamp, event }, placeIn(file, number))];
-  });
+interface Line {
+  readonly text: string;
+  readonly number: number;
+  readonly stamp: Parts | null;
+}
+
+/** Yields the lines that have content, and then null. */
+function* contentOf(file: TraceFile): Generator<Line | null> {
+  for (const { text, number } of textLinesOf(file)) {
+    if (!divider.test(text) && !isExpression(text)) yield { text, number, stamp: stampIn(text) };
+  }
+  yield null;
+}
+
+function* byLines(file: TraceFile): Generator<StampedEvent> {
+  let previous: Line | null = null;
+  let line: Line | null = null;
+  let isClockFirst: boolean | undefined;
+  for (const next of contentOf(file)) {
+    if (line?.stamp) {
+      // The description follows the clock in GoVector logs, which start with "Initialization Complete".
+      isClockFirst ??= previous === null || next?.text.includes('Initialization Complete') === true;
+      const description = isClockFirst ? next : previous;
+      const event = description?.stamp === null ? description.text : '';
+      yield eventOf({ event, ...line.stamp }, placeIn(file, line.number));
+    }
+    previous = line;
+    line = next;
+  }
 }
 
 /**

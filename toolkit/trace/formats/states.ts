@@ -5,10 +5,28 @@
  */
 import type { RoleName } from '../../../src/core/trace.ts';
 import type { Index, NodeId, Term } from '../../../src/core/types.ts';
-import { lastOf, type LogPicture, termIn } from '../picture.ts';
-import type { EntryRecord } from '../records.ts';
-import { inOrder } from './order.ts';
-import { isolated, type TracedEvent } from './traced-event.ts';
+import type { LogTerms } from '../safety.ts';
+import type { NumberList } from './columns.ts';
+import type { EventTable } from './event-table.ts';
+import { inOrder, type OrderedEvent } from './order.ts';
+import { isolated, type ReportedState, type Voters } from './traced-event.ts';
+
+export class ReportedLog implements LogTerms {
+  readonly start: Index;
+  readonly last: Index;
+  readonly terms: NumberList;
+
+  constructor(start: Index, terms: NumberList) {
+    this.start = start;
+    // Beyond this, a loop over the indexes would not advance.
+    this.last = Math.min(start + terms.length, Number.MAX_SAFE_INTEGER);
+    this.terms = terms;
+  }
+
+  termAt(index: Index): Term | undefined {
+    return index > this.start ? this.terms.at(index - this.start - 1) : undefined;
+  }
+}
 
 export interface State {
   readonly id: NodeId;
@@ -16,8 +34,12 @@ export interface State {
   readonly role: RoleName;
   readonly vote: NodeId | null;
   readonly commit: Index;
-  readonly log: LogPicture;
-  /** Whether the process has reported its log. Until then the log is unknown, and drawn as empty. */
+  readonly log: ReportedLog;
+  readonly voters: Voters;
+  /** Whether the last reported term was unreadable. */
+  readonly isTermUnknown: boolean;
+  readonly isCommitTold: boolean;
+  /** Whether the process has reported its log, and the last report was readable. Otherwise the log is unknown. */
   readonly isLogTold: boolean;
   /** Whether the log's start index was inferred after a compaction, instead of reported. */
   readonly isStartGuessed: boolean;
@@ -28,18 +50,9 @@ export interface State {
 }
 
 /** An event with its display time, and the state of its process after the event. */
-export interface Step {
-  readonly event: TracedEvent;
-  readonly at: number;
+export interface Step extends OrderedEvent {
   readonly state: State;
 }
-
-const mentionOfRestart = /\b(?:crash|kill|re-?boot|re-?start|recover|starts? again)/i;
-/**
- * Matches a restart. It must match the whole text, because a process also "starts an election" and "restarts its
- * timer".
- */
-const restart = /^(?:(?:re-?)?(?:start|boot)|recover)(?:s|ed|ing)?(?: again| up| after a crash)?\W*$/i;
 
 export const idOf = (name: string): NodeId => isolated(name) as NodeId;
 
@@ -50,7 +63,10 @@ export function firstState(process: string): State {
     role: 'follower',
     vote: null,
     commit: 0,
-    log: { start: { index: 0, term: 0 }, entries: [] },
+    log: new ReportedLog(0, []),
+    voters: [],
+    isTermUnknown: false,
+    isCommitTold: false,
     isLogTold: false,
     isStartGuessed: false,
     isRestart: false,
@@ -59,28 +75,29 @@ export function firstState(process: string): State {
 }
 
 /** Orders the events causally, and derives the state after each. */
-export function stepsOf(events: readonly TracedEvent[]): Step[] {
+export function* stepsOf(table: EventTable): Generator<Step> {
   const states = new Map<string, State>();
-  return inOrder(events).map(({ event, at }) => {
-    const state = stateAfter(states.get(event.process) ?? firstState(event.process), event);
-    states.set(event.process, state);
-    return { event, at, state };
-  });
+  for (const { row, position, at } of inOrder(table)) {
+    const process = table.processAt(row);
+    const state = stateAfter(states.get(process) ?? firstState(process), table, row);
+    states.set(process, state);
+    yield { row, position, at, state };
+  }
 }
 
-function stateAfter(before: State, event: TracedEvent): State {
-  const { said, text } = event;
+export function stateAfter(before: State, table: EventTable, row: number): State {
+  const said = table.stateAt(row);
   const term = said.term ?? before.term;
   const isNewTerm = term > before.term;
-  const mentionsRestart = before.mentionsRestart || mentionOfRestart.test(text);
-  const start = said.first === undefined ? before.log.start.index : said.first - 1;
+  const mentionsRestart = before.mentionsRestart || table.hasMark(row, 'restartMention');
+  const start = said.first === undefined ? before.log.start : said.first - 1;
   // A process that remains leader in the same term cannot have restarted.
   const leadsOn = before.role === 'leader' && said.role === 'leader' && !isNewTerm;
   const isBack = said.commit !== undefined && said.commit < before.commit;
   const showsRestart = isBack && (mentionsRestart || said.commit <= start);
-  const isRestart = event.isRestart || (!leadsOn && (showsRestart || restart.test(text)));
+  const isRestart = table.hasMark(row, 'restart') || (!leadsOn && (showsRestart || table.hasMark(row, 'restartText')));
   const commit = said.commit ?? (isRestart ? start : before.commit);
-  const { log, isGuessed } = logAfter(before, event, commit);
+  const { log, isGuessed } = logAfter(before, said, commit);
   const vote = said.vote === undefined ? (isNewTerm ? null : before.vote) : said.vote === null ? null : idOf(said.vote);
   return {
     id: before.id,
@@ -89,7 +106,10 @@ function stateAfter(before: State, event: TracedEvent): State {
     vote,
     commit,
     log,
-    isLogTold: before.isLogTold || said.log !== undefined,
+    voters: table.voters.get(row) ?? before.voters,
+    isTermUnknown: said.term === undefined && (before.isTermUnknown || table.hasMark(row, 'unreadableTerm')),
+    isCommitTold: before.isCommitTold || said.commit !== undefined,
+    isLogTold: said.log !== undefined || (before.isLogTold && !table.hasMark(row, 'unreadableLog')),
     isStartGuessed: isGuessed,
     isRestart,
     mentionsRestart: mentionsRestart && said.commit === undefined,
@@ -97,7 +117,7 @@ function stateAfter(before: State, event: TracedEvent): State {
 }
 
 interface LogAfter {
-  readonly log: LogPicture;
+  readonly log: ReportedLog;
   readonly isGuessed: boolean;
 }
 
@@ -105,53 +125,39 @@ interface LogAfter {
  * Returns a process's log after an event. If the trace does not report where the log starts after a snapshot, the start
  * is inferred: the log lacks committed entries, and the rest matches the previous log.
  */
-function logAfter(before: State, { said }: TracedEvent, commit: Index): LogAfter {
+function logAfter(before: State, said: ReportedState, commit: Index): LogAfter {
   const { log } = before;
-  const { index: start } = log.start;
+  const { start } = log;
   const isGuessed = before.isStartGuessed;
   const { first, log: told } = said;
   if (told === undefined && first === undefined) return { log, isGuessed };
-  const terms = told ?? log.entries.slice(Math.max(0, (first ?? 0) - 1 - start)).map(({ term }) => term);
-  if (first !== undefined) return { log: logFrom(first - 1, terms, log), isGuessed: false };
+  const terms = told ?? log.terms.slice(Math.max(0, (first ?? 0) - 1 - start));
+  if (first !== undefined) return { log: new ReportedLog(first - 1, terms), isGuessed: false };
   const last = start + terms.length;
-  const agreed = agreement(log.entries, terms);
-  if (agreed < log.entries.length || last < commit) {
-    const known = Math.min(before.commit, commit);
+  const agreed = agreement(log.terms, terms);
+  if (agreed < log.terms.length || last < commit) {
+    // Only committed entries are compacted. Without a commit index, that can be any of them.
+    const known = before.isCommitTold ? Math.min(before.commit, commit) : log.last;
     const fits = (from: Index): boolean =>
-      agreement(log.entries.slice(from - start), terms) === Math.min(lastOf(log) - from, terms.length);
+      agreement(log.terms.slice(from - start), terms) === Math.min(log.last - from, terms.length);
     // Usually nothing was appended in the meantime, so first try the start at which both logs end at the same index.
-    const sameEnd = lastOf(log) - terms.length;
+    const sameEnd = log.last - terms.length;
     if (sameEnd > start && sameEnd <= known && fits(sameEnd))
-      return { log: logFrom(sameEnd, terms, log), isGuessed: true };
-    const isShorter = terms.length < log.entries.length;
+      return { log: new ReportedLog(sameEnd, terms), isGuessed: true };
+    const isShorter = terms.length < log.terms.length;
     if (last < commit || (isShorter && start + agreed < known)) {
-      for (let from = start + 1; from <= known && from < lastOf(log); from++) {
-        if (from + terms.length >= commit && fits(from)) return { log: logFrom(from, terms, log), isGuessed: true };
+      for (let from = start + 1; from <= known && from < log.last; from++) {
+        if (from + terms.length >= commit && fits(from)) return { log: new ReportedLog(from, terms), isGuessed: true };
       }
     }
-    if (last < commit) return { log: logFrom(commit, terms, log), isGuessed: true };
+    if (last < commit) return { log: new ReportedLog(commit, terms), isGuessed: true };
   }
-  return { log: logFrom(start, terms, log), isGuessed };
+  return { log: new ReportedLog(start, terms), isGuessed };
 }
 
-/** Returns the length of the common prefix of `entries` and `terms`. */
-function agreement(entries: readonly EntryRecord[], terms: readonly Term[]): number {
-  const end = Math.min(entries.length, terms.length);
-  for (let i = 0; i < end; i++) if (entries[i]?.term !== terms[i]) return i;
+/** Returns the length of the common prefix of two lists. */
+function agreement(one: NumberList, other: NumberList): number {
+  const end = Math.min(one.length, other.length);
+  for (let i = 0; i < end; i++) if (one.at(i) !== other.at(i)) return i;
   return end;
-}
-
-/**
- * Builds a log from its terms, reusing the unchanged entries of `before`, because a process reports its whole log each
- * time.
- */
-function logFrom(start: Index, terms: readonly Term[], before: LogPicture): LogPicture {
-  const old =
-    start === before.start.index ? before.entries : before.entries.slice(Math.max(0, start - before.start.index));
-  const agreed = start < before.start.index ? 0 : agreement(old, terms);
-  if (old === before.entries && agreed === old.length && agreed === terms.length) return before;
-  const added = terms
-    .slice(agreed)
-    .map((term, i): EntryRecord => ({ index: start + agreed + i + 1, term, kind: 'command' }));
-  return { start: { index: start, term: termIn(before, start) ?? 0 }, entries: [...old.slice(0, agreed), ...added] };
 }

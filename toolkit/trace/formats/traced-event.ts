@@ -1,9 +1,13 @@
 /**
- * The common representation of third-party traces: events with the state that each process reported, and their causes.
- * `json-lines.ts`, `shiviz.ts` and `etcd.ts` produce it, and `replay.ts` converts it into trace records.
+ * The common representation of third-party traces: events with the state that each process reported.
+ * `json-lines.ts`, `shiviz.ts` and `etcd.ts` produce it, and an `EventTable` stores it.
  */
 import type { RoleName } from '../../../src/core/trace.ts';
 import type { Index, Term } from '../../../src/core/types.ts';
+import type { NumberList } from './columns.ts';
+
+/** The sets of processes of which a quorum needs a majority: two in a joint configuration, and none if unknown. */
+export type Voters = readonly (readonly string[])[];
 
 /** The state that a process reported in one event. Omitted fields are undefined. */
 export interface ReportedState {
@@ -13,10 +17,9 @@ export interface ReportedState {
   readonly vote?: string | null | undefined;
   readonly commit?: Index | undefined;
   /** The term of each entry. */
-  readonly log?: readonly Term[] | undefined;
+  readonly log?: NumberList | undefined;
   /** The index of the first entry in `log`, if earlier entries were compacted. */
   readonly first?: Index | undefined;
-  readonly voters?: readonly string[] | undefined;
 }
 
 /** A line of a trace file. */
@@ -38,23 +41,12 @@ export interface TracedEvent {
   /** The timestamp in milliseconds on the process's own clock; null if the trace has none. */
   readonly time: number | null;
   readonly said: ReportedState;
-  /** Whether the process restarted from its persisted state with this event. */
-  readonly isRestart: boolean;
-  /** Whether the terms in the log were inferred. Such logs are displayed but not checked. */
-  readonly isLogGuessed: boolean;
-  /** Whether the process crashed before this state had to be durable. Such states are displayed but not checked. */
-  readonly isVolatile: boolean;
-  /** The messages received with this event, each with the event that sent it. */
-  readonly heard: readonly ReceivedMessage[];
-  /**
-   * The latest events of other processes that happened before this one, but not before any earlier event of its
-   * process.
-   */
-  readonly causes: readonly TracedEvent[];
+  readonly voters?: Voters | undefined;
 }
 
 export interface ReceivedMessage {
-  readonly from: TracedEvent;
+  /** The row of the event that sent the message. */
+  readonly from: number;
   /** The known fields of the message, as in a `MessageRecord`. */
   readonly message: { readonly kind: string; readonly term?: Term; readonly [field: string]: unknown };
 }
@@ -104,7 +96,7 @@ export function nameOf(value: unknown): string | undefined {
 /** Parses a non-negative integer, given as a number or a string. Returns undefined for other values. */
 export function countOf(value: unknown): number | undefined {
   const number = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value;
-  return typeof number === 'number' && Number.isInteger(number) && number >= 0 ? number : undefined;
+  return typeof number === 'number' && Number.isSafeInteger(number) && number >= 0 ? number : undefined;
 }
 
 /** Reads a vector clock. */
@@ -121,17 +113,31 @@ export function countsOf(clock: object, place: SourceLocation): ReadonlyMap<stri
 const roles: readonly (readonly [RegExp, RoleName])[] = [
   [/precandidate$/, 'pre-candidate'],
   [/candidate$/, 'candidate'],
-  [/leader$/, 'leader'],
+  // Only the prefixes of constants count: `NoLeader` and `waiting for leader` are not leaders.
+  [/(?:^.?|^st|raft|state|role|status|node|server|mode|type)leader$/, 'leader'],
   [/(?:follower|learner|dead|stopped|shutdown)$/, 'follower'],
 ];
 
+/** Returns the variant of an enum with data as serde writes it: `{"Leader": {…}}` or `{"type": "Leader", …}`. */
+function variantOf(value: object): unknown {
+  if ('type' in value) return value.type;
+  const [only, another] = Object.entries(value as Readonly<Record<string, unknown>>);
+  if (only === undefined || another !== undefined) return undefined;
+  const [name, data] = only;
+  // `{"Leader": "a"}` and `{"leader": {…}}` can be a follower's record of its leader.
+  return /^[A-Z]/.test(name) && typeof data === 'object' && data !== null ? name : undefined;
+}
+
 /**
- * Parses a role such as `leader`, `LEADER`, `StateLeader` or `RaftState.LEADER`. A stopped server counts as a follower.
+ * Parses a role such as `leader`, `StateLeader`, `RaftState.LEADER` or `Leader { next: 1 }`. A stopped server counts as
+ * a follower.
  */
 export function roleOf(value: unknown): RoleName | undefined {
-  if (typeof value !== 'string') return undefined;
-  const letters = value.toLowerCase().replaceAll(/[^a-z]/g, '');
-  return /no[nt]leader$/.test(letters) ? undefined : roles.find(([name]) => name.test(letters))?.[1];
+  const text = typeof value === 'object' && value !== null ? variantOf(value) : value;
+  if (typeof text !== 'string') return undefined;
+  const constant = text.replace(/(?<=.)[({].*/s, '').replace(/^.*(?:\.|::)(?=\w)/s, '');
+  const letters = constant.toLowerCase().replaceAll(/[^a-z]/g, '');
+  return roles.find(([name]) => name.test(letters))?.[1];
 }
 
 const microsecond = 1e-3;
@@ -142,7 +148,7 @@ const nanosecond = 1e-6;
  * nanoseconds are recognized by their magnitude.
  */
 export function timeOf(value: unknown): number | undefined {
-  if (typeof value === 'string' && /^\d\d:\d\d:\d\d(?:\.\d+)?$/.test(value)) return Date.parse(`1970-01-01T${value}Z`);
+  if (typeof value === 'string' && /^\d\d:\d\d:\d\d(?:\.\d+)?$/.test(value)) return timeOf(`1970-01-01T${value}Z`);
   const time = typeof value === 'string' && !/^\d+(?:\.\d+)?$/.test(value) ? Date.parse(value) : Number(value);
   if (!Number.isFinite(time) || typeof value === 'object') return undefined;
   if (time > 1e17) return time * nanosecond;

@@ -1,9 +1,20 @@
 /** Checks the states in a third-party trace against Raft's safety rules, for `replay.ts` and `check-trace.ts`. */
-import type { NodeId, Term } from '../../../src/core/types.ts';
+import type { NodeId } from '../../../src/core/types.ts';
 import { keptUpTo, LogJudge } from '../log-safety.ts';
 import { type RuleViolation, SafetyJudge } from '../safety.ts';
-import { firstState, type State, type Step } from './states.ts';
+import type { EventTable } from './event-table.ts';
+import { Histories } from './histories.ts';
+import { type Finding, MajorityJudge } from './majorities.ts';
+import { listOf } from './reading-notes.ts';
+import { firstState, idOf, type State, type Step, stepsOf } from './states.ts';
 import { placeText } from './traced-event.ts';
+import type { VectorClocks } from './vector-clocks.ts';
+
+/** The events of another implementation, with their vector clocks if the format has any. */
+export interface ForeignTrace {
+  readonly table: EventTable;
+  readonly clocks: VectorClocks | null;
+}
 
 interface Violation extends RuleViolation {
   /** The step at which the violation first shows. */
@@ -14,79 +25,161 @@ export interface Verdict {
   /** `unchecked` if no rule could be checked. */
   readonly result: 'ok' | 'violation' | 'unchecked';
   readonly violations: readonly Violation[];
-  /** Sentences that say what could not be checked, and why. */
-  readonly gaps: readonly string[];
+  /** Sentences that say what was guessed, dropped or not checked, and why. */
+  readonly notes: readonly string[];
 }
 
-export function verdictOn(steps: readonly Step[]): Verdict {
-  const doubt = doubtAbout(steps);
-  const violations = violationsIn(steps, doubt === null);
-  if (violations.length === 0 && steps.every(({ state }) => state.term === 0)) {
-    return { result: 'unchecked', violations, gaps: ['Nothing was checked: no event has a "term" above 0.'] };
+export const withoutTerms = 'Nothing was checked: no event has a "term" above 0.';
+const withoutProcesses =
+  'Nothing was checked: it is unclear which process logged each event. "process" has to be its name in "clock".';
+
+const maxViolations = 10_000;
+
+/** @param voters the voters of a run without membership changes */
+export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly string[]): Verdict {
+  const unchecked = (reason: string): Verdict => {
+    return { result: 'unchecked', violations: [], notes: [reason, ...table.notes.sentences()] };
+  };
+  if (table.truncated.size > 0) {
+    table.notes.add(
+      `A file seems to be missing or cut short: the trace refers to events of ${listOf(table.truncated)} that it lacks`,
+    );
   }
-  const gaps = [doubt, missingFields(steps)].filter((gap) => gap !== null);
-  return { result: violations.length === 0 ? 'ok' : 'violation', violations, gaps };
+  const histories = new Histories(table);
+  const logDoubt = doubtAboutLogs(table, histories);
+  const judge = new StepJudge(table, histories, new MajorityJudge(table, clocks, histories, voters), logDoubt === null);
+  const { violations, suspicions } = findingsOf(table, judge);
+  if (violations.length === 0 && !histories.hasTerm) return unchecked(withoutTerms);
+  if (violations.length > 0 && table.doubts.has('processes')) return unchecked(withoutProcesses);
+  const gaps = [...(logDoubt === null ? [] : [logDoubt]), ...missingFields(histories)];
+  const notes = [...gaps, ...suspicions, ...table.notes.sentences()];
+  return { result: violations.length === 0 ? 'ok' : 'violation', violations, notes };
+}
+
+/** Returns the distinct violations in chronological order, and a note on the first doubtful one of each rule. */
+function findingsOf(table: EventTable, judge: StepJudge): { violations: Violation[]; suspicions: string[] } {
+  const violations = new Map<string, Violation>();
+  const suspicions = new Map<string, string>();
+  for (const step of stepsOf(table)) {
+    for (const { id, message, rule, doubt } of judge.judge(step)) {
+      if (doubt === undefined) {
+        if (!violations.has(message)) violations.set(message, { id, message, rule, step });
+      } else if (!suspicions.has(id)) {
+        const place = placeText(table.placeAt(step.row));
+        suspicions.set(id, `Possible ${id} violation in ${place}: ${message}. It is not counted, because ${doubt}.`);
+      }
+    }
+    if (violations.size >= maxViolations) {
+      table.notes.add(`The check stopped after ${violations.size} violations`, table.placeAt(step.row));
+      break;
+    }
+  }
+  return { violations: [...violations.values()], suspicions: [...suspicions.values()] };
 }
 
 /** The optional fields that rules depend on: each one's key in `ReportedState`, and its name in a trace. */
 const checkedFields = [
+  ['term', '"term"'],
   ['role', '"role"'],
   ['vote', '"votedFor"'],
   ['log', '"log"'],
   ['commit', '"commit"'],
 ] as const;
 
-/** Returns a sentence that names the fields that no event reports, or null if there are none. */
-function missingFields(steps: readonly Step[]): string | null {
-  const missing = checkedFields.filter(([key]) => steps.every(({ event }) => event.said[key] === undefined));
-  if (missing.length === 0) return null;
-  return `Some rules are not checked: no event has ${missing.map(([, name]) => name).join(' or ')}.`;
+/** Returns sentences that name the fields that all or some processes never report. */
+function missingFields({ byProcess, hasLeader }: Histories): string[] {
+  const ofAll: string[] = [];
+  const gaps: string[] = [];
+  for (const [key, name] of checkedFields) {
+    const lacking = [...byProcess.values()].filter(({ fields }) => !fields.has(key)).map(({ process }) => process);
+    if (lacking.length === byProcess.size) ofAll.push(name);
+    else if (lacking.length > 0) gaps.push(`no event of ${listOf(lacking)} has ${name}`);
+  }
+  if (ofAll.length > 0) gaps.unshift(`no event has ${ofAll.join(' or ')}`);
+  if (!hasLeader && !ofAll.includes('"role"')) gaps.push('no event shows a leader');
+  return gaps.length === 0 ? [] : [`Some rules are not checked: ${gaps.join('; ')}.`];
 }
 
-/**
- * Returns why the trace's logs cannot be checked, or null if they can. One guessed log start disables all log checks.
- */
-function doubtAbout(steps: readonly Step[]): string | null {
-  if (steps.some(({ event }) => event.isLogGuessed)) return 'Logs are not checked: the trace has only their lengths.';
-  const guess = steps.find(({ state }) => state.isStartGuessed && state.isLogTold);
-  if (guess === undefined) return null;
+/** Returns why the logs cannot be checked, or null if they can. One guessed log start disables all log checks. */
+function doubtAboutLogs(table: EventTable, { guessedStart }: Histories): string | null {
+  if (table.hasOnlyLogLengths) return 'Logs are not checked: the trace has only their lengths.';
   const remedy = '"first" has to be the index of the first entry in "log", and 0 for a dummy';
-  return `Logs are not checked: one seems to begin after a snapshot (${placeText(guess.event.place)}). ${remedy}.`;
+  if (table.doubts.has('logs')) return `Logs are not checked: their entries or indexes are guessed. ${remedy}.`;
+  if (guessedStart === null) return null;
+  return `Logs are not checked: one seems to begin after a snapshot (${placeText(table.placeAt(guessedStart))}). ${remedy}.`;
 }
 
-/** Returns the distinct rule violations, in chronological order. */
-function violationsIn(steps: readonly Step[], areLogsJudged: boolean): Violation[] {
-  const safety = new SafetyJudge();
-  const logs = new LogJudge();
-  const states = new Map<NodeId, State>();
-  const leaders = new Map<Term, NodeId>();
-  const rules = new Map<string, Violation>();
-  for (const step of steps) {
-    const { event, state } = step;
-    if (event.isVolatile) continue;
-    const { id, term, vote, isRestart } = state;
-    const before = states.get(id);
+const noLog = firstState('').log;
+
+/** Passes each step to the judges of the rules, without the parts of its state that the trace leaves open. */
+class StepJudge {
+  readonly #table: EventTable;
+  readonly #majorities: MajorityJudge;
+  readonly #areLogsJudged: boolean;
+  readonly #safety: SafetyJudge = new SafetyJudge();
+  readonly #logs: LogJudge = new LogJudge();
+  readonly #states: Map<NodeId, State> = new Map();
+  /** The processes that may have led a term without the trace showing it. */
+  readonly #obscure: ReadonlySet<NodeId>;
+  /** Why a finding of a rule would be uncertain in this trace, by the rule's id. */
+  readonly #doubts: Map<string, string> = new Map();
+
+  constructor(table: EventTable, histories: Histories, majorities: MajorityJudge, areLogsJudged: boolean) {
+    this.#table = table;
+    this.#majorities = majorities;
+    this.#areLogsJudged = areLogsJudged;
+    const servers = [...histories.byProcess.values()].filter(({ fields }) => fields.size > 0);
+    const without = (field: 'role' | 'log' | 'term'): string[] =>
+      servers.filter(({ fields }) => !fields.has(field)).map(({ process }) => process);
+    const incomplete = [...table.truncated, ...table.garbled, ...without('term')];
+    this.#obscure = new Set([...incomplete, ...without('role')].map(idOf));
+    if (incomplete.length > 0 || without('log').length > 0) {
+      this.#doubts.set('commit-own-term', 'the trace lacks some states of other servers');
+    }
+    if (table.doubts.has('votes')) {
+      for (const id of ['single-vote', 'election-majority']) this.#doubts.set(id, '"vote" may not mean "votedFor"');
+    }
+  }
+
+  judge(step: Step): Finding[] {
+    const { row, state } = step;
+    const { id, term, isRestart } = state;
+    if (this.#table.hasMark(row, 'volatile')) return [];
+    const hasLog = this.#areLogsJudged && state.isLogTold;
+    if (!hasLog || state.isTermUnknown) this.#logs.forget(id);
+    if (state.isTermUnknown) return [];
+    const before = this.#states.get(id);
     // Ignore roles and votes that are reported without a term.
     const role = term === 0 ? 'follower' : state.role;
-    if (role === 'leader' && !leaders.has(term)) leaders.set(term, id);
-    const earlier = before?.term === term ? before.vote : null;
-    // Many implementations overwrite a follower's `votedFor` with the leader's id. That is not a second vote.
-    const isLeaderNoted = role === 'follower' && earlier !== null && vote === leaders.get(term);
-    const hasLog = areLogsJudged && state.isLogTold;
     const log = hasLog ? state.log : noLog;
     const now = { ...state, role, log };
-    states.set(id, now);
+    this.#states.set(id, now);
+    const isElected = role === 'leader' && this.#safety.leaderOf(term) === undefined;
     // A literal reading of figure 2 lets a follower's commit index decrease harmlessly, so check it only for leaders.
     const leadsOn = role === 'leader' && before?.role === 'leader' && before.term === term && !isRestart;
     const known = before === undefined ? null : { ...before, commit: leadsOn ? before.commit : 0 };
     const checked = before === undefined ? 0 : Math.min(before.commit, keptUpTo(log, before.log));
-    const ofState = safety.judge({ ...now, vote: term === 0 || isLeaderNoted ? null : vote }, known, checked);
-    const ofLog = hasLog ? logs.judge(now, isRestart || state.mentionsRestart) : null;
-    const rule = ofState ?? ofLog;
-    if (rule === null || rules.has(rule.message)) continue;
-    rules.set(rule.message, { ...rule, step });
+    const vote = term === 0 || this.#isLeaderNoted(now, before) ? null : state.vote;
+    const ofState = this.#withDoubt(this.#safety.judge({ ...now, vote }, known, checked));
+    const voters = (): NodeId[] => state.voters.flat().map(idOf);
+    const ofLog = this.#withDoubt(hasLog ? this.#logs.judge(now, isRestart || state.mentionsRestart, voters) : null);
+    const canCommit = role === 'leader' && (hasLog || this.#table.hasOnlyLogLengths);
+    return [
+      ofState,
+      ofState === null || ofState.doubt !== undefined ? ofLog : null,
+      isElected ? this.#withDoubt(this.#majorities.checkElection(step)) : null,
+      canCommit ? this.#majorities.checkCommit(step, before) : null,
+    ].filter((finding) => finding !== null);
   }
-  return [...rules.values()];
-}
 
-const noLog = firstState('').log;
+  /** Returns whether a follower has overwritten `votedFor` with its leader, as many implementations do. */
+  #isLeaderNoted({ id, role, term, vote }: State, before: State | undefined): boolean {
+    if (role !== 'follower' || vote === null || before?.term !== term || before.vote === null) return false;
+    const leader = this.#safety.leaderOf(term);
+    return leader === undefined ? vote !== id && this.#obscure.has(vote) : vote === leader;
+  }
+
+  #withDoubt(finding: Finding | null): Finding | null {
+    return finding === null ? null : { ...finding, doubt: finding.doubt ?? this.#doubts.get(finding.id) };
+  }
+}

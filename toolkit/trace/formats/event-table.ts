@@ -1,0 +1,140 @@
+/**
+ * The events of a third-party trace, stored by column. An event is identified by its row. The readers of the formats
+ * fill the table, and `verdict.ts` and `replay.ts` read it.
+ */
+import type { RoleName } from '../../../src/core/trace.ts';
+import { CountColumn, DictionaryColumn, ListColumn, NumberColumn } from './columns.ts';
+import { ReadingNotes } from './reading-notes.ts';
+import {
+  placeText,
+  type ReceivedMessage,
+  type ReportedState,
+  type SourceLocation,
+  type TracedEvent,
+  type Voters,
+} from './traced-event.ts';
+
+const marks = {
+  /** The process restarted from its persisted state with this event. */
+  restart: 1,
+  /** The event's whole text means a restart. */
+  restartText: 2,
+  /** The text mentions a restart, of this or another process. */
+  restartMention: 4,
+  /** The process crashed before this state had to be durable. Such states are displayed but not checked. */
+  volatile: 8,
+  /** The event has a term or a log that cannot be read, so the previous one may be out of date. */
+  unreadableTerm: 16,
+  unreadableLog: 32,
+};
+
+const mentionOfRestart = /\b(?:crash|kill|re-?boot|re-?start|recover|starts? again)/i;
+/** Must match the whole text, because a process also "starts an election" and "restarts its timer". */
+const restart = /^(?:(?:re-?)?(?:start|boot)|recover)(?:s|ed|ing)?(?: again| up| after a crash)?\W*$/i;
+
+const maxProcesses = 10_000;
+
+/** @throws Error if a trace has too many processes */
+export function checkProcessCount(count: number, place: SourceLocation): void {
+  if (count > maxProcesses) throw new Error(`${placeText(place)} exceeds the limit of ${maxProcesses} processes`);
+}
+
+/** What a reader may have had to guess. No violation may depend on it. */
+type Doubt = 'processes' | 'clocks' | 'votes' | 'logs' | 'voters' | 'dummy index';
+
+/** What only the visualizer needs, by row. */
+interface Display {
+  readonly texts: string[];
+  readonly received: Map<number, readonly ReceivedMessage[]>;
+}
+
+export class EventTable {
+  length = 0;
+  /** Whether every event has a timestamp. */
+  hasTimes = true;
+  /** Whether only the lengths of the logs are reported. Their terms are then inferred for display. */
+  hasOnlyLogLengths = false;
+  readonly display: Display | null;
+  readonly notes: ReadingNotes = new ReadingNotes();
+  readonly doubts: Set<Doubt> = new Set();
+  /** The processes of which others received events that the trace lacks. */
+  readonly truncated: Set<string> = new Set();
+  /** The processes with a state field that could not be read. */
+  readonly garbled: Set<string> = new Set();
+  /** The rows of each process, in the order in which its events happened. */
+  readonly lanes: Map<string, number[]> = new Map();
+  /** The rows of the latest events of other processes that an event is the first of its process to follow. */
+  readonly causes: ListColumn = new ListColumn();
+  /** In milliseconds, on each process's own clock. */
+  readonly times: NumberColumn = new NumberColumn();
+  readonly voters: DictionaryColumn<Voters> = new DictionaryColumn();
+  readonly #files: DictionaryColumn<string> = new DictionaryColumn();
+  readonly #lines: NumberColumn = new NumberColumn();
+  readonly #processes: DictionaryColumn<string> = new DictionaryColumn();
+  readonly #marks: NumberColumn = new NumberColumn();
+  readonly #terms: CountColumn = new CountColumn();
+  readonly #roles: DictionaryColumn<RoleName> = new DictionaryColumn();
+  readonly #votes: DictionaryColumn<string | null> = new DictionaryColumn();
+  readonly #commits: CountColumn = new CountColumn();
+  readonly #logs: ListColumn = new ListColumn();
+  readonly #firsts: CountColumn = new CountColumn();
+
+  constructor(purpose: 'check' | 'display') {
+    this.display = purpose === 'display' ? { texts: [], received: new Map() } : null;
+  }
+
+  /** Appends an event, and returns its row. */
+  add({ place, process, text, time, said, voters }: TracedEvent): number {
+    const row = this.length++;
+    if (this.lanes.get(process)?.push(row) === undefined) this.lanes.set(process, [row]);
+    checkProcessCount(this.lanes.size, place);
+    this.#files.set(row, place.file);
+    this.#lines.set(row, place.line);
+    this.#processes.set(row, process);
+    this.times.set(row, time ?? 0);
+    this.hasTimes &&= time !== null;
+    this.voters.set(row, voters, JSON.stringify(voters));
+    this.setState(row, said);
+    if (restart.test(text)) this.mark(row, 'restartText');
+    if (mentionOfRestart.test(text)) this.mark(row, 'restartMention');
+    this.display?.texts.push(text);
+    return row;
+  }
+
+  processAt(row: number): string {
+    return this.#processes.get(row) ?? '';
+  }
+
+  placeAt(row: number): SourceLocation {
+    return { file: this.#files.get(row) ?? '', line: this.#lines.get(row) };
+  }
+
+  stateAt(row: number): ReportedState {
+    return {
+      term: this.#terms.get(row),
+      role: this.#roles.get(row),
+      vote: this.#votes.get(row),
+      commit: this.#commits.get(row),
+      log: this.#logs.get(row),
+      first: this.#firsts.get(row),
+    };
+  }
+
+  /** Replaces the fields that `said` has. A field that is present and undefined is removed. */
+  setState(row: number, said: ReportedState): void {
+    if ('term' in said) this.#terms.set(row, said.term);
+    if ('role' in said) this.#roles.set(row, said.role);
+    if ('vote' in said) this.#votes.set(row, said.vote);
+    if ('commit' in said) this.#commits.set(row, said.commit);
+    if ('log' in said) this.#logs.set(row, said.log);
+    if ('first' in said) this.#firsts.set(row, said.first);
+  }
+
+  mark(row: number, mark: keyof typeof marks): void {
+    this.#marks.set(row, this.#marks.get(row) | marks[mark]);
+  }
+
+  hasMark(row: number, mark: keyof typeof marks): boolean {
+    return (this.#marks.get(row) & marks[mark]) !== 0;
+  }
+}
