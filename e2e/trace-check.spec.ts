@@ -33,6 +33,20 @@ test('lab/#check offers a sample that can be downloaded, and that opens with its
   expect(new URL(page.url()).hash).toBe('');
 });
 
+test('a trace opens at its first violation, and its servers show their numbers', async ({ browserContext, demo }) => {
+  const page = await browserContext.newPage();
+  await page.goto(`${demo}lab/#check`);
+  const sample = readFileSync(at('examples/loggers/buggy-raft.jsonl'), 'utf8');
+  await choose(
+    page,
+    sample.replaceAll(/\b[abc](?=")/g, (name) => `server${'abc'.indexOf(name) + 1}`),
+  );
+  await expect(page.getByRole('alert')).toContainText('server1 leads term 4');
+  await expect(page.getByRole('button', { name: 'Play', exact: true })).toBeVisible();
+  await expect(page.locator('[data-member="server1"]')).toHaveAccessibleName(/Leader, term 4/);
+  await expect(page.locator('[data-member="server2"]').getByText('s2', { exact: true })).toBeVisible();
+});
+
 test('the checker explains an unreadable file and an unchecked trace, ends a lesson, and passes axe @long', async ({
   browserContext,
   demo,

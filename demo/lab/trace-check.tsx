@@ -13,7 +13,7 @@ const sampleUrl = new URL('../../examples/loggers/buggy-raft.jsonl', import.meta
 
 const exampleEvent =
   '{"process": "a", "event": "leads", "clock": {"a": 2, "b": 1}, "term": 1, ' +
-  '"role": "leader", "votedFor": "a", "commit": 0, "log": [1]}';
+  '"role": "leader", "votedFor": "a", "commit": 0, "log": [1], "voters": ["a", "b", "c"]}';
 
 type Reading =
   | { readonly kind: 'idle' }
@@ -53,7 +53,12 @@ export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps
       await player.watchFiles(await load());
       close();
       onOpen();
-      player.play();
+      const { broken } = player.frame;
+      if (broken === null) player.play();
+      else {
+        player.pause();
+        player.seek(broken.at);
+      }
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
       setReading(isShown ? { kind: 'failed', problem } : { kind: 'idle' });
@@ -121,7 +126,7 @@ function Formats(): ReactElement {
       <h3>What to log</h3>
       <p>
         Write one line of JSON per event, in one file or one per server. <code>clock</code> is a vector clock, and{' '}
-        <code>log</code> lists the term of each entry.
+        <code>log</code> lists the term of each entry. With <code>voters</code>, a missed majority is a violation.
       </p>
       <pre>
         <code>{exampleEvent}</code>

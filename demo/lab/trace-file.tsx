@@ -51,15 +51,15 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   const broken = useFrame(player, (frame) => frame.broken);
   const recording = useFrame(player, () => player.recording);
   // They come before all other records.
+  const end = recording.records.findIndex((record) => record.name !== 'Note' || record.isRemark !== true);
   const remarks = recording.records
-    .slice(0, mostRemarks)
-    .flatMap((record) => (record.name === 'Note' && record.isRemark === true ? [record.text] : []))
-    .join(' ');
+    .slice(0, end === -1 ? undefined : end)
+    .flatMap((record) => (record.name === 'Note' ? [record.text] : []));
   if (broken === null) {
-    return remarks === '' ? null : (
-      <p role="status" className="violation remark">
-        {remarks}
-      </p>
+    return remarks.length === 0 ? null : (
+      <div role="status" className="violation remark">
+        {remarks[0]} <Notes notes={remarks.slice(1)} />
+      </div>
     );
   }
   const { message, rule, at } = broken;
@@ -69,7 +69,7 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
       <span className="trace-quote">
         The paper says: <q>{rule}</q>.
       </span>{' '}
-      {remarks}
+      <Notes notes={remarks} />
       <div className="trace-actions">
         <Button
           onPress={() => {
@@ -85,4 +85,17 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   );
 }
 
-const mostRemarks = 4;
+/** Several notes are folded, because the banner takes its room from the ring. */
+function Notes({ notes }: { readonly notes: readonly string[] }): ReactElement {
+  if (notes.length <= 1) return <span>{notes[0]}</span>;
+  return (
+    <details className="trace-notes">
+      <summary>{notes.length} notes on what was guessed or not checked</summary>
+      <ul>
+        {notes.map((note) => (
+          <li key={note}>{note}</li>
+        ))}
+      </ul>
+    </details>
+  );
+}
