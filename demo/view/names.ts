@@ -6,6 +6,8 @@ import type { EntryRecord, MemberPicture, MessageRecord, NodeId } from 'flotilla
  * name that is written from right to left is isolated, so that the text around it keeps its order.
  */
 export function letterOf(id: NodeId): string {
+  // A bare number would look like a term or an index.
+  if (/^\d+$/.test(id)) return `S${id}`;
   const number = Number(/^n(\d+)$/.exec(id)?.[1]);
   if (number >= 1 && number <= 26) return String.fromCodePoint(64 + number);
   return /^[\u0020-\u024f]*$/.test(id) || id.startsWith('\u2068') ? id : `\u2068${id}\u2069`;
@@ -21,13 +23,13 @@ export function plainName(id: NodeId): string {
   return letterOf(id).replaceAll(/[\u2068\u2069]/g, '');
 }
 
-/** The first two characters of a name. */
+/** Abbreviates a name to two characters. A final number is kept, because `server1` and `server2` start alike. */
 export function initialsOf(id: NodeId): string {
-  const characters = [...new Intl.Segmenter().segment(plainName(id))];
-  return characters
-    .slice(0, 2)
-    .map(({ segment }) => segment)
-    .join('');
+  const name = plainName(id);
+  const [first = '', second = ''] = [...new Intl.Segmenter().segment(name)].map(({ segment }) => segment);
+  const number = /\d{1,2}$/.exec(name)?.[0];
+  if (number === undefined) return first + second;
+  return number.length === 1 && /\D/.test(first) ? first + number : number;
 }
 
 /** Terms take turns with six colours and six shapes: `shared/palette.css` has the colours. */

@@ -5,7 +5,7 @@
  */
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { RangeMap } from './range-map.ts';
-import type { ByTerm, Judged, LogTerms, RuleViolation } from './safety.ts';
+import { labelOf, type ByTerm, type Judged, type LogTerms, type RuleViolation } from './safety.ts';
 
 /** A committed entry's term, and the member and earliest term in which it was seen as committed. */
 interface Committed {
@@ -101,7 +101,7 @@ export class LogJudge {
       if (entry.in >= term) continue;
       for (let index = first; index <= last; index++) {
         if (log.termAt(index) === entry.term) continue;
-        const lacks = `${id} leads term ${term} without entry ${index}, which ${entry.by} has committed in term ${entry.in}`;
+        const lacks = `${labelOf(id)} leads term ${term} without entry ${index}, which ${labelOf(entry.by)} has committed in term ${entry.in}`;
         return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...rules.completeness };
       }
     }
@@ -144,7 +144,7 @@ export class LogJudge {
     const members = [...this.#members.values()].filter((member) => voters.length === 0 || voters.includes(member.id));
     const logs = members.map((member) => member.log);
     if (logs.every((other) => commit <= other.start || other.termAt(commit) === ofEntry)) return null;
-    const commits = `${id} commits entry ${commit} of term ${ofEntry} before any entry of its own term ${term}`;
+    const commits = `${labelOf(id)} commits entry ${commit} of term ${ofEntry} before any entry of its own term ${term}`;
     return { message: `${commits} (section 5.4.2, figure 8)`, ...rules.counting };
   }
 
@@ -155,7 +155,7 @@ export class LogJudge {
       const known = this.#predecessorOf(index, term);
       if (known === undefined) this.#recordPredecessor(index, term, after, id);
       if (known === undefined || known.after === after) continue;
-      const differs = `${id} has entry ${index} of term ${term} after one of term ${after}, and ${known.of} had it after one of term ${known.after}`;
+      const differs = `${labelOf(id)} has entry ${index} of term ${term} after one of term ${after}, and ${labelOf(known.of)} had it after one of term ${known.after}`;
       return { message: `${differs}, which violates Log Matching (section 5.3)`, ...rules.matching };
     }
     return null;
@@ -189,12 +189,15 @@ function checkDeletion({ id, term }: Judged, before: Judged, kept: Index, leadsO
   const last = before.log.last;
   if (kept >= last || kept < before.log.start) return null;
   if (leadsOn) {
-    const message = `${id} deletes entry ${kept + 1} while it leads term ${term}, which violates Leader Append-Only (section 5.3)`;
+    const message = `${labelOf(id)} deletes entry ${kept + 1} while it leads term ${term}, which violates Leader Append-Only (section 5.3)`;
     return { message, ...rules.appendOnly };
   }
   const why = 'only a conflict may shorten a log (figure 2)';
   if (kept < before.commit)
-    return { message: `${id} deletes entry ${kept + 1}, which it had committed: ${why}`, ...rules.conflict };
+    return { message: `${labelOf(id)} deletes entry ${kept + 1}, which it had committed: ${why}`, ...rules.conflict };
   if (before.log.termAt(last) !== term) return null;
-  return { message: `${id} deletes entry ${last}, which is of the present term ${term}: ${why}`, ...rules.conflict };
+  return {
+    message: `${labelOf(id)} deletes entry ${last}, which is of the present term ${term}: ${why}`,
+    ...rules.conflict,
+  };
 }

@@ -21,6 +21,9 @@ export interface RuleViolation extends BrokenRule {
   readonly id: string;
 }
 
+/** Names a member in a sentence. Server 2 is `S2`, as in the paper, so that it differs from term 2 and entry 2. */
+export const labelOf = (id: string): string => (/^\d+$/.test(id) ? `S${id}` : id);
+
 /** A sparse array. Terms are mostly consecutive, so it needs a fraction of the memory of a `Map`. */
 export type ByTerm<Value> = (Value | undefined)[];
 
@@ -92,13 +95,13 @@ export class SafetyJudge {
 
   #checkTerm({ id, role, term, vote }: Judged, before: Judged | null): RuleViolation | null {
     if (before !== null && term < before.term) {
-      const message = `${id} goes back from term ${before.term} to ${term}: a term must never decrease (figure 2)`;
+      const message = `${labelOf(id)} goes back from term ${before.term} to ${term}: a term must never decrease (figure 2)`;
       return { message, ...rules.term };
     }
     const leader = this.#leaders[term];
     if (role === 'leader') this.#leaders[term] = id;
     if (role === 'leader' && leader !== undefined && leader !== id) {
-      const message = `${leader} and ${id} both lead term ${term}, which violates Election Safety (section 5.2)`;
+      const message = `${labelOf(leader)} and ${labelOf(id)} both lead term ${term}, which violates Election Safety (section 5.2)`;
       return { message, ...rules.leader };
     }
     if (vote === null) return null;
@@ -107,13 +110,13 @@ export class SafetyJudge {
     votes[term] = vote;
     this.#votes.set(id, votes);
     if (known === undefined || known === vote) return null;
-    const message = `${id} votes for ${known} and for ${vote} in term ${term}: only one vote per term is allowed (figure 2)`;
+    const message = `${labelOf(id)} votes for ${labelOf(known)} and for ${labelOf(vote)} in term ${term}: only one vote per term is allowed (figure 2)`;
     return { message, ...rules.vote };
   }
 
   #checkCommit({ id, commit, log }: Judged, before: Index, checked: Index): RuleViolation | null {
     if (commit < before) {
-      const message = `${id} lowers its commit index from ${before} to ${commit}: it must never decrease (section 5.3)`;
+      const message = `${labelOf(id)} lowers its commit index from ${before} to ${commit}: it must never decrease (section 5.3)`;
       return { message, ...rules.commit };
     }
     for (let index = Math.max(checked, log.start) + 1; index <= Math.min(commit, log.last); index++) {
@@ -122,7 +125,7 @@ export class SafetyJudge {
       const known = this.#committed.get(index);
       this.#committed.set(index, term);
       if (known !== undefined && known !== term) {
-        const message = `${id} commits a different entry at index ${index} than was committed before, which violates State Machine Safety (section 5.4)`;
+        const message = `${labelOf(id)} commits a different entry at index ${index} than was committed before, which violates State Machine Safety (section 5.4)`;
         return { message, ...rules.entry };
       }
     }

@@ -4,7 +4,7 @@
  */
 import type { Index, Term } from '../../../src/core/types.ts';
 import { countWhile } from '../recording.ts';
-import type { RuleViolation } from '../safety.ts';
+import { labelOf, type RuleViolation } from '../safety.ts';
 import type { EventTable } from './event-table.ts';
 import type { Histories, History } from './histories.ts';
 import { listOf } from './reading-notes.ts';
@@ -76,7 +76,7 @@ export class MajorityJudge {
     const claim = { leader, position, term, since };
     const shortfall = this.#count(claim, 'it took office', (voter) => this.#support.voted(voter, claim));
     if (shortfall === null) return null;
-    const message = `${id} leads term ${term} with the votes of ${shortfall.tally}, which is no majority (section 5.2)`;
+    const message = `${labelOf(id)} leads term ${term} with the votes of ${shortfall.tally}, which is no majority (section 5.2)`;
     return { message, doubt: shortfall.doubt, ...rules.election };
   }
 
@@ -96,7 +96,7 @@ export class MajorityJudge {
     const shortfall = this.#count(claim, 'it committed', (voter) => this.#support.stored(voter, claim, index));
     if (shortfall === null) return null;
     if (!shortfall.isPair) this.#reported.set(leader, term);
-    const message = `${id} commits entry ${index} of term ${term} when it is stored by ${shortfall.tally}, which is no majority (section 5.3)`;
+    const message = `${labelOf(id)} commits entry ${index} of term ${term} when it is stored by ${shortfall.tally}, which is no majority (section 5.3)`;
     // Every election needs both of two voters, so one copy is safe. Flotilla's own rule W1 relies on that.
     const ofPair = shortfall.isPair ? 'some implementations safely commit on one of two voters' : undefined;
     return { message, doubt: shortfall.doubt ?? ofPair, ...rules.commit };
@@ -140,7 +140,7 @@ export class MajorityJudge {
     const voters = configurations.at(-1)?.find((half) => !isMajority(half, maySupport)) ?? [];
     const supporters = voters.filter(maySupport);
     const bound = supporters.some((name) => answerOf(name) === 'unknown') ? 'at most ' : '';
-    const tally = `${bound}${supporters.length} of ${voters.length} voters (${listOf(supporters.map(idOf)) || 'none'})`;
+    const tally = `${bound}${supporters.length} of ${voters.length} voters (${listOf(supporters.map(idOf).map(labelOf)) || 'none'})`;
     const isPair = configurations.some((each) =>
       each.every((half) => half.length === 2 && half.includes(claim.leader.process)),
     );

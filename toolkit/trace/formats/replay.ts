@@ -2,7 +2,7 @@
 import type { NodeId, Term } from '../../../src/core/types.ts';
 import { lastOf, type LogPicture, termIn } from '../picture.ts';
 import type { EntryRecord, TraceRecord } from '../records.ts';
-import type { BrokenRule, LogTerms } from '../safety.ts';
+import { labelOf, type BrokenRule, type LogTerms } from '../safety.ts';
 import { CountColumn, NumberColumn } from './columns.ts';
 import type { EventTable } from './event-table.ts';
 import { idOf, stepsOf } from './states.ts';
@@ -68,7 +68,7 @@ function recordsOf(table: EventTable): TraceRecord[] {
     const rest = { learners: [], leader: leaders.get(term) ?? null, timer: null, applied: commit };
     records.push({ at, name: 'InitState', ...replica, ...rest, ...log });
     const text = table.display?.texts[row] ?? '';
-    if (text !== '') records.push({ at, name: 'Note', text: `${id}: ${isolated(text)}`, nodes: [id] });
+    if (text !== '') records.push({ at, name: 'Note', text: `${labelOf(id)}: ${isolated(text)}`, nodes: [id] });
   }
   return records;
 }
