@@ -48,6 +48,10 @@ describe('majorities', () => {
     expectOnlyNote(run.lines, 'Ignored --voters', five);
   });
 
+  test('an empty list of voters counts as omitted', () => {
+    expect(reportOn([elected(three, []).lines], three)).toMatchObject({ result: 'ok', notes: [] });
+  });
+
   test('a missing file, or a list of only the peers, proves nothing', () => {
     expectOnlyNote(elected(three, five).lines, 'no events of these voters: d, e');
     expectOnlyNote(elected(three, ['b', 'c']).lines, 'the voters never include the leader');

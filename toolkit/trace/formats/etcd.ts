@@ -123,7 +123,7 @@ function eventOf(fields: Fields, time: number | null, place: SourceLocation): Ev
       log: [],
       first: counted('log', fields.log) + 1,
     },
-    voters: votersOf(fields.conf) ?? [],
+    voters: votersOf(fields.conf),
     message: isObject(fields.msg) ? fields.msg : null,
   };
 }

@@ -93,7 +93,8 @@ export class EventTable {
     this.#processes.set(row, process);
     this.times.set(row, time ?? 0);
     this.hasTimes &&= time !== null;
-    this.voters.set(row, voters, JSON.stringify(voters));
+    // The loggers write an empty list until they are given the voters.
+    if (voters?.length !== 0) this.voters.set(row, voters, JSON.stringify(voters));
     this.setState(row, said);
     if (restart.test(text)) this.mark(row, 'restartText');
     if (mentionOfRestart.test(text)) this.mark(row, 'restartMention');

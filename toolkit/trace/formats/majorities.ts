@@ -150,7 +150,7 @@ export class MajorityJudge {
   }
 
   /**
-   * Returns every configuration that the leader had while it collected support, or null if one is unknown. A quorum of
+   * Returns every configuration that the leader had while it collected support, or null if none is known. A quorum of
    * any of them suffices, so it does not matter whether a change takes effect on append or on commit.
    */
   #configurationsOf({ leader: { configurations }, position, since }: Claim): readonly Voters[] | null {
@@ -158,7 +158,7 @@ export class MajorityJudge {
     const countUntil = (last: number): number => countWhile(configurations, (change) => change.position <= last);
     const first = Math.max(0, countUntil(Math.min(since + 1, position - 1)) - 1);
     const all = configurations.slice(first, countUntil(position)).map(({ voters }) => voters);
-    return all.length === 0 || all.some((voters) => voters.length === 0) ? null : all;
+    return all.length === 0 ? null : all;
   }
 
   #doubtAbout({ leader, since, position }: Claim, known: readonly Voters[], counts: Counts): string | undefined {
