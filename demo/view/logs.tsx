@@ -8,7 +8,7 @@ import {
   termIn,
 } from 'flotilla/devtools';
 import { type CSSProperties, memo, type NamedExoticComponent, type ReactElement, useContext } from 'react';
-import { entryText, letterOf } from './names.ts';
+import { entryText, letterOf, shortNameOf } from './names.ts';
 import { colourClass, NotationContext } from './notation.ts';
 import type { Selection } from './ring.tsx';
 import { leaderOf } from './timeline.ts';
@@ -97,13 +97,14 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
               <th
                 scope="row"
                 title={letterOf(member.id)}
+                aria-label={shortNameOf(member.id) === letterOf(member.id) ? undefined : letterOf(member.id)}
                 className={
                   member.role === 'leader' && member.condition === 'running' && notation.has('roles')
                     ? 'leads'
                     : undefined
                 }
               >
-                {letterOf(member.id)}
+                {shortNameOf(member.id)}
               </th>
               <Entries
                 first={first}
