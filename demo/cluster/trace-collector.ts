@@ -21,7 +21,6 @@ export class TraceCollector {
   readonly #membersChanged: () => void;
   /** The latest entries of all these members, by index and term. */
   readonly #entries = new Map<string, EntryRecord>();
-  readonly #waiting: (() => void)[] = [];
   /** Whether any member has had a link so far. */
   hasLinked = false;
   readonly cluster: ClusterRecording = new ClusterRecording(() => this.#channel.send({ kind: 'hello' }));
@@ -81,11 +80,6 @@ export class TraceCollector {
     return this.#members.get(id)?.isIsolated === true;
   }
 
-  /** Resolves when `holds` is true, which is checked after each report. */
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-  }
-
   #receive({ member, lock, records, facts }: TraceReport): void {
     const before = this.#members.get(member);
     const isNewRun = before?.lock !== lock;
@@ -112,7 +106,6 @@ export class TraceCollector {
       });
     }
     cluster.advance();
-    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   #watch(id: NodeId, lock: string): void {
