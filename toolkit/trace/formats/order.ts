@@ -33,7 +33,7 @@ interface Lane {
   awaited: number[];
 }
 
-/** Prefers an event whose causes are done. If there is none, the trace has a causal cycle, and one goes first anyway. */
+/** Prefers an event whose causes are done. If there is none, the trace has a causal cycle, and any can go first. */
 function isBefore(one: Lane, other: Lane): boolean {
   const isReady = one.awaited.length === 0;
   if (isReady !== (other.awaited.length === 0)) return isReady;
