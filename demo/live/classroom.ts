@@ -19,6 +19,8 @@ const refreshEveryMs = 200;
 const departedShownMs = 30_000;
 /** The duration of a cut. It is fixed, because a request to heal it could not reach another device. */
 export const cutMs = 10_000;
+/** A request must leave before its link is cut. Otherwise it arrives when the cut ends, and starts another. */
+const requestLeadMs = 500;
 
 export interface ClassroomInit {
   readonly group: string;
@@ -81,8 +83,9 @@ export class Classroom {
     const second = other === null ? null : this.idOf(other);
     if (first === undefined || second === undefined) return;
     const cut = { one: first, other: second, ms: cutMs };
-    this.collector.cut(cut);
-    if (this.#remote.has(first)) this.#init.home()?.requestCut(cut);
+    const isRemote = this.#remote.has(first);
+    if (isRemote) this.#init.home()?.requestCut(cut);
+    setTimeout(() => this.collector.cut(cut), isRemote ? requestLeadMs : 0);
   }
 
   #assignNames(): void {
