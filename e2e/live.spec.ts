@@ -1,9 +1,10 @@
 /** Tests the demo's live classroom page with real tabs, WebRTC, IndexedDB and a signaling server. */
-import { AxeBuilder } from '@axe-core/playwright';
 import type { Page } from 'playwright/test';
 import { openBrowser } from '../scripts/shared/chromium.ts';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
 import { performStory } from './landing-story.ts';
+import { stop } from './library.ts';
 import { withNpmStart } from './npm-start.ts';
 
 const member = (page: Page, role: string) => page.locator(`[data-role="${role}"]`);
@@ -189,23 +190,77 @@ test('the classroom page has no accessibility violations in light or dark mode, 
   openTab,
 }) => {
   const [start, tab] = (await openClass(openTab, 1)) as [Page, Page];
-  for (const page of [start, tab]) await expectAccessible(page);
+  for (const page of [start, tab]) expect(await accessibilityViolations(page)).toEqual([]);
   await start.getByRole('button', { name: 'Invite' }).click();
   await expect(start.getByRole('dialog')).toContainText('Join this class');
   await expect(start.getByRole('dialog').getByRole('alert')).toContainText('The link only works on this computer');
 });
 
-async function expectAccessible(page: Page): Promise<void> {
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme });
-    // Without legacy mode, axe opens an extra page for each analysis, which only pages with frames need.
-    const axe = new AxeBuilder({ page }).setLegacyMode();
-    // Only the colors differ between the schemes.
-    if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
-    const { violations } = await axe.analyze();
-    expect(violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(' ')}`)).toEqual([]);
-  }
+const press = (page: Page, name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
+const notice = (page: Page) => page.locator('.cluster-notice');
+const learners = (page: Page) => page.getByRole('button', { name: /: Learner/ });
+
+async function joinAs(name: string, openTab: (address: string) => Promise<Page>, address: string): Promise<Page> {
+  const device = await openTab(address.replace('://', `://${name}.`));
+  await rename(device, name);
+  return device;
 }
+
+test('visitors get no vote, and a cluster without a majority names its absent voters and can start over @long', async ({
+  openTab,
+}) => {
+  const [page] = await openClass(openTab, 0);
+  await expect(learners(page)).toHaveCount(0);
+  await propose(page, 'set x 1');
+  await page.reload();
+  const ann = await joinAs('Ann', openTab, page.url());
+  const bob = await joinAs('Bob', openTab, page.url());
+  await expectMembers(page, 5);
+  await press(page, 'Close A');
+  await propose(ann, 'set y 1');
+  await bob.close();
+  await press(page, 'Close B');
+  for (const each of [page, ann]) await expect(notice(each)).toContainText('2 of the 3 voters, but A and B are absent');
+  await ann.close();
+  expect(await accessibilityViolations(page)).toEqual([]);
+  const invite = page.url();
+  await press(page, 'Start over');
+  await expect(page).not.toHaveURL(invite);
+  await expectMembers(page, 3);
+  await expect(page.getByText('Nothing is set yet')).toBeVisible();
+  await expect(notice(page)).toHaveCount(0);
+});
+
+test('votes that visitors took home are shown by name, and return to the page with a majority @long', async ({
+  openTab,
+}) => {
+  const [first] = await openClass(openTab, 0);
+  await expect(learners(first)).toHaveCount(0);
+  const invite = first.url();
+  // Visitors of 0.5.0 always joined like this.
+  const voting = invite.replace('?', '?voters=all&');
+  const devices: Page[] = [];
+  for (const name of ['Ann', 'Bob', 'Cyd']) devices.push(await joinAs(name, openTab, voting));
+  await expectMembers(first, 6);
+  await press(first, 'Close C');
+  await expect(first.getByRole('button', { name: /^(Ann|Bob|Cyd): (Follower|Leader)/ })).toHaveCount(3);
+  await press(first, 'Reopen C');
+  await expect(learners(first)).toHaveCount(1);
+  await propose(first, 'set x 1');
+  // Stopped pages cannot hand their votes over.
+  for (const page of devices) await stop({ page });
+  for (const page of [first, ...devices]) await page.close();
+
+  const page = await openTab();
+  await expect(notice(page)).toContainText('Ann, Bob and Cyd are absent');
+  await expect(page.getByRole('button', { name: /^(Ann|Bob|Cyd): Unreachable/ })).toHaveCount(3);
+  await expect(notice(page).getByRole('button', { name: 'Start over' })).toBeInViewport();
+  const ann = await joinAs('Ann', openTab, invite);
+  await expect(page.getByRole('region', { name: 'Events' })).toContainText('Voters: A B C;');
+  await ann.close();
+  await propose(page, 'add x 1');
+  await expectState(page, 'x', '2');
+});
 
 test('on a phone, the role and command field are above the fold, and an http address shows an https error @long', async ({
   openTab,
