@@ -13,7 +13,7 @@ export interface Prediction {
   readonly answers: readonly string[];
   /** The place of the right one, from 0. */
   readonly right: number;
-  /** Said when it has happened. */
+  /** The explanation, shown after the step has played. */
   readonly because: string;
   /** The parts of the drawing that `because` explains. They appear with it. */
   readonly introduces?: readonly NotationPart[];

@@ -111,10 +111,10 @@ export class Classroom {
     if (this.#discards !== cluster.discards) this.#remote.clear();
     this.#discards = cluster.discards;
     this.#assignNames();
-    const heard = this.#addSummaries();
+    const summarized = this.#addSummaries();
     for (const [id, records] of this.#remote) {
       if (this.collector.members.has(id)) this.#remote.delete(id);
-      else if (!heard.has(id)) records.addSilence();
+      else if (!summarized.has(id)) records.addSilence();
     }
     cluster.advance();
     this.#addUnseenVoters();
@@ -132,10 +132,10 @@ export class Classroom {
   /** Returns the members on other devices that have a current summary. */
   #addSummaries(): ReadonlySet<NodeId> {
     const { cluster } = this;
-    const heard = new Set<NodeId>();
+    const summarized = new Set<NodeId>();
     const { group } = this.#init.home() ?? {};
     const home = group && cluster.recording.pictureAt(cluster.now).members.get(cluster.shownId(group.memberId));
-    if (group === undefined || home === undefined) return heard;
+    if (group === undefined || home === undefined) return summarized;
     const { members } = group.status().member;
     const { all, invalid } = group.presence;
     const ids = new Map([...members.map(({ id }) => id), ...this.#ids].map((id) => [shortId(id), id]));
@@ -152,9 +152,9 @@ export class Classroom {
       const records = this.#remote.get(member) ?? new SummaryRecords(member, cluster);
       this.#remote.set(member, records);
       records.add(value, local);
-      heard.add(member);
+      summarized.add(member);
     }
-    return heard;
+    return summarized;
   }
 
   stop(): void {

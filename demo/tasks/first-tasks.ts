@@ -110,8 +110,8 @@ function stopsAll({ from, to, isBothWays }: Cut, picture: Picture, members: read
   // The followers still receive heartbeats, so they do not campaign, but only a minority's responses reach the leader.
   const [leader, another] = leadersIn(picture);
   if (isBothWays || leader === undefined || another !== undefined) return false;
-  const isHeard = to.includes(leader) && !isMajority(to.length, members.length);
-  return isHeard && members.every(({ term, role }) => term === leader.term && role !== 'candidate');
+  const isLeaderInMinority = to.includes(leader) && !isMajority(to.length, members.length);
+  return isLeaderInMinority && members.every(({ term, role }) => term === leader.term && role !== 'candidate');
 }
 
 /** The wait, in milliseconds, after which a client's request counts as never answered. */

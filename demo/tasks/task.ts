@@ -37,7 +37,7 @@ export interface Task {
   readonly from: number;
   readonly hints: readonly [first: string, second: string];
   readonly checker: () => GoalChecker;
-  /** Why it is possible, and what the protocol makes of it. Said when it is done. */
+  /** Why it is possible, and what the protocol makes of it. Shown when the task is solved. */
   readonly because: string;
   /** Where to read more. */
   readonly source: string;

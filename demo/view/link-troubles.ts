@@ -29,13 +29,13 @@ export function describeChange(before: readonly LinkRecord[], now: readonly Link
 
 export function troubleOf(member: NodeId, links: readonly LinkRecord[], at: number): LinkTrouble {
   const cuts = links.filter(({ isCut }) => isCut);
-  const unheardBy = cuts.flatMap(({ from, to }) => (from === member ? to : []));
-  const unheard = cuts.flatMap(({ from, to }) => (to === member ? from : []));
-  const both = unheardBy.filter((id) => unheard.includes(id));
+  const cutOutbound = cuts.flatMap(({ from, to }) => (from === member ? to : []));
+  const cutInbound = cuts.flatMap(({ from, to }) => (to === member ? from : []));
+  const both = cutOutbound.filter((id) => cutInbound.includes(id));
   const texts = [
     ...(both.length > 0 ? [`cut from ${lettersOf(both)}`] : []),
-    ...unheardBy.flatMap((id) => (both.includes(id) ? [] : `cannot send to ${letterOf(id)}`)),
-    ...unheard.flatMap((id) => (both.includes(id) ? [] : `cannot receive from ${letterOf(id)}`)),
+    ...cutOutbound.flatMap((id) => (both.includes(id) ? [] : `cannot send to ${letterOf(id)}`)),
+    ...cutInbound.flatMap((id) => (both.includes(id) ? [] : `cannot receive from ${letterOf(id)}`)),
     ...links.flatMap(({ from, to, ms, loss, isCut }) => {
       if (from !== member || isCut) return [];
       const slow = ms === null ? '' : `${ms} ms`;
@@ -43,5 +43,5 @@ export function troubleOf(member: NodeId, links: readonly LinkRecord[], at: numb
       return `${[slow, lossy].filter((text) => text !== '').join(', ')} to ${letterOf(to)}`;
     }),
   ];
-  return { from: at, text: texts.join('; '), isCut: unheard.length + unheardBy.length > 0 };
+  return { from: at, text: texts.join('; '), isCut: cutInbound.length + cutOutbound.length > 0 };
 }

@@ -70,7 +70,7 @@ export function secondsWith({ recording, begin, end }: Played, leaders: number):
   const moments = Array.from({ length: end - begin }, (_, i) => leadersIn(recording.pictureAt(begin + i)));
   return moments.filter(({ length }) => length === leaders).length / 1000;
 }
-export const isAbout = (seconds: number, said: string): boolean => Math.abs(seconds - count(said)) < 0.05;
+export const isAbout = (seconds: number, stated: string): boolean => Math.abs(seconds - count(stated)) < 0.05;
 /** Returns the latest client request up to the end of the step. */
 export const request = ({ recording, end }: Played): OperationRecord => {
   const last = recording.operations.findLast(({ invoked }) => invoked < end);

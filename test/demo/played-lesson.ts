@@ -24,7 +24,7 @@ export interface Played extends Scene {
 
 export function play(lesson: Lesson): readonly Played[] {
   const all: Played[] = [];
-  const heard = new Map<Recording, number>();
+  const eventCounts = new Map<Recording, number>();
   let paper: readonly Played[] | undefined;
   const inThePaper = (place: number): Played | null => {
     // Uses fixed durations, because the event that a step waits for may never occur without the extensions.
@@ -46,8 +46,8 @@ export function play(lesson: Lesson): readonly Played[] {
     const before = step.setup === undefined ? all[step.from ?? place - 1] : undefined;
     const described = recording.pictureAt(scene.begin);
     const { events } = new Timeline(recording);
-    const story = events.slice(heard.get(recording)).map(({ text }) => text);
-    heard.set(recording, events.length);
+    const story = events.slice(eventCounts.get(recording)).map(({ text }) => text);
+    eventCounts.set(recording, events.length);
     all.push({
       ...scene,
       step,
