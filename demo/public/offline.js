@@ -2,7 +2,9 @@
 const files = 'lab';
 
 const keep = async (request, response) => {
-  if (response.ok) await (await caches.open(files)).put(request, response.clone());
+  // The query of a member's frame differs on every load, and would add an entry each time.
+  const key = request.mode === 'navigate' ? request.url.replace(/\?.*/, '') : request;
+  if (response.ok) await (await caches.open(files)).put(key, response.clone());
   return response;
 };
 
