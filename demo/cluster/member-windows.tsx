@@ -11,7 +11,7 @@ interface MemberWindowsProps<Member> {
   readonly frames: readonly Frame<Member>[];
   /** Null until the group exists. */
   readonly collector: TraceCollector | null;
-  readonly picture: Picture | null;
+  readonly picture: Picture;
 }
 
 export function MemberWindows<Member>(props: MemberWindowsProps<Member>): ReactElement {
@@ -20,7 +20,7 @@ export function MemberWindows<Member>(props: MemberWindowsProps<Member>): ReactE
     <div className="windows">
       {frames.map((frame) => {
         const id = frame.state === 'open' ? collector?.cluster.shownId(frame.handle.id) : undefined;
-        return <Window key={frame.name} {...{ cluster, frame, collector }} member={id && picture?.members.get(id)} />;
+        return <Window key={frame.name} {...{ cluster, frame, collector }} member={id && picture.members.get(id)} />;
       })}
     </div>
   );
