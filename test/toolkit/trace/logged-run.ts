@@ -31,7 +31,7 @@ export function loggedRun(records: readonly TraceRecord[]): LoggedRun {
   const recording = new Recording();
   const clocks = new Map<NodeId, Clock>();
   const sent = new Map<string, Clock[]>();
-  const told = new Map<NodeId, Readonly<Record<string, string>>>();
+  const reportedTerms = new Map<NodeId, Readonly<Record<string, string>>>();
   const lines: Line[] = [];
   const messages: string[] = [];
   for (const record of records) {
@@ -42,9 +42,9 @@ export function loggedRun(records: readonly TraceRecord[]): LoggedRun {
     clocks.set(node, clock);
     const message = 'msg' in record && record.msg.from !== record.msg.to ? record.msg : undefined;
     const queue = sent.get(JSON.stringify(message)) ?? [];
-    const said = name === 'InitState' ? { commit: 0 } : {};
-    const state = { ...fieldsOf(recording.pictureAt(record.at).members.get(node)), ...said };
-    const known = told.get(node) ?? {};
+    const reported = name === 'InitState' ? { commit: 0 } : {};
+    const state = { ...fieldsOf(recording.pictureAt(record.at).members.get(node)), ...reported };
+    const known = reportedTerms.get(node) ?? {};
     const news = Object.entries(state).filter(([field, value]) => known[field] !== JSON.stringify(value));
     if (message === undefined && news.length === 0) continue;
     clock[node] = (clock[node] ?? 0) + 1;
@@ -54,14 +54,17 @@ export function loggedRun(records: readonly TraceRecord[]): LoggedRun {
     for (const [process, count] of Object.entries(received ?? {}))
       clock[process] = Math.max(clock[process] ?? 0, count);
     if (isNews) messages.push(`${message.from} ${message.to}`);
-    told.set(node, Object.fromEntries(Object.entries(state).map(([field, value]) => [field, JSON.stringify(value)])));
+    reportedTerms.set(
+      node,
+      Object.fromEntries(Object.entries(state).map(([field, value]) => [field, JSON.stringify(value)])),
+    );
     lines.push({ process: node, event: name, clock: { ...clock }, time: at, ...Object.fromEntries(news) });
   }
   return { lines, messages: messages.sort() };
 }
 
 function fieldsOf(member: MemberPicture | undefined): Readonly<Record<string, unknown>> {
-  if (member === undefined) throw new Error('it has just told something');
+  if (member === undefined) throw new Error('it has just reportedTerms something');
   const { term, role, vote, commit, log } = member;
   const terms = log.entries.slice(0, lastOf(log)).map((entry) => entry.term);
   return { term, role, votedFor: vote, commit, log: terms, first: log.start.index + 1 };

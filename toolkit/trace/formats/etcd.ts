@@ -64,10 +64,10 @@ export function readEtcd(lines: Iterable<JsonLine>, table: EventTable): void {
   const starting = new Set<string>();
   for (const line of lines) {
     const event = eventOf(eventIn(line), timeOf(line.value.ts) ?? null, line.place);
-    const { process, name, said, message } = event;
+    const { process, name, reported, message } = event;
     if (name === 'InitState' && table.lanes.has(process)) starting.add(process);
     // A restarting node emits these events before it loads its term.
-    if (starting.has(process) && said.term === 0 && (name === 'InitState' || name === 'ApplyConfChange')) continue;
+    if (starting.has(process) && reported.term === 0 && (name === 'InitState' || name === 'ApplyConfChange')) continue;
     const row = table.add(event);
     if (starting.delete(process) || name === 'InitState') table.mark(row, 'restart');
     if (message === null || message.from === message.to) continue;
@@ -114,7 +114,7 @@ function eventOf(fields: Fields, time: number | null, place: SourceLocation): Ev
     process: String(fields.nid),
     text: isShown.test(name) ? '' : name,
     time,
-    said: {
+    reported: {
       term: counted('state.term', state.term),
       commit: counted('state.commit', state.commit),
       vote: vote === '0' ? null : vote,
@@ -194,8 +194,8 @@ function guessLogs(table: EventTable, messages: Messages): void {
   const termAt = (tail: Tail | undefined, index: number): number | undefined => tail?.log[index - tail.first];
   for (const { row } of inOrder(table)) {
     const process = table.processAt(row);
-    const said = table.stateAt(row);
-    const last = (said.first ?? 1) - 1;
+    const reported = table.stateAt(row);
+    const last = (reported.first ?? 1) - 1;
     const message = messages.directions.get(row) === 'sent' ? messageAt(messages, row) : null;
     const own = tails.get(process);
     const isAck = message?.type === 'MsgAppResp' && message.reject !== true;
@@ -203,7 +203,7 @@ function guessLogs(table: EventTable, messages: Messages): void {
     const leaders = isAck ? tails.get(String(message.to)) : undefined;
     const first = Math.max(1, last - guessedEntries + 1);
     const termOf = (index: number): number =>
-      (index <= acknowledged ? termAt(leaders, index) : undefined) ?? termAt(own, index) ?? said.term ?? 0;
+      (index <= acknowledged ? termAt(leaders, index) : undefined) ?? termAt(own, index) ?? reported.term ?? 0;
     const isSame = own !== undefined && !isAck && own.first + own.log.length - 1 === last;
     const tail = isSame ? own : { first, log: Array.from({ length: last - first + 1 }, (_, i) => termOf(first + i)) };
     tails.set(process, tail);

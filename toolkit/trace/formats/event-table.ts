@@ -84,7 +84,7 @@ export class EventTable {
   }
 
   /** Appends an event, and returns its row. */
-  add({ place, process, text, time, said, voters }: TracedEvent): number {
+  add({ place, process, text, time, reported, voters }: TracedEvent): number {
     const row = this.length++;
     if (this.lanes.get(process)?.push(row) === undefined) this.lanes.set(process, [row]);
     checkProcessCount(this.lanes.size, place);
@@ -95,7 +95,7 @@ export class EventTable {
     this.hasTimes &&= time !== null;
     // The loggers write an empty list until they are given the voters.
     if (voters?.length !== 0) this.voters.set(row, voters, JSON.stringify(voters));
-    this.setState(row, said);
+    this.setState(row, reported);
     if (restart.test(text)) this.mark(row, 'restartText');
     if (mentionOfRestart.test(text)) this.mark(row, 'restartMention');
     this.display?.texts.push(text);
@@ -121,14 +121,14 @@ export class EventTable {
     };
   }
 
-  /** Replaces the fields that `said` has. A field that is present and undefined is removed. */
-  setState(row: number, said: ReportedState): void {
-    if ('term' in said) this.#terms.set(row, said.term);
-    if ('role' in said) this.#roles.set(row, said.role);
-    if ('vote' in said) this.#votes.set(row, said.vote);
-    if ('commit' in said) this.#commits.set(row, said.commit);
-    if ('log' in said) this.#logs.set(row, said.log);
-    if ('first' in said) this.#firsts.set(row, said.first);
+  /** Replaces the fields that `reported` has. A field that is present and undefined is removed. */
+  setState(row: number, reported: ReportedState): void {
+    if ('term' in reported) this.#terms.set(row, reported.term);
+    if ('role' in reported) this.#roles.set(row, reported.role);
+    if ('vote' in reported) this.#votes.set(row, reported.vote);
+    if ('commit' in reported) this.#commits.set(row, reported.commit);
+    if ('log' in reported) this.#logs.set(row, reported.log);
+    if ('first' in reported) this.#firsts.set(row, reported.first);
   }
 
   mark(row: number, mark: keyof typeof marks): void {

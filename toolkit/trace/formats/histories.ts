@@ -48,18 +48,18 @@ export class Histories {
     let before = firstState(process);
     let stored = 0;
     for (const [position, row] of rows.entries()) {
-      const said = table.stateAt(row);
+      const reported = table.stateAt(row);
       const state = stateAfter(before, table, row);
       const { term, log, voters } = state;
-      for (const field of stateFields) if (said[field] !== undefined) fields.add(field);
-      if (said.log !== undefined) logReports.push(position);
+      for (const field of stateFields) if (reported[field] !== undefined) fields.add(field);
+      if (reported.log !== undefined) logReports.push(position);
       if (voters !== before.voters) configurations.push({ position, voters });
       const isCurrent = table.hasOnlyLogLengths || log.termAt(log.last) === term;
       stored = Math.max(term === before.term ? stored : 0, isCurrent ? log.last : log.start);
       this.terms.set(row, term);
       this.logStarts.set(row, log.start);
       this.stored.set(row, stored);
-      if (state.isStartGuessed && state.isLogTold) this.guessedStart ??= row;
+      if (state.isStartGuessed && state.isLogReported) this.guessedStart ??= row;
       this.hasTerm ||= term > 0;
       this.hasLeader ||= term > 0 && state.role === 'leader';
       isMonotonic &&= term >= before.term;

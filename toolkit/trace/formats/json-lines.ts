@@ -62,7 +62,7 @@ class JsonReader {
     const time = fields.optional('time', 'a time in milliseconds', timeOf) ?? null;
     const log = fields.optional('log', 'a list with the term of each entry', logOf);
     const role = fields.optional('role', 'follower, candidate or leader', roleOf);
-    const said = {
+    const reported = {
       term: fields.optional('term', 'a whole number', countOf),
       // Every rule for a follower holds for the other roles too.
       role: fields.dropped.includes('role') ? 'follower' : role,
@@ -72,14 +72,14 @@ class JsonReader {
       first: this.#firstIn(fields, fields.guessed.includes('log') ? undefined : log?.first),
     } as const;
     const voters = fields.optional('voters', 'a list of processes, or two lists', votersOf);
-    const row = this.#clocks.add({ place, process, text, clock, time, said, voters });
+    const row = this.#clocks.add({ place, process, text, clock, time, reported, voters });
     this.#mentionsSnapshot ||= /snapshot|compact/i.test(text);
     for (const field of fields.dropped) this.#drop(row, field);
     if (fields.guessed.includes('role')) this.#table.notes.add('Read "state" as "role"', place);
     if (fields.guessed.includes('process')) this.#clocks.areProcessesGuessed = true;
     for (const { field, key } of ambiguous) {
       if (fields.guessed.includes(field)) this.#aliased[field].push(row);
-      else if (said[key] !== undefined) this.#named.add(field);
+      else if (reported[key] !== undefined) this.#named.add(field);
     }
   }
 

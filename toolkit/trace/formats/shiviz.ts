@@ -129,5 +129,5 @@ function eventOf({ host, clock, event = '', timestamp }: Parts, place: SourceLoc
   const counts = jsonOf(clock);
   if (!isObject(counts)) throw unreadable(place, 'clock', 'an object with a count for each process', clock);
   const time = timeOf(timestamp) ?? null;
-  return { place, process: host, text: shortened(event.trim()), clock: countsOf(counts, place), time, said: {} };
+  return { place, process: host, text: shortened(event.trim()), clock: countsOf(counts, place), time, reported: {} };
 }

@@ -38,9 +38,9 @@ export interface State {
   readonly voters: Voters;
   /** Whether the last reported term was unreadable. */
   readonly isTermUnknown: boolean;
-  readonly isCommitTold: boolean;
+  readonly isCommitReported: boolean;
   /** Whether the process has reported its log, and the last report was readable. Otherwise the log is unknown. */
-  readonly isLogTold: boolean;
+  readonly isLogReported: boolean;
   /** Whether the log's start index was inferred after a compaction, instead of reported. */
   readonly isStartGuessed: boolean;
   /** Whether the process restarted with this event. */
@@ -66,8 +66,8 @@ export function firstState(process: string): State {
     log: new ReportedLog(0, []),
     voters: [],
     isTermUnknown: false,
-    isCommitTold: false,
-    isLogTold: false,
+    isCommitReported: false,
+    isLogReported: false,
     isStartGuessed: false,
     isRestart: false,
     mentionsRestart: false,
@@ -86,33 +86,40 @@ export function* stepsOf(table: EventTable): Generator<Step> {
 }
 
 export function stateAfter(before: State, table: EventTable, row: number): State {
-  const said = table.stateAt(row);
-  const term = said.term ?? before.term;
+  const reported = table.stateAt(row);
+  const term = reported.term ?? before.term;
   const isNewTerm = term > before.term;
   const mentionsRestart = before.mentionsRestart || table.hasMark(row, 'restartMention');
-  const start = said.first === undefined ? before.log.start : said.first - 1;
+  const start = reported.first === undefined ? before.log.start : reported.first - 1;
   // A process that remains leader in the same term cannot have restarted.
-  const leadsOn = before.role === 'leader' && said.role === 'leader' && !isNewTerm;
-  const isBack = said.commit !== undefined && said.commit < before.commit;
-  const showsRestart = isBack && (mentionsRestart || said.commit <= start);
+  const leadsOn = before.role === 'leader' && reported.role === 'leader' && !isNewTerm;
+  const isBack = reported.commit !== undefined && reported.commit < before.commit;
+  const showsRestart = isBack && (mentionsRestart || reported.commit <= start);
   const isRestart = table.hasMark(row, 'restart') || (!leadsOn && (showsRestart || table.hasMark(row, 'restartText')));
-  const commit = said.commit ?? (isRestart ? start : before.commit);
-  const { log, isGuessed } = logAfter(before, said, commit);
-  const vote = said.vote === undefined ? (isNewTerm ? null : before.vote) : said.vote === null ? null : idOf(said.vote);
+  const commit = reported.commit ?? (isRestart ? start : before.commit);
+  const { log, isGuessed } = logAfter(before, reported, commit);
+  const vote =
+    reported.vote === undefined
+      ? isNewTerm
+        ? null
+        : before.vote
+      : reported.vote === null
+        ? null
+        : idOf(reported.vote);
   return {
     id: before.id,
     term,
-    role: said.role ?? (isNewTerm || isRestart ? 'follower' : before.role),
+    role: reported.role ?? (isNewTerm || isRestart ? 'follower' : before.role),
     vote,
     commit,
     log,
     voters: table.voters.get(row) ?? before.voters,
-    isTermUnknown: said.term === undefined && (before.isTermUnknown || table.hasMark(row, 'unreadableTerm')),
-    isCommitTold: before.isCommitTold || said.commit !== undefined,
-    isLogTold: said.log !== undefined || (before.isLogTold && !table.hasMark(row, 'unreadableLog')),
+    isTermUnknown: reported.term === undefined && (before.isTermUnknown || table.hasMark(row, 'unreadableTerm')),
+    isCommitReported: before.isCommitReported || reported.commit !== undefined,
+    isLogReported: reported.log !== undefined || (before.isLogReported && !table.hasMark(row, 'unreadableLog')),
     isStartGuessed: isGuessed,
     isRestart,
-    mentionsRestart: mentionsRestart && said.commit === undefined,
+    mentionsRestart: mentionsRestart && reported.commit === undefined,
   };
 }
 
@@ -125,19 +132,19 @@ interface LogAfter {
  * Returns a process's log after an event. If the trace does not report where the log starts after a snapshot, the start
  * is inferred: the log lacks committed entries, and the rest matches the previous log.
  */
-function logAfter(before: State, said: ReportedState, commit: Index): LogAfter {
+function logAfter(before: State, reported: ReportedState, commit: Index): LogAfter {
   const { log } = before;
   const { start } = log;
   const isGuessed = before.isStartGuessed;
-  const { first, log: told } = said;
-  if (told === undefined && first === undefined) return { log, isGuessed };
-  const terms = told ?? log.terms.slice(Math.max(0, (first ?? 0) - 1 - start));
+  const { first, log: reportedTerms } = reported;
+  if (reportedTerms === undefined && first === undefined) return { log, isGuessed };
+  const terms = reportedTerms ?? log.terms.slice(Math.max(0, (first ?? 0) - 1 - start));
   if (first !== undefined) return { log: new ReportedLog(first - 1, terms), isGuessed: false };
   const last = start + terms.length;
   const agreed = agreement(log.terms, terms);
   if (agreed < log.terms.length || last < commit) {
     // Only committed entries are compacted. Without a commit index, that can be any of them.
-    const known = before.isCommitTold ? Math.min(before.commit, commit) : log.last;
+    const known = before.isCommitReported ? Math.min(before.commit, commit) : log.last;
     const fits = (from: Index): boolean =>
       agreement(log.terms.slice(from - start), terms) === Math.min(log.last - from, terms.length);
     // Usually nothing was appended in the meantime, so first try the start at which both logs end at the same index.

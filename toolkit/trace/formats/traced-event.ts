@@ -40,7 +40,7 @@ export interface TracedEvent {
   readonly text: string;
   /** The timestamp in milliseconds on the process's own clock; null if the trace has none. */
   readonly time: number | null;
-  readonly said: ReportedState;
+  readonly reported: ReportedState;
   readonly voters?: Voters | undefined;
 }
 

@@ -145,7 +145,7 @@ class StepJudge {
     const { row, state } = step;
     const { id, term, isRestart } = state;
     if (this.#table.hasMark(row, 'volatile')) return [];
-    const hasLog = this.#areLogsJudged && state.isLogTold;
+    const hasLog = this.#areLogsJudged && state.isLogReported;
     if (!hasLog || state.isTermUnknown) this.#logs.forget(id);
     if (state.isTermUnknown) return [];
     const before = this.#states.get(id);

@@ -69,8 +69,8 @@ export class VoterSupport {
     if (!isAsked) return 'no';
     // The voter may have logged the request before it voted, so that only its next report shows the vote.
     if (last === undefined || typeof votesIn(Math.max(start, length), end)[0] === 'string') return 'unknown';
-    const said = this.#table.stateAt(last);
-    return (start < length ? said.vote : said.term) === undefined ? 'unknown' : 'no';
+    const reported = this.#table.stateAt(last);
+    return (start < length ? reported.vote : reported.term) === undefined ? 'unknown' : 'no';
   }
 
   /** Decides on the entry at `index`, which is of the claim's term. */
