@@ -53,8 +53,31 @@ describe('majorities', () => {
   });
 
   test('a missing file, or a list of only the peers, proves nothing', () => {
-    expectOnlyNote(elected(three, five).lines, 'no events of these voters: d, e');
+    const run = elected(three, five);
+    run.log('a', 'receives a vote', {}, { d: 2 });
+    expectOnlyNote(run.lines, 'no events of these voters: d, e');
     expectOnlyNote(elected(three, ['b', 'c']).lines, 'the voters never include the leader');
+  });
+
+  test('a voter that appears in no file and no clock has not voted', () => {
+    expect(rulesOf(elected(['a', 'b'], five).lines)).toEqual(['election-majority']);
+  });
+
+  test('an absent voter may have voted if names differ, or if the clocks omit responses', () => {
+    expectOnlyNote(elected(three, ['a', 'b', 'C', 'D', 'E']).lines, 'waited for a majority');
+    const unmerged = elected(three, five).lines.map((line) => ({
+      ...line,
+      clock: { [line.process]: line.clock[line.process] },
+    }));
+    expectOnlyNote(unmerged, 'waited for a majority');
+  });
+
+  test('a commit without replication is found if the followers report no commit index', () => {
+    const run = elected(three, three);
+    run.log('a', 'commits', { log: [1], commit: 1 });
+    const omitted = { commit: undefined, first: undefined };
+    const lines = run.lines.map((line) => (line.process === 'a' ? line : { ...line, ...omitted }));
+    expect(rulesOf(lines)).toEqual(['commit-majority']);
   });
 
   test('replicating an entry after its commit is too late', () => {
@@ -117,7 +140,48 @@ describe('fields', () => {
     expectOnlyNote(ofOne(states), note);
   });
 
-  test.each([{ Leader: { next: [1] } }, { type: 'Leader' }, 'Leader { next: [1] }'])('%j is a leader', (state) => {
+  test.each([
+    ['follower', ['b', 'c'], ['single-vote']],
+    ['candidate', ['b', 'c'], []],
+    ['follower', [0, 1], []],
+  ])('a %s whose "vote" names the processes %j violates %j', (role, votes, rules) => {
+    const others = votes.map((process) => ({ process, event: 'starts', clock: { [process]: 1 } }));
+    expect(rulesOf([...others, ...ofOne(votes.map((vote) => ({ role, vote })))])).toEqual(rules);
+  });
+
+  test('a shortened log without "commit" is a deletion, unless the trace mentions snapshots', () => {
+    const shortened = (event: string): object[] =>
+      ofOne([
+        { role: 'leader', log: [1, 1] },
+        { event, log: [1] },
+      ]);
+    expect(rulesOf(shortened('acts'))).toEqual(['leader-append-only']);
+    expectOnlyNote(shortened('compacts'), 'Logs are not checked');
+  });
+
+  test('two leaders are found if clocks are arrays and a counter restarts', () => {
+    const leaders = [
+      { clock: [1, 0] },
+      { clock: [1, 0], role: 'leader' },
+      { process: 'b', clock: [0, 1], role: 'leader' },
+    ];
+    expect(rulesOf(ofOne(leaders))).toEqual(['election-safety']);
+  });
+
+  test('a clock can name more than 10,000 processes', () => {
+    const clock = Array.from({ length: 10_001 }, () => 1);
+    expect(reportOn([ofOne([{ process: 0, clock }])]).result).toBe('ok');
+  });
+
+  test.each([
+    { Leader: { next: [1] } },
+    { type: 'Leader' },
+    'Leader { next: [1] }',
+    'Some(Leader)',
+    "<Role.LEADER: 'leader'>",
+    'PeerLeader',
+    'RS_LEADER',
+  ])('%j is a leader', (state) => {
     expect(rulesOf(ofTwo(state))).toEqual(['election-safety']);
   });
 

@@ -1,5 +1,5 @@
 /** Checks a trace for `flotilla check`, without building the records that the visualizer needs. */
-import { checkProcessCount, EventTable } from './event-table.ts';
+import { EventTable } from './event-table.ts';
 import type { TraceFile } from './lines.ts';
 import { recordOf } from './own-records.ts';
 import { formatOf, objectsOf, readEvents } from './read-trace.ts';
@@ -41,8 +41,8 @@ function shiVizReport(files: readonly TraceFile[]): CheckReport {
   const processes = new Set<string>();
   let events = 0;
   for (const file of files) {
-    for (const { process, place } of readShiViz(file)) {
-      checkProcessCount(processes.add(process).size, place);
+    for (const { process } of readShiViz(file)) {
+      processes.add(process);
       events++;
     }
   }

@@ -5,14 +5,7 @@
 import type { RoleName } from '../../../src/core/trace.ts';
 import { CountColumn, DictionaryColumn, ListColumn, NumberColumn } from './columns.ts';
 import { ReadingNotes } from './reading-notes.ts';
-import {
-  placeText,
-  type ReceivedMessage,
-  type ReportedState,
-  type SourceLocation,
-  type TracedEvent,
-  type Voters,
-} from './traced-event.ts';
+import type { ReceivedMessage, ReportedState, SourceLocation, TracedEvent, Voters } from './traced-event.ts';
 
 const marks = {
   /** The process restarted from its persisted state with this event. */
@@ -31,13 +24,6 @@ const marks = {
 const mentionOfRestart = /\b(?:crash|kill|re-?boot|re-?start|recover|starts? again)/i;
 /** Must match the whole text, because a process also "starts an election" and "restarts its timer". */
 const restart = /^(?:(?:re-?)?(?:start|boot)|recover)(?:s|ed|ing)?(?: again| up| after a crash)?\W*$/i;
-
-const maxProcesses = 10_000;
-
-/** @throws Error if a trace has too many processes */
-export function checkProcessCount(count: number, place: SourceLocation): void {
-  if (count > maxProcesses) throw new Error(`${placeText(place)} exceeds the limit of ${maxProcesses} processes`);
-}
 
 /** What a reader may have had to guess. No violation may depend on it. */
 type Doubt = 'processes' | 'clocks' | 'votes' | 'logs' | 'voters' | 'dummy index';
@@ -87,7 +73,6 @@ export class EventTable {
   add({ place, process, text, time, reported, voters }: TracedEvent): number {
     const row = this.length++;
     if (this.lanes.get(process)?.push(row) === undefined) this.lanes.set(process, [row]);
-    checkProcessCount(this.lanes.size, place);
     this.#files.set(row, place.file);
     this.#lines.set(row, place.line);
     this.#processes.set(row, process);

@@ -31,7 +31,7 @@ export function readJsonLines(lines: Iterable<JsonLine>, table: EventTable, cloc
 
 const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? shortened(value) : undefined);
 
-/** The aliases whose values do not show that they mean the field. They are displayed, but prove no violation. */
+/** The aliases that may mean something else. While that is in doubt, they are displayed, but prove no violation. */
 const ambiguous = [
   { alias: 'vote', field: 'votedFor', key: 'vote', doubt: 'votes' },
   { alias: 'entries', field: 'log', key: 'log', doubt: 'logs' },
@@ -106,16 +106,32 @@ class JsonReader {
     const table = this.#table;
     for (const { alias, field, key, doubt } of ambiguous) {
       const isIgnored = this.#named.has(field);
+      const isDoubtful = field === 'log' || !this.#namesCandidates(this.#aliased.votedFor);
+      const caveat = isDoubtful ? ', but it proves no violation unless it has that name' : '';
       const note = isIgnored
         ? `Ignored "${alias}", because other events have "${field}"`
-        : `Read "${alias}" as "${field}", but it proves no violation unless it has that name`;
+        : `Read "${alias}" as "${field}"${caveat}`;
       for (const row of this.#aliased[field]) {
         table.notes.add(note, table.placeAt(row));
         if (isIgnored) table.setState(row, { [key]: undefined });
-        else table.doubts.add(doubt);
+        else if (isDoubtful) table.doubts.add(doubt);
       }
     }
     this.#countFromOne();
+  }
+
+  /** Returns whether the votes in these rows name the chosen candidates, as opposed to answers or their senders. */
+  #namesCandidates(rows: readonly number[]): boolean {
+    const table = this.#table;
+    let mayBeBoolean = true;
+    for (const row of rows) {
+      const { vote, role } = table.stateAt(row);
+      if (typeof vote !== 'string') continue;
+      const isPlausible = role === 'follower' ? table.lanes.has(vote) : vote === table.processAt(row);
+      if (!isPlausible) return false;
+      mayBeBoolean &&= vote === '0' || vote === '1';
+    }
+    return !mayBeBoolean;
   }
 
   /** Returns whether `holds` is true for the `first` and the first term of any event's log. */

@@ -49,6 +49,10 @@ export class MajorityJudge {
   readonly #servers: readonly string[];
   /** The last term in which each leader missed a majority for a commit. Its later commits are not reported. */
   readonly #reported: Map<History, Term> = new Map();
+  /** The voters that report no state and appear in no other clock, such as servers that never started. */
+  readonly #isolated: ReadonlySet<string>;
+  /** The leaders whose clocks include a vote for them, which shows that their clocks record responses. */
+  readonly #recordsResponses: Set<History> = new Set();
 
   constructor(table: EventTable, clocks: VectorClocks | null, histories: Histories, given?: readonly string[]) {
     this.#table = table;
@@ -64,8 +68,14 @@ export class MajorityJudge {
     if (this.#fixed !== undefined && reported.some((voters) => String(voters) !== String(given?.toSorted()))) {
       table.notes.add('Ignored "voters", which differs from --voters');
     }
-    const absent = new Set((this.#fixed ?? reported.flat(2)).filter((voter) => !table.lanes.has(voter)));
-    if (absent.size > 0) table.notes.add(`The trace has no events of these voters: ${listOf(absent)}`);
+    const named = new Set(this.#fixed ?? reported.flat(2));
+    const absent = [...named].filter((voter) => !table.lanes.has(voter));
+    if (absent.length > 0) table.notes.add(`The trace has no events of these voters: ${listOf(absent)}`);
+    const isIsolated = (voter: string): boolean =>
+      clocks?.isIsolated(voter) === true && (histories.byProcess.get(voter)?.fields.size ?? 0) === 0;
+    // A server that is not among the voters may be one of them under another name.
+    const areNamesCertain = this.#servers.every((server) => named.has(server));
+    this.#isolated = new Set(areNamesCertain ? [...named].filter(isIsolated) : []);
   }
 
   /** Checks a leader's first step in its term. */
@@ -74,7 +84,11 @@ export class MajorityJudge {
     if (leader === null) return null;
     const since = countWhile(leader.rows, (each) => this.#histories.terms.get(each) < term) - 1;
     const claim = { leader, position, term, since };
-    const shortfall = this.#count(claim, 'it took office', (voter) => this.#support.voted(voter, claim));
+    const shortfall = this.#count(claim, 'it took office', (voter) => {
+      const support = this.#support.voted(voter, claim);
+      if (support === 'yes') this.#recordsResponses.add(leader);
+      return support;
+    });
     if (shortfall === null) return null;
     const message = `${labelOf(id)} leads term ${term} with the votes of ${shortfall.tally}, which is no majority (section 5.2)`;
     return { message, doubt: shortfall.doubt, ...rules.election };
@@ -131,7 +145,8 @@ export class MajorityJudge {
     const hasQuorum = (counts: Counts): boolean =>
       configurations.some((voters) => voters.every((half) => isMajority(half, counts)));
     if (hasQuorum((name) => answerOf(name) === 'yes')) return null;
-    const maySupport: Counts = (name) => answerOf(name) !== 'no';
+    const isRuledOut: Counts = (name) => this.#isolated.has(name) && this.#recordsResponses.has(claim.leader);
+    const maySupport: Counts = (name) => answerOf(name) !== 'no' && !isRuledOut(name);
     if (hasQuorum(maySupport)) {
       const place = this.#table.placeAt(claim.leader.rows[claim.position] ?? 0);
       this.#table.notes.add(`The trace does not show that a leader waited for a majority before ${action}`, place);

@@ -38,7 +38,6 @@ export interface State {
   readonly voters: Voters;
   /** Whether the last reported term was unreadable. */
   readonly isTermUnknown: boolean;
-  readonly isCommitReported: boolean;
   /** Whether the process has reported its log, and the last report was readable. Otherwise the log is unknown. */
   readonly isLogReported: boolean;
   /** Whether the log's start index was inferred after a compaction, instead of reported. */
@@ -66,7 +65,6 @@ export function firstState(process: string): State {
     log: new ReportedLog(0, []),
     voters: [],
     isTermUnknown: false,
-    isCommitReported: false,
     isLogReported: false,
     isStartGuessed: false,
     isRestart: false,
@@ -115,7 +113,6 @@ export function stateAfter(before: State, table: EventTable, row: number): State
     log,
     voters: table.voters.get(row) ?? before.voters,
     isTermUnknown: reported.term === undefined && (before.isTermUnknown || table.hasMark(row, 'unreadableTerm')),
-    isCommitReported: before.isCommitReported || reported.commit !== undefined,
     isLogReported: reported.log !== undefined || (before.isLogReported && !table.hasMark(row, 'unreadableLog')),
     isStartGuessed: isGuessed,
     isRestart,
@@ -143,8 +140,7 @@ function logAfter(before: State, reported: ReportedState, commit: Index): LogAft
   const last = start + terms.length;
   const agreed = agreement(log.terms, terms);
   if (agreed < log.terms.length || last < commit) {
-    // Only committed entries are compacted. Without a commit index, that can be any of them.
-    const known = before.isCommitReported ? Math.min(before.commit, commit) : log.last;
+    const known = Math.min(before.commit, commit);
     const fits = (from: Index): boolean =>
       agreement(log.terms.slice(from - start), terms) === Math.min(log.last - from, terms.length);
     // Usually nothing was appended in the meantime, so first try the start at which both logs end at the same index.

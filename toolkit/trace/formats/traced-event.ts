@@ -114,7 +114,10 @@ const roles: readonly (readonly [RegExp, RoleName])[] = [
   [/precandidate$/, 'pre-candidate'],
   [/candidate$/, 'candidate'],
   // Only the prefixes of constants count: `NoLeader` and `waiting for leader` are not leaders.
-  [/(?:^.?|^st|raft|state|role|status|node|server|mode|type)leader$/, 'leader'],
+  [
+    /(?:^(?!no).{0,2}|raft|state|role|status|node|server|peer|replica|member|mode|type|elected|active)leader$/,
+    'leader',
+  ],
   [/(?:follower|learner|dead|stopped|shutdown)$/, 'follower'],
 ];
 
@@ -135,7 +138,9 @@ function variantOf(value: object): unknown {
 export function roleOf(value: unknown): RoleName | undefined {
   const text = typeof value === 'object' && value !== null ? variantOf(value) : value;
   if (typeof text !== 'string') return undefined;
-  const constant = text.replace(/(?<=.)[({].*/s, '').replace(/^.*(?:\.|::)(?=\w)/s, '');
+  // Rust prints an optional role as `Some(Leader)`, and Python an enum as `<Role.LEADER: 'leader'>`.
+  const unwrapped = text.replace(/^(?:Some|\w*Role|\w*State)\((?=[a-z]+\))|^<[\w.]+: (?='[a-z]{4})/i, '');
+  const constant = unwrapped.replace(/(?<=.)[({].*/s, '').replace(/^.*(?:\.|::)(?=\w)/s, '');
   const letters = constant.toLowerCase().replaceAll(/[^a-z]/g, '');
   return roles.find(([name]) => name.test(letters))?.[1];
 }

@@ -4,7 +4,7 @@
  */
 import { countWhile } from '../recording.ts';
 import { ListColumn, NumberColumn } from './columns.ts';
-import { checkProcessCount, type EventTable } from './event-table.ts';
+import type { EventTable } from './event-table.ts';
 import { listOf } from './reading-notes.ts';
 import { isolated, type ReceivedMessage, type TracedEvent } from './traced-event.ts';
 
@@ -40,6 +40,7 @@ export class VectorClocks {
   /** For each key, the process with the smallest clock that contains it. */
   readonly #earliest: Map<string, { readonly process: string; readonly size: number }> = new Map();
   readonly #increasing: Set<string> = new Set();
+  readonly #senders: Set<string> = new Set();
 
   constructor(table: EventTable) {
     this.#table = table;
@@ -47,7 +48,7 @@ export class VectorClocks {
 
   /** Adds an event to the table, and returns its row. */
   add(event: StampedEvent): number {
-    const { clock, process, place } = event;
+    const { clock, process } = event;
     const row = this.#table.add(event);
     let size = 0;
     for (const count of clock.values()) size += count;
@@ -55,7 +56,7 @@ export class VectorClocks {
     const counts: number[] = [];
     for (const [key, count] of clock) {
       const id = this.#ids.get(key) ?? this.#ids.size;
-      checkProcessCount(this.#ids.set(key, id).size, place);
+      this.#ids.set(key, id);
       if (count === 0) continue;
       keys.push(id);
       counts.push(count);
@@ -80,6 +81,11 @@ export class VectorClocks {
     return this.#increasing.has(process);
   }
 
+  /** Returns whether no other process's clock ever includes an event of `process`. */
+  isIsolated(process: string): boolean {
+    return !this.#senders.has(process);
+  }
+
   /** Puts each process's events in order, and links each event to its causes and received messages. */
   link(): void {
     const { lanes, doubts } = this.#table;
@@ -100,6 +106,7 @@ export class VectorClocks {
         const news: ClockIncrease[] = [];
         for (const [other, count] of clock) {
           if (other === process || count <= (before?.get(other) ?? 0)) continue;
+          this.#senders.add(other);
           news.push(this.#increase(other, count, newest.get(other) ?? []));
         }
         this.#table.causes.set(
@@ -173,7 +180,8 @@ export class VectorClocks {
       const pairs = renamed.map(([key, process]) => `${key} as ${process}`);
       table.notes.add(`Matched the names in "clock" to processes, and read ${listOf(pairs)}`);
       table.doubts.add('clocks');
-      this.areProcessesGuessed = true;
+      // Processes that share one name leave keys without an owner.
+      this.areProcessesGuessed ||= owners.size < this.#earliest.size;
     }
     for (let row = 0; row < table.length; row++) {
       const { vote } = table.stateAt(row);

@@ -81,8 +81,7 @@ export class VoterSupport {
     const hasStored = (row: number | undefined): boolean =>
       row !== undefined && terms.get(row) === claim.term && stored.get(row) >= index;
     if (hasStored(last)) return hasStored(rows[received - 1]) ? 'yes' : 'unknown';
-    // With neither `first` nor `commit`, a snapshot would shift the log unnoticed.
-    if (!fields.has('log') || !(fields.has('first') || fields.has('commit'))) return 'unknown';
+    if (!fields.has('log')) return 'unknown';
     if (this.#table.hasOnlyLogLengths) return isCut || last === undefined ? 'unknown' : 'no';
     const holds = (position: number | undefined): boolean => {
       const row = position === undefined ? undefined : rows[position];
@@ -95,6 +94,8 @@ export class VoterSupport {
     const next = logReports[reports];
     if (holds(previous)) return 'unknown';
     if (!isAsked && !isCut) return 'no';
+    // With neither `first` nor `commit`, a snapshot would shift the log unnoticed.
+    if (!fields.has('first') && !fields.has('commit')) return 'unknown';
     // A correct voter never loses a committed entry, so its next report settles what the trace omits.
     if (next !== undefined) return holds(next) ? 'unknown' : 'no';
     return isCut || previous !== length - 1 ? 'unknown' : 'no';
