@@ -69,6 +69,11 @@ export class ClusterRecording {
     return this.#usedNames.get(id) ?? this.#nameOf(id);
   }
 
+  /** Returns whether a member has a new name that the recording does not show yet. */
+  awaitsName(id: NodeId): boolean {
+    return this.shownId(id) !== this.#nameOf(id);
+  }
+
   #nameOf(id: NodeId): NodeId {
     return this.#names.get(id) ?? (id.slice(0, 4) as NodeId);
   }
@@ -121,7 +126,7 @@ export class ClusterRecording {
     for (const { msg } of this.#responses.filter(({ due }) => due <= now)) this.#addFlight(msg);
     this.#responses = this.#responses.filter(({ due }) => due > now);
     if (this.#records.length > mostRecords) this.#shorten();
-    const isRenamed = [...this.#usedNames].some(([id, name]) => name !== this.#nameOf(id));
+    const isRenamed = [...this.#usedNames.keys()].some((id) => this.awaitsName(id));
     if (isRenamed && now - this.#rebuiltAt > rebuildEveryMs) this.#rebuild();
   }
 

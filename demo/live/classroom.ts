@@ -124,7 +124,7 @@ export class Classroom {
   #addUnseenVoters(): void {
     const { cluster } = this;
     for (const node of this.#absent.keys()) {
-      if (cluster.pictureAt(cluster.now).members.has(cluster.shownId(node))) continue;
+      if (cluster.awaitsName(node) || cluster.pictureAt(cluster.now).members.has(cluster.shownId(node))) continue;
       cluster.add({ name: 'Condition', node, condition: 'gone', troubles: [unreachable] });
     }
   }
