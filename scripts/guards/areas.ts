@@ -123,11 +123,11 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'group-time': {
     sources: [
-      ...within('src/member', 'group-clock.ts', 'leader-time.ts', 'time-estimate.ts', 'time-exchange.ts'),
+      ...within('src/member/time', 'group-clock.ts', 'leader-time.ts', 'time-estimate.ts', 'time-exchange.ts'),
       ...within('src', 'host/open-time.ts', 'storage/group-times.ts', 'browser/unload-times.ts'),
     ],
     tests: [
-      ...within('test/member', 'group-clock', 'leader-time', 'time-'),
+      ...within('test/member/time', 'group-clock', 'leader-time', 'time-'),
       'test/host/open-time',
       'test/browser/unload-times',
     ],

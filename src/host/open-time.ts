@@ -5,7 +5,7 @@
  * group open. A replica continues the largest value that it is given. It never adds two, because tabs run side by side.
  */
 import type { RaftError } from '../errors.ts';
-import type { CarriedTime } from '../member/leader-time.ts';
+import type { CarriedTime } from '../member/time/leader-time.ts';
 import type { GroupRecord, IdleTime } from '../storage/database.ts';
 import { relaxedWrite } from '../storage/storage.ts';
 import type { GroupFeature, OpeningGroup } from './feature.ts';

@@ -192,7 +192,7 @@ export interface Report extends MemberReport, Route {
   readonly wallTime: number;
 }
 
-/** A reading of the group time, or a request for one. See `member/time-estimate.ts`. */
+/** A reading of the group time, or a request for one. See `member/time/time-estimate.ts`. */
 export interface GroupTime extends Route {
   readonly kind: 'GroupTime';
   /** The term of the leader that has made the reading. */

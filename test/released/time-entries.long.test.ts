@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { encodeLogCommands, maxElapsedMs } from '../../src/machine/log-command.ts';
 import type * as Current from '../../src/machine/replicated-machine.ts';
-import { timeEntries } from '../../src/member/leader-time.ts';
+import { timeEntries } from '../../src/member/time/leader-time.ts';
 import { importReleased, released } from './released-code.ts';
 
 test('C16 released code counts the entries that carry a long pause, and applies nothing for them', async () => {

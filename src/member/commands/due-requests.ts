@@ -14,7 +14,7 @@ import type { MachineDefinition } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { nothingDue } from '../../machine/schedule.ts';
 import type { Applier } from '../applier.ts';
-import type { TimeEstimate } from '../time-estimate.ts';
+import type { TimeEstimate } from '../time/time-estimate.ts';
 import type { AttachedPolicy, CommandSigning } from '../member-policy.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';

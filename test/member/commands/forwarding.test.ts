@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/core/types.ts';
 import type { SessionId } from '../../../src/machine/log-command.ts';
 import { AcceptedSequences } from '../../../src/member/commands/accepted-sequences.ts';
 import { Forwarding } from '../../../src/member/commands/forwarding.ts';
-import { GroupClock } from '../../../src/member/group-clock.ts';
+import { GroupClock } from '../../../src/member/time/group-clock.ts';
 import { defaultProposalLimits } from '../../../src/member/member-options.ts';
 import { newProposals } from '../../../src/member/commands/proposals.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { NodeId } from '../../src/core/types.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { World } from './world.ts';
+import type { NodeId } from '../../../src/core/types.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { World } from '../world.ts';
 
 const machine = defineMachine({
   name: 'time',

@@ -1,8 +1,8 @@
 /** The interval that a leader stamps, given a log with entries that it has not applied. */
 import { expect, test } from 'vitest';
-import type { Entry, NodeId } from '../../src/core/types.ts';
-import { encodeLogCommands, sessionId } from '../../src/machine/log-command.ts';
-import { LeaderTime } from '../../src/member/leader-time.ts';
+import type { Entry, NodeId } from '../../../src/core/types.ts';
+import { encodeLogCommands, sessionId } from '../../../src/machine/log-command.ts';
+import { LeaderTime } from '../../../src/member/time/leader-time.ts';
 
 /** The leader of term 3, whose snapshot ends with command 5 of term 1, at group time 1000. */
 function start() {

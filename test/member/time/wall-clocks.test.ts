@@ -1,8 +1,8 @@
 /** Detection of a wrong wall clock by comparison with other members. */
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../src/core/types.ts';
-import { counter } from '../../src/machines/counter.ts';
-import { World } from './world.ts';
+import type { NodeId } from '../../../src/core/types.ts';
+import { counter } from '../../../src/machines/counter.ts';
+import { World } from '../world.ts';
 
 const day = 86_400_000;
 

@@ -2,13 +2,13 @@
  * Estimates the group time of a member's next command (C15). The log has only the time of the last command, and not
  * how long ago that was. The leader therefore sends a reading over each new link, and sync sources pass it on.
  */
-import type { Clock } from '../clock.ts';
-import type { NodeId, Term } from '../core/types.ts';
-import type { GroupTime } from '../transport/messages.ts';
+import type { Clock } from '../../clock.ts';
+import type { NodeId, Term } from '../../core/types.ts';
+import type { GroupTime } from '../../transport/messages.ts';
 import type { GroupClock } from './group-clock.ts';
 import { type CarriedTime, elapsedAt, type LeaderReading, type LeaderTime } from './leader-time.ts';
-import type { MembershipPolicy } from './member-policy.ts';
-import type { PeerDeps } from './peer-reports.ts';
+import type { MembershipPolicy } from '../member-policy.ts';
+import type { PeerDeps } from '../peer-reports.ts';
 import { TimeExchange } from './time-exchange.ts';
 
 /** Persists the group time minus the wall-clock time, from which a member estimates until it reaches a leader. */

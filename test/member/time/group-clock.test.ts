@@ -1,11 +1,11 @@
 /** Group time, which machines see: the sum of the durations that leaders measured, independent of wall clocks. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { maxElapsedMs } from '../../src/machine/log-command.ts';
-import { lock, lockOf } from '../../src/machines/lock.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { GroupClock } from '../../src/member/group-clock.ts';
-import { World } from './world.ts';
+import { maxElapsedMs } from '../../../src/machine/log-command.ts';
+import { lock, lockOf } from '../../../src/machines/lock.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { GroupClock } from '../../../src/member/time/group-clock.ts';
+import { World } from '../world.ts';
 
 const year = 365 * 86_400_000;
 

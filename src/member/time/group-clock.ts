@@ -7,8 +7,8 @@
  * its own start. It is never too long, so the measurement makes no timeout in a machine expire early. `LeaderTime` and
  * `CommandSigning.admit` can add time that was not measured here.
  */
-import type { Clock } from '../clock.ts';
-import { type LeaderTimestamp, maxElapsedMs } from '../machine/log-command.ts';
+import type { Clock } from '../../clock.ts';
+import { type LeaderTimestamp, maxElapsedMs } from '../../machine/log-command.ts';
 
 export class GroupClock {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;

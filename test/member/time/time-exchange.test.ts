@@ -1,9 +1,9 @@
 /** C18: which measurements of the time since the last command a member sends, and which it continues. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { NodeId } from '../../src/core/types.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import type { MeasuredTime } from '../../src/transport/messages.ts';
-import { World } from './world.ts';
+import type { NodeId } from '../../../src/core/types.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import type { MeasuredTime } from '../../../src/transport/messages.ts';
+import { World } from '../world.ts';
 
 const machine = defineMachine({
   name: 'time',

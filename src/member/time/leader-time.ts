@@ -1,8 +1,8 @@
 /** Computes the group time that a leader gives its next command (C6, C16, C18). */
-import type { Clock } from '../clock.ts';
-import type { Raft } from '../core/raft.ts';
-import type { Index, NodeId, Term } from '../core/types.ts';
-import { decodeHeader, type LogCommand, maxElapsedMs, sessionId } from '../machine/log-command.ts';
+import type { Clock } from '../../clock.ts';
+import type { Raft } from '../../core/raft.ts';
+import type { Index, NodeId, Term } from '../../core/types.ts';
+import { decodeHeader, type LogCommand, maxElapsedMs, sessionId } from '../../machine/log-command.ts';
 
 /** What a leader would have stamped at one moment. */
 export interface TimeReading {

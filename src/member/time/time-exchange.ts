@@ -3,13 +3,13 @@
  * need not be the member that had the group open for longest. A member sends its measurement once over each link to a
  * voter, which usually precedes the election, and again if the reading of its leader is behind.
  */
-import type { Clock } from '../clock.ts';
-import { isVoter } from '../core/configuration.ts';
-import type { Index, NodeId } from '../core/types.ts';
-import type { MeasuredTime } from '../transport/messages.ts';
+import type { Clock } from '../../clock.ts';
+import { isVoter } from '../../core/configuration.ts';
+import type { Index, NodeId } from '../../core/types.ts';
+import type { MeasuredTime } from '../../transport/messages.ts';
 import { type CarriedTime, elapsedAt, type LeaderTime, type TimeReading } from './leader-time.ts';
-import type { MembershipPolicy } from './member-policy.ts';
-import type { PeerDeps } from './peer-reports.ts';
+import type { MembershipPolicy } from '../member-policy.ts';
+import type { PeerDeps } from '../peer-reports.ts';
 
 interface TimeExchangeInit extends PeerDeps {
   readonly clock: Pick<Clock, 'now'>;
