@@ -5,7 +5,7 @@
  * version that a majority of the voters supports (`versionLimit`). The first command sets the group's version to that
  * limit. After that, only an upgrade entry changes the version, and only up to the limit in that entry. An upgrade
  * therefore never halts a voter that the group needs, and every member reaches the same decision, even across leader
- * changes. A server that may lead alone does not count an offline voter: see `PeerReports.majorityVersion`. A server
+ * changes. A server that may lead alone does not count an offline voter: see `VersionLimit.majorityVersion`. A server
  * whose backend owns the group also allows that backend's version (U4).
  *
  * Every member rejects a command that was encoded for a newer version than the group runs, so no member has to guess

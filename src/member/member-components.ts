@@ -282,7 +282,7 @@ export function createComponents<State, Command, Result>(
     proposals,
     signing,
     maxCommandBytes: limits.maxCommandBytes,
-    versionLimit: () => peers.versionLimit,
+    versionLimit: () => peers.versionLimit.current,
     isLogFull: () => snapshots.isOutrun,
     isShortOfDisks: () => peerServices.isShortOfDisks,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),

@@ -122,7 +122,7 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
     durability: storage.durability,
     storageProblem: storage.problem ?? undefined,
     versionProblem: machine.hasState ? versions.problem : undefined,
-    clockOffsetMs: peers.clockOffsetMs,
+    clockOffsetMs: peers.clockSkew.offsetMs,
     votersToSpare: peers.votersToSpare,
     autopilot: peerServices.autopilot.status,
     pending: proposals.pending,

@@ -1,17 +1,19 @@
 /**
  * Tracks what this member knows about its peers: which are connected, the machine version of their code, and their
- * latest status reports. Each member sends its own report when it changes. The leader uses the voters' versions to
- * decide which machine version the group may run.
+ * latest status reports. Each member sends its own report when it changes.
  */
 import type { Clock } from '../clock.ts';
 import { isMember, isVoter, type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
-import { quorumIndex } from '../core/quorum.ts';
 import type { Raft } from '../core/raft.ts';
-import type { Configuration, NodeId } from '../core/types.ts';
+import type { NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
 import { type Capability, supports, wireMinor } from '../transport/wire-minors.ts';
+import { VersionLimit, type VersionLimitInit } from './commands/version-limit.ts';
+import type { LinkedPeers } from './linked-peers.ts';
+import { AdoptedPolicy } from './membership/adopted-policy.ts';
+import { ClockSkew } from './time/clock-skew.ts';
 import { defaultVoterPolicy, withoutMinVoters } from './member-options.ts';
 import {
   haveSameFields,
@@ -41,24 +43,6 @@ export interface PeerStatus {
   readonly report: MemberReport | null;
 }
 
-/** Clock skew up to this many milliseconds is not reported. */
-const maxClockOffsetMs = 60_000;
-
-/**
- * A shift of the wall clock against the monotonic clock by this many milliseconds means a clock change or system sleep.
- */
-const clockStepMs = 1000;
-
-/** A comparison of this member's wall clock with another's. */
-interface ClockComparison {
-  /** Milliseconds by which this member's clock is ahead. */
-  readonly offsetMs: number;
-  /**
-   * Our wall clock minus our monotonic clock when the comparison was made. If that changes, the comparison is stale.
-   */
-  readonly ownBase: number;
-}
-
 interface LinkedPeer {
   /** The machine version that the peer announced when the link opened. */
   readonly machineVersion: number;
@@ -83,15 +67,9 @@ interface LinkedPeer {
 /** The page facts assumed for a member that has no page, or has not sent a report yet. */
 export const visiblePage: PageFacts = { isHidden: false, isPhone: false };
 
-export interface PeerReportsInit {
-  readonly id: NodeId;
-  readonly raft: Raft;
-  /** The replicated machine. Its `version` is the one that the group runs; null before the first command. */
-  readonly machine: { readonly version: number | null };
+export interface PeerReportsInit extends VersionLimitInit {
   /** The version of the machine in this member's code. */
   readonly machineVersion: number;
-  /** The newest machine version in this code that has no access control; `anyVersion` if the machine never uses it. */
-  readonly newestWithoutAccessControl: number;
   readonly clock: Pick<Clock, 'now' | 'wallTime'>;
   /**
    * Returns how many more voters can fail before the quorum is lost; null unless this member is a leader with a quorum.
@@ -103,8 +81,6 @@ export interface PeerReportsInit {
   /** The configured policy for promoting and demoting voters; null if the application chooses the voters. */
   readonly voterPolicy: VoterPolicy | null;
   readonly isGuest?: boolean | undefined;
-  /** See `MemberInit.isOwner`. */
-  readonly isOwner?: (() => boolean) | undefined;
 }
 
 /** The dependencies shared by all components that communicate with other members. */
@@ -116,32 +92,17 @@ export interface PeerDeps {
   readonly peers: PeerReports;
 }
 
-export class PeerReports {
+export class PeerReports implements LinkedPeers {
   readonly #init: PeerReportsInit;
   readonly #linked: Map<NodeId, LinkedPeer> = new Map();
   /** The disconnected members that closed their link gracefully. */
   readonly #left: Set<NodeId> = new Set();
   readonly #reports: Map<NodeId, MemberReport> = new Map();
-  readonly #clocks: Map<NodeId, ClockComparison> = new Map();
   /** The fields of a report are positional, and only servers read its policy, so it has no `minVoters`. */
   readonly #reportedPolicy: VoterPolicy | null;
-  /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
-  #adoptedPolicy: VoterPolicy | null = null;
-  /** The configuration and the value of `changes` for which that policy was chosen. */
-  #adoptedFor: { readonly configuration: Configuration; readonly changes: number } | null = null;
-  /** The value of `#clockBase` at the last tick; null before the first. */
-  #lastClockBase: number | null = null;
-  /** The cached `majorityVersion`, with the inputs for which it was computed. */
-  #majority: {
-    readonly configuration: Configuration;
-    readonly changes: number;
-    readonly isAlone: boolean;
-    readonly version: number;
-  } | null = null;
-  /** The newest machine version among the connected backends, and the value of `changes` at that time. */
-  #newestBackend: { readonly changes: number; readonly version: number } | null = null;
-  /** How far our wall clock is ahead of the peers' median, in milliseconds; null unless the skew exceeds one minute. */
-  clockOffsetMs: number | null = null;
+  readonly #adoptedPolicy: AdoptedPolicy;
+  readonly clockSkew: ClockSkew;
+  readonly versionLimit: VersionLimit;
   /** Incremented whenever a link or a peer's report changes, so that `ChangeNotifier` can detect changes of `list`. */
   changes = 0;
   /** The number of links that have closed so far. */
@@ -150,6 +111,9 @@ export class PeerReports {
   constructor(init: PeerReportsInit) {
     this.#init = init;
     this.#reportedPolicy = withoutMinVoters(init.voterPolicy);
+    this.#adoptedPolicy = new AdoptedPolicy(init.raft, this);
+    this.clockSkew = new ClockSkew(init.clock);
+    this.versionLimit = new VersionLimit(init, this);
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
@@ -181,8 +145,7 @@ export class PeerReports {
       return;
     }
     // Ignore readers' clocks: one read-only invite can bring in enough members to skew the median.
-    if (!configuration.readers.includes(from))
-      this.#clocks.set(from, { offsetMs: this.#init.clock.wallTime() - wallTime, ownBase: this.#clockBase });
+    if (!configuration.readers.includes(from)) this.clockSkew.compare(from, wallTime);
     this.#reports.set(from, report);
     this.changes++;
   }
@@ -239,7 +202,7 @@ export class PeerReports {
       lastIndex: raft.lastIndex,
       savedCommit: raft.durableCommit,
       lastTerm: raft.lastTerm,
-      versionLimit: this.versionLimit,
+      versionLimit: this.versionLimit.current,
       votersToSpare: votersToSpare(),
       isHidden,
       isPhone,
@@ -265,60 +228,15 @@ export class PeerReports {
     return this.isAlwaysOn(id) || voterPolicy === defaultVoterPolicy ? undefined : this.#reportedPolicy;
   }
 
-  /**
-   * The policy by which this member chooses voters as the leader; null if it leaves the voters unchanged. A log-only
-   * member has no application to configure it. It adopts the policy of the connected peer with the newest machine
-   * version, and has none until a peer that runs the application has sent a report.
-   */
+  /** The policy by which this member chooses voters as the leader; null if it leaves the voters unchanged. */
   get voterPolicy(): VoterPolicy | null {
     const { id, voterPolicy } = this.#init;
-    if (!this.isAlwaysOn(id)) return voterPolicy;
-    const { configuration } = this.#init.raft;
-    if (this.#adoptedFor?.changes === this.changes && this.#adoptedFor.configuration === configuration)
-      return this.#adoptedPolicy;
-    this.#adoptedFor = { changes: this.changes, configuration };
-    const applications = [...this.#linked].filter(([peer]) => !this.isAlwaysOn(peer) && this.reportOf(peer) !== null);
-    const [first] = applications.sort(
-      ([one, { machineVersion }], [other, { machineVersion: otherVersion }]) =>
-        otherVersion - machineVersion || (one < other ? -1 : 1),
-    );
-    if (first === undefined) return this.#adoptedPolicy;
-    const theirs = this.reportOf(first[0])?.voterPolicy;
-    return (this.#adoptedPolicy = theirs === undefined ? defaultVoterPolicy : theirs);
+    return this.isAlwaysOn(id) ? this.#adoptedPolicy.current : voterPolicy;
   }
 
   /** Whether this member's page is hidden. Always false outside browsers. */
   get isHidden(): boolean {
     return this.#init.page().isHidden;
-  }
-
-  /**
-   * The highest machine version that this member would allow as the leader: the highest of `majorityVersion`, the
-   * group's current version and that of an owning backend. 0 if there is none.
-   */
-  get versionLimit(): number {
-    const { machine } = this.#init;
-    return Math.max(this.majorityVersion, machine.version ?? 0, this.#ownersVersion);
-  }
-
-  /**
-   * The newest machine version of this server's backend, if that owns the group; otherwise 0 (U4). The voters' versions
-   * do not matter then: a halted voter still votes and stores the log, and the server can lead under any version.
-   */
-  get #ownersVersion(): number {
-    if (this.#init.isOwner?.() !== true) return 0;
-    const { changes } = this;
-    if (this.#newestBackend?.changes !== changes) {
-      const versions = this.#backends.map((id) => this.machineVersionOf(id) ?? 0);
-      this.#newestBackend = { changes, version: Math.max(0, ...versions) };
-    }
-    return this.#newestBackend.version;
-  }
-
-  /** The connected replicas of this server's backend. They have no vote, but run the machine without a page. */
-  get #backends(): readonly NodeId[] {
-    const { id: self } = this.#init;
-    return this.isAlwaysOn(self) ? this.linked.filter((id) => haveSameHost(id, self) && !this.isAlwaysOn(id)) : [];
   }
 
   /** Returns whether `id` is connected with an older machine version than the group runs, and therefore halts. */
@@ -350,27 +268,13 @@ export class PeerReports {
     const { leader } = raft;
     if (leader === null) return null;
     if (leader !== id) return this.reportOf(leader);
-    return { applied: raft.appliedIndex, versionLimit: this.versionLimit, votersToSpare: votersToSpare() };
+    return { applied: raft.appliedIndex, versionLimit: this.versionLimit.current, votersToSpare: votersToSpare() };
   }
 
-  get #clockBase(): number {
-    const { clock } = this.#init;
-    return clock.wallTime() - clock.now();
-  }
-
-  /** Updates `clockOffsetMs` by comparing this member's wall clock with the clocks in the peers' latest reports. */
+  /** Updates the clock skew. If our wall clock has jumped, every peer gets a new report. */
   tick(): void {
-    const ownBase = this.#clockBase;
-    // If our wall clock jumped, send every peer a new report.
-    if (Math.abs(ownBase - (this.#lastClockBase ?? ownBase)) >= clockStepMs) {
-      for (const linked of this.#linked.values()) linked.lastReport = null;
-    }
-    this.#lastClockBase = ownBase;
-    const offsets = [...this.#clocks]
-      .filter(([id, clock]) => this.#linked.has(id) && Math.abs(clock.ownBase - ownBase) < clockStepMs)
-      .map(([, { offsetMs }]) => offsetMs);
-    const offset = Math.round(medianNearZero(offsets));
-    this.clockOffsetMs = Math.abs(offset) > maxClockOffsetMs ? offset : null;
+    const hasJumped = this.clockSkew.update(this.#linked);
+    if (hasJumped) for (const linked of this.#linked.values()) linked.lastReport = null;
   }
 
   /**
@@ -483,44 +387,6 @@ export class PeerReports {
     return id === this.#init.id ? this.#init.machineVersion : (this.#linked.get(id)?.machineVersion ?? null);
   }
 
-  /**
-   * The newest machine version that a majority of the voters supports (both majorities in a joint configuration); 0 if
-   * no majority is connected. A disconnected voter supports no version. A log-only voter supports any version that
-   * another voter or its backend has. If its release predates access control, it supports only versions without `may`,
-   * because those never enable access control (P15). If only log-only members vote, they support the versions of the
-   * connected learners with write access.
-   *
-   * A server that may lead two voters alone (W6) does not count the other voter while that is disconnected. It does not
-   * need that voter, and cannot demote it until a page has reported a `voterPolicy`, so its backend would be blocked.
-   */
-  get majorityVersion(): number {
-    const { id, raft } = this.#init;
-    const { configuration } = raft;
-    const { changes } = this;
-    const isAlone = this.isAlwaysOn(id) && raft.electsItself;
-    let known = this.#majority;
-    if (known?.configuration !== configuration || known.changes !== changes || known.isAlone !== isAlone) {
-      const voters = configuration.voters.filter((voter) => !isAlone || this.isConnected(voter));
-      const version = this.#computeMajorityVersion({ ...configuration, voters });
-      known = this.#majority = { configuration, changes, isAlone, version };
-    }
-    return known.version;
-  }
-
-  #computeMajorityVersion(configuration: Configuration): number {
-    if (configuration.voters.length === 0) return 0;
-    const versionOf = (id: NodeId): number => {
-      const predatesAccessControl = this.isAlwaysOn(id) && this.lacks(id, 'accessControl');
-      return predatesAccessControl ? this.#init.newestWithoutAccessControl : (this.machineVersionOf(id) ?? 0);
-    };
-    const { voters, outgoing, learners, readers } = configuration;
-    const deciding = [...voters, ...outgoing, ...this.#backends];
-    // Under some voter policies, no page ever votes (V8).
-    if (deciding.every((id) => this.isAlwaysOn(id))) deciding.push(...learners.filter((id) => !readers.includes(id)));
-    const versions = deciding.map(versionOf).filter((version) => !isLogOnly(version));
-    return Math.min(Math.max(0, ...versions), quorumIndex(configuration, versionOf));
-  }
-
   /** Returns the status of every member, sorted by id. Depends only on the configuration, `changes` and `ownReport`. */
   list(): PeerStatus[] {
     const configuration = this.#init.raft.configuration;
@@ -532,15 +398,4 @@ export class PeerReports {
       return { id, kind, isSelf, connected: this.isConnected(id), machineVersion, report };
     });
   }
-}
-
-/**
- * Returns the median. Of two middle values it picks the one nearer to 0, so that one peer's wrong clock does not make a
- * correct clock appear skewed.
- */
-function medianNearZero(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const low = sorted[Math.ceil(sorted.length / 2) - 1] ?? 0;
-  const high = sorted[Math.floor(sorted.length / 2)] ?? 0;
-  return Math.abs(low) < Math.abs(high) ? low : high;
 }

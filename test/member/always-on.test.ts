@@ -155,9 +155,9 @@ function peersOf(
 test('P15 a log-only voter without access-control support blocks the upgrade that enables access control', () => {
   const ofPage = peersOf(page, 2, defaultVoterPolicy, 1);
   ofPage.connected(server, anyVersion, 2);
-  expect(ofPage.majorityVersion).toBe(1);
+  expect(ofPage.versionLimit.majorityVersion).toBe(1);
   ofPage.connected(server, anyVersion);
-  expect(ofPage.majorityVersion).toBe(2);
+  expect(ofPage.versionLimit.majorityVersion).toBe(2);
 });
 
 test('W6 a server ignores the version of the other voter only if that is offline and the server may lead alone', () => {
@@ -166,12 +166,12 @@ test('W6 a server ignores the version of the other voter only if that is offline
   const electsItself = vi.spyOn(raft, 'electsItself', 'get').mockReturnValue(false);
   const ofServer = peersOf(self, anyVersion, null, anyVersion, raft);
   ofServer.connected('host.backend' as NodeId, 2);
-  expect(ofServer.majorityVersion).toBe(0);
+  expect(ofServer.versionLimit.majorityVersion).toBe(0);
   electsItself.mockReturnValue(true);
-  expect(ofServer.majorityVersion).toBe(2);
-  expect(peersOf(self, 2, null, anyVersion, raft).majorityVersion).toBe(0);
+  expect(ofServer.versionLimit.majorityVersion).toBe(2);
+  expect(peersOf(self, 2, null, anyVersion, raft).versionLimit.majorityVersion).toBe(0);
   ofServer.connected(page, 1);
-  expect(ofServer.majorityVersion).toBe(1);
+  expect(ofServer.versionLimit.majorityVersion).toBe(1);
 });
 
 test.each([
