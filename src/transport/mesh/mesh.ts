@@ -65,6 +65,15 @@ const maxIntroduced = 16;
 /** The number of recent refusals retained per group for `diagnose`. */
 const maxRefusals = 32;
 
+interface HelloOptions {
+  /** Whether the recipient should reply with its own hello. */
+  readonly answerMe: boolean;
+  /** The admission token of the hello that this one replies to. */
+  readonly recipientToken?: string | undefined;
+  /** Whether this host has no working link to the recipient. */
+  readonly unlinked?: boolean;
+}
+
 export class Mesh implements Connector {
   readonly #deps: MeshDeps;
   readonly #signalingClients = new Map<string, SignalingClient>();
@@ -103,7 +112,7 @@ export class Mesh implements Connector {
       isUsable: (path) => this.#isUsable(path),
       omits: (group, host) => this.#groups.get(group)?.linkLimit.omits(host),
       seek: (host) => this.#signalRelay.seek(host),
-      requestOffer: (path, run) => this.#sendHello(path, run, false, undefined, true),
+      requestOffer: (path, run) => this.#sendHello(path, run, { answerMe: false, unlinked: true }),
       changed: () => this.#removeUnreachable(),
     };
     this.#stopTicking = clock.every(tickMs, () => {
@@ -206,7 +215,7 @@ export class Mesh implements Connector {
     if (!linkLimit.update(isEnabled, () => new Set(this.#peersIn(group).map(({ id }) => id)))) return;
     for (const { paths, run } of this.#peersIn(group)) {
       const path = paths.best((known) => known.discovery.group === group && this.#isUsable(known));
-      if (path !== undefined) this.#sendHello(path, run, false);
+      if (path !== undefined) this.#sendHello(path, run, { answerMe: false });
     }
   }
 
@@ -313,7 +322,7 @@ export class Mesh implements Connector {
     return {
       messageReceived: (path, from, message, isForUs) => this.#messageReceived(path, from, message, isForUs),
       serverAnnounced: (path, { host, run }) => {
-        this.#sendHello(path, run, true);
+        this.#sendHello(path, run, { answerMe: true });
         this.#peerOf(path, host, true)?.offerEarly(path, run);
       },
       lost: (discovery, signalingTopic, name) => {
@@ -356,15 +365,14 @@ export class Mesh implements Connector {
 
   /** Sends a hello that requests a reply, on a path whose host instance is not known yet. */
   #greet(path: SignalPath): void {
-    this.#sendHello(path, null, true);
+    this.#sendHello(path, null, { answerMe: true });
   }
 
   /**
    * Sends a hello, with an admission token if the group is access-controlled.
    * @param to the recipient's instance id; null if unknown
-   * @param recipientToken the admission token of the hello that this one replies to
    */
-  #sendHello(path: SignalPath, to: string | null, answerMe: boolean, recipientToken?: string, unlinked = false): void {
+  #sendHello(path: SignalPath, to: string | null, { answerMe, recipientToken, unlinked = false }: HelloOptions): void {
     const limitsLinks = this.#groups.get(path.discovery.group)?.linkLimit.isEnabled === true;
     const hello = {
       kind: 'hello',
@@ -375,6 +383,10 @@ export class Mesh implements Connector {
     } as const;
     const token = this.#gateOf(path)?.createToken(recipientToken);
     path.discovery.send(path, to, token?.then((pass) => ({ ...hello, pass })) ?? hello);
+  }
+
+  #isUnlinked(host: HostId): boolean {
+    return this.#peers.get(host)?.isResponsive !== true;
   }
 
   #gateOf({ discovery }: SignalPath): SignalFilter | null {
@@ -404,7 +416,8 @@ export class Mesh implements Connector {
       knownRun: () => this.#peers.get(host)?.run,
       listener: () => this.#groups.get(path.discovery.group)?.listener,
       deliver,
-      challenge: (token) => this.#sendHello(path, from.run, true, token, this.#peers.get(host)?.isResponsive !== true),
+      challenge: (token) =>
+        this.#sendHello(path, from.run, { answerMe: true, recipientToken: token, unlinked: this.#isUnlinked(host) }),
     });
   }
 
@@ -417,7 +430,11 @@ export class Mesh implements Connector {
     if (message.kind === 'turned-away') return;
     const isHello = message.kind === 'hello';
     if (isHello && message.answerMe) {
-      this.#sendHello(path, run, !isForUs, message.pass, this.#peers.get(host)?.isResponsive !== true);
+      this.#sendHello(path, run, {
+        answerMe: !isForUs,
+        recipientToken: message.pass,
+        unlinked: this.#isUnlinked(host),
+      });
     }
     if (!isForUs || this.#belongsToAnother(path, host)) return;
     const peer = this.#peerOf(path, host, isHello && message.way === 'door');
