@@ -35,10 +35,8 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   better: 'promoted: replaces a less stable voter',
   'always-on': 'promoted: keeps the group available without a page',
   left: 'demoted: its page was closed',
-  // The simulator checks that a voter that receives a snapshot is not demoted as offline (V4), by the word "away".
   vanished: 'demoted: away for too long',
   surplus: 'demoted: the group needs fewer voters',
-  // It allows a demotion under any policy (V10) by the words "signing out".
   resigned: 'demoted: it is signing out',
   guest: 'demoted: it is a guest',
   hidden: 'demoted: its page is hidden on a phone',

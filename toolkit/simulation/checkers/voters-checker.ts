@@ -7,6 +7,7 @@ import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { accessChangeReason } from '../../../src/features/access-control/member/role-membership-policy.ts';
 import { hostOf } from '../../../src/ids.ts';
+import { type DemotionReason, explainDecision } from '../../../src/member/membership/voter-decision.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
 
@@ -34,8 +35,15 @@ export class VotersChecker {
     const next = isPromotion ? [...others, step.id] : others;
     if (successor?.kind === 'add-voter') next.push(successor.id);
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
+    const isDemotedAs = (reason: DemotionReason): boolean =>
+      event.reason ===
+      explainDecision(
+        successor?.kind === 'add-voter'
+          ? { kind: 'replace', id: step.id, successor: successor.id, reason }
+          : { kind: 'demote', id: step.id, reason },
+      );
     // A voter that signs out never returns, so it loses its vote even if it leads, or if few voters remain.
-    if (event.reason.includes('signing out')) {
+    if (isDemotedAs('resigned')) {
       if (!this.resigned.has(step.id)) this.#fail('V10', `${step.id} has not resigned: ${event.reason}`);
       if (!others.some(isLive)) this.#fail('V10', `${id} leaves no voter online: ${event.reason}`);
       return;
@@ -57,7 +65,7 @@ export class VotersChecker {
       this.#fail('V9', `${id} lowers the number of voters below ${this.#minVoters}: ${event.reason}`);
     }
     const progress = raft.progressOf(step.id);
-    if (event.reason.includes('away') && isLive(step.id) && progress?.state === 'snapshot') {
+    if (isDemotedAs('vanished') && isLive(step.id) && progress?.state === 'snapshot') {
       this.#fail('V4', `${step.id} is being sent a snapshot: ${event.reason}`);
     }
   }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MembershipStep } from '../../../../src/core/configuration.ts';
 import type { NodeId } from '../../../../src/core/types.ts';
+import { explainDecision } from '../../../../src/member/membership/voter-decision.ts';
 import { VotersChecker } from '../../../../toolkit/simulation/checkers/voters-checker.ts';
 import { nodeId } from '../../../../toolkit/simulation/cluster/network.ts';
 import { eventOf, runOf } from './handmade-members.ts';
@@ -14,11 +15,12 @@ const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId
 function proposes(step: MembershipStep, linked: readonly NodeId[], state = 'replicate', minVoters = 0) {
   const run = runOf('n1', { home: { linked: new Set(linked) }, raft: { progressOf: () => ({ state }) } });
   const change = { kind: 'simple', steps: [step] };
+  const reason = explainDecision({ kind: 'demote', id: n2, reason: 'vanished' });
   return () => {
     const checker = new VotersChecker((invariant, message) => {
       throw new Error(`${invariant}: ${message}`);
     }, minVoters);
-    checker.traced(run, eventOf(run, { name: 'ChangeConf', change, reason: 'it has been away for a while' }, 1));
+    checker.traced(run, eventOf(run, { name: 'ChangeConf', change, reason }, 1));
   };
 }
 
