@@ -158,17 +158,17 @@ export class FirefoxTab {
 /** Reads the WebDriver BiDi address from Firefox's standard error. Resolves to null if Firefox is not installed. */
 function addressOf(started: ChildProcess): Promise<string | null> {
   return new Promise((resolve, reject) => {
-    let said = '';
+    let output = '';
     started.stderr?.on('data', (text: Buffer) => {
-      said = (said + text.toString()).slice(-10_000);
-      const [, address] = /WebDriver BiDi listening on (ws:\S+)/.exec(said) ?? [];
+      output = (output + text.toString()).slice(-10_000);
+      const [, address] = /WebDriver BiDi listening on (ws:\S+)/.exec(output) ?? [];
       if (address !== undefined) resolve(address);
     });
     started.once('error', () => {
       resolve(null);
     });
     started.once('exit', () => {
-      reject(new Error(`Firefox did not start:\n${said}`));
+      reject(new Error(`Firefox did not start:\n${output}`));
     });
   });
 }

@@ -67,8 +67,8 @@ test('`cut`, `slow` and `lossy` inject a one-way cut, latency and packet loss @l
     const cut = await group.cut(leader, one);
     await group.until('the follower has lost its leader', ({ member }) => member.leader === null, [one]);
     const silent = await countReceived(group, one, leader);
-    const heard = await countReceived(group, leader, one);
-    await expect.poll(() => countReceived(group, leader, one)).toBeGreaterThan(heard);
+    const delivered = await countReceived(group, leader, one);
+    await expect.poll(() => countReceived(group, leader, one)).toBeGreaterThan(delivered);
     expect(await countReceived(group, one, leader)).toBe(silent);
     await cut.undo();
     await expect(group).toAgree();

@@ -22,12 +22,12 @@ interface Shown extends Pick<ChatMessage, 'text' | 'name' | 'time'> {
 
 /** The committed messages, and this browser's pending ones. */
 function useMessages(): readonly Shown[] {
-  const said = useReplicated((state: ChatState) => state);
+  const replicated = useReplicated((state: ChatState) => state);
   const pending = usePending<ChatCommand>();
   const own = browserOf(useConnection().member.id);
   const now = Date.now();
   return [
-    ...messagesAfter(said, 0).map(({ index, member, ...message }) => ({
+    ...messagesAfter(replicated, 0).map(({ index, member, ...message }) => ({
       ...message,
       key: String(index),
       isOwn: browserOf(member) === own,
@@ -94,13 +94,13 @@ const dayOf = (time: number): string =>
 
 function Bubble({ text, time, isPending }: Shown): ReactElement {
   const [isWhole, setIsWhole] = useState(text.length <= shownCharacters);
-  const said = new Date(time);
+  const sentAt = new Date(time);
   return (
     <div className="bubble">
       <p dir="auto">{withLinks(isWhole ? text : `${text.slice(0, shownCharacters)}…`)}</p>
       {!isWhole && <button onClick={() => setIsWhole(true)}>Show more</button>}
-      <time dateTime={said.toISOString()} title={said.toLocaleString()}>
-        {isPending ? 'sending' : said.toLocaleTimeString([], { timeStyle: 'short' })}
+      <time dateTime={sentAt.toISOString()} title={sentAt.toLocaleString()}>
+        {isPending ? 'sending' : sentAt.toLocaleTimeString([], { timeStyle: 'short' })}
       </time>
     </div>
   );

@@ -134,7 +134,7 @@ export class LastSeen {
   }
 
   /** Records, on another page's word, that an incarnation of a server has stored the entries of a term (I12). */
-  heardOfTerm(server: NodeId, ledTerm: Term, mark: number): void {
+  recordServerTerm(server: NodeId, ledTerm: Term, mark: number): void {
     const { clock, links } = this.#init;
     const known = this.watermarkOf(server);
     if (ledTerm <= (this.termLedBy(server) ?? 0) || mark < (known?.mark ?? 0)) return;

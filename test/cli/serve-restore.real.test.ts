@@ -11,7 +11,7 @@ import type { GroupId, PersonId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { groupKey } from '../../src/storage/key-value/leveldb-records.ts';
 import { copyBackups } from '../server/backup-copy.ts';
-import { type Said, sayings, type Sayings } from '../features/access-control/browsers.ts';
+import { type AuthoredText, sayings, type Sayings } from '../features/access-control/browsers.ts';
 import { list } from '../host/tabs.ts';
 import { released } from '../released/released-code.ts';
 import { freshDirectory, runToEnd, ServerProcess, visitor } from './server-process.ts';
@@ -117,10 +117,18 @@ describe('--restore FILE', () => {
   });
 
   test('P18 keeps access control when the backup is older than it', long, async () => {
-    const apply = (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: 0 });
-    const open = defineMachine({ name: 'notes', initial: [] as readonly Said[], apply });
-    const base = { name: 'notes', initial: [] as readonly Said[], apply, previous: open };
-    const guarded = defineMachine({ ...base, version: 2, may: 'editor', migrate: (state: readonly Said[]) => state });
+    const apply = (state: readonly AuthoredText[], text: string) => ({
+      state: [...state, { by: '', text }],
+      result: 0,
+    });
+    const open = defineMachine({ name: 'notes', initial: [] as readonly AuthoredText[], apply });
+    const base = { name: 'notes', initial: [] as readonly AuthoredText[], apply, previous: open };
+    const guarded = defineMachine({
+      ...base,
+      version: 2,
+      may: 'editor',
+      migrate: (state: readonly AuthoredText[]) => state,
+    });
     const deployment = new Deployment();
     const server = await deployment.start();
     const ann = await visitor();
@@ -290,10 +298,10 @@ test('a group that --forget-after has deleted continues from the copy of a retur
 });
 
 test('a page whose code adds access control brings back a deleted group that has none yet', long, async () => {
-  const apply = (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: 0 });
-  const base = { name: 'notes', initial: [] as readonly Said[], apply };
+  const apply = (state: readonly AuthoredText[], text: string) => ({ state: [...state, { by: '', text }], result: 0 });
+  const base = { name: 'notes', initial: [] as readonly AuthoredText[], apply };
   const open = defineMachine(base);
-  const migrate = (state: readonly Said[]): readonly Said[] => state;
+  const migrate = (state: readonly AuthoredText[]): readonly AuthoredText[] => state;
   const guarded = defineMachine({ ...base, version: 2, previous: open, may: 'editor', migrate });
   const server = await new Deployment().start('--close-after', '0.5', '--forget-after', String(1 / 86_400));
   const ann = await visitor();

@@ -11,7 +11,7 @@ const partBytes = 100;
 const maxVainBytes = 3000;
 const large = 'x'.repeat(50);
 
-type Said<M extends Message = Message> = M extends Message ? Omit<M, 'from' | 'to' | 'term'> : never;
+type MessageBody<M extends Message = Message> = M extends Message ? Omit<M, 'from' | 'to' | 'term'> : never;
 
 /** A cluster with the leader `a` and the read-only member `r`. Messages to `r` are counted but not delivered. */
 class Scene {
@@ -27,7 +27,7 @@ class Scene {
     },
   });
   /** The entry and snapshot bytes sent to `r`, and the number of heartbeats sent to the other members. */
-  heard = { bytes: 0, heartbeats: 0 };
+  received = { bytes: 0, heartbeats: 0 };
 
   constructor() {
     this.cluster.campaign('a');
@@ -46,19 +46,19 @@ class Scene {
     while (cluster.wire.length > 0) {
       for (const message of cluster.take((one) => one.to === node('r'))) {
         if (message.kind === 'AppendEntries') {
-          for (const entry of message.entries) this.heard.bytes += entryBytes(entry);
+          for (const entry of message.entries) this.received.bytes += entryBytes(entry);
         } else if (message.kind === 'InstallSnapshot') {
-          this.heard.bytes += message.data.byteLength;
+          this.received.bytes += message.data.byteLength;
         }
       }
       const rest = cluster.take();
-      this.heard.heartbeats += rest.filter(({ kind }) => kind === 'Heartbeat').length;
+      this.received.heartbeats += rest.filter(({ kind }) => kind === 'Heartbeat').length;
       cluster.deliver(...rest);
     }
   }
 
-  say(said: Said): void {
-    const message = { ...said, from: node('r'), to: node('a'), term: 1 } as Message;
+  say(body: MessageBody): void {
+    const message = { ...body, from: node('r'), to: node('a'), term: 1 } as Message;
     this.cluster.member('a').raft.step(message);
     this.settle();
   }
@@ -152,8 +152,8 @@ describe('a member that reports false snapshot progress', () => {
   test('R23 can make the leader resend only a bounded number of bytes', () => {
     const bytes = scene.cluster.member('a').raft.snapshot?.bytes ?? 0;
     for (let i = 0; i < 2000; i++) scene.answerPart(partBytes * (1 + (i % 2)));
-    expect(scene.heard.bytes).toBeGreaterThan(bytes);
-    expect(scene.heard.bytes).toBeLessThan(bytes + maxVainBytes + 1500);
+    expect(scene.received.bytes).toBeGreaterThan(bytes);
+    expect(scene.received.bytes).toBeLessThan(bytes + maxVainBytes + 1500);
   });
 
   test('R23 still receives the snapshot once it reports its true progress', () => {
@@ -175,18 +175,18 @@ describe('a member that sends false replication responses', () => {
       scene.say({ kind: 'AppendEntriesResponse', index: refused - 1, conflict: { index: 0, term: 0 } });
       scene.say({ kind: 'AppendEntriesResponse', index, conflict: null });
     }
-    expect(scene.heard.bytes).toBeGreaterThanOrEqual(maxVainBytes);
-    expect(scene.heard.bytes).toBeLessThan(2 * logBytes() + maxVainBytes + 1500);
+    expect(scene.received.bytes).toBeGreaterThanOrEqual(maxVainBytes);
+    expect(scene.received.bytes).toBeLessThan(2 * logBytes() + maxVainBytes + 1500);
   });
 
   test('R13 is probed only once when it responds to one heartbeat many times', () => {
     scene.tick(1);
     const { round } = scene;
     scene.say({ kind: 'HeartbeatResponse', round });
-    const { bytes } = scene.heard;
+    const { bytes } = scene.received;
     for (let i = 0; i < 100; i++) scene.say({ kind: 'HeartbeatResponse', round });
     for (let i = 1; i < 100; i++) scene.say({ kind: 'HeartbeatResponse', round: round + i });
-    expect(scene.heard.bytes).toBe(bytes);
+    expect(scene.received.bytes).toBe(bytes);
   });
 });
 
@@ -195,9 +195,9 @@ describe('read requests of read-only members', () => {
     const answered = (): number => scene.cluster.trace.filter(({ name }) => name === 'SendReadIndexResponse').length;
     for (let tick = 0; tick < 5; tick++) {
       scene.tick(1);
-      const { heartbeats } = scene.heard;
+      const { heartbeats } = scene.received;
       for (let context = 0; context < 50; context++) scene.say({ kind: 'ReadIndex', context: 100 * tick + context });
-      expect(scene.heard.heartbeats - heartbeats).toBe(2);
+      expect(scene.received.heartbeats - heartbeats).toBe(2);
     }
     scene.tick(1);
     expect(answered()).toBe(250);

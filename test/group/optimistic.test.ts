@@ -152,14 +152,14 @@ describe('the optimistic state', () => {
   test('is available while the tab waits to join, and does not roll back on admission', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(tabList);
-    const heard: string[][] = [];
-    group.on('optimistic', (state) => heard.push(state));
+    const received: string[][] = [];
+    group.on('optimistic', (state) => received.push(state));
     const calls = [group.propose('x'), group.propose('y')];
     expect(group.optimistic).toEqual(['x', 'y']);
     await comeBack();
     await tabs.outcome(Promise.all(calls));
     expect(group.state).toEqual(['x', 'y']);
-    expect(heard.filter(({ length }) => length < 2)).toEqual([]);
+    expect(received.filter(({ length }) => length < 2)).toEqual([]);
   });
 });
 
@@ -174,21 +174,21 @@ describe('listeners to the optimistic state', () => {
     const { followers } = world.gather();
     const [follower = '', other = ''] = followers;
     const group = world.group(follower);
-    const heard: number[] = [];
+    const received: number[] = [];
     const parts: string[] = [];
-    group.on('optimistic', (count) => heard.push(count));
+    group.on('optimistic', (count) => received.push(count));
     const sign = group.select((count) => (count < 0 ? 'below' : 'above'), { optimistic: true });
     sign.subscribe((part) => parts.push(part));
     const calls = [group.propose(1), group.propose(-3)];
     world.clock.settle();
-    expect(heard).toEqual([-2]);
+    expect(received).toEqual([-2]);
     expect(parts).toEqual(['above', 'below']);
     await world.value(Promise.all(calls));
     await turns();
-    expect(heard).toEqual([-2]);
+    expect(received).toEqual([-2]);
     await world.value(world.group(other).propose(10));
     await world.until(() => group.state === 8, 'the other command');
-    expect(heard).toEqual([-2, 8]);
+    expect(received).toEqual([-2, 8]);
     expect(parts).toEqual(['above', 'below', 'above']);
   });
 });

@@ -25,21 +25,21 @@ describe('the state', () => {
     const world = new Groups(board);
     world.gather();
     const { getSnapshot, subscribe } = world.group('a');
-    const heard: Board[] = [];
-    const unsubscribe = subscribe((state) => heard.push(state));
-    expect(heard).toEqual([getSnapshot()]);
+    const received: Board[] = [];
+    const unsubscribe = subscribe((state) => received.push(state));
+    expect(received).toEqual([getSnapshot()]);
     await world.value(world.group('a').propose({ title: 'one' }));
     await world.value(world.group('a').propose({ nothing: true }));
     await turns();
-    expect(heard).toEqual([
+    expect(received).toEqual([
       { title: '', cards: [] },
       { title: 'one', cards: [] },
     ]);
-    expect(heard.at(-1)).toBe(getSnapshot());
+    expect(received.at(-1)).toBe(getSnapshot());
     unsubscribe();
     await world.value(world.group('a').propose({ title: 'two' }));
     await turns();
-    expect(heard).toHaveLength(2);
+    expect(received).toHaveLength(2);
     expect(getSnapshot().title).toBe('two');
   });
 });
@@ -50,17 +50,17 @@ describe('a selected value', () => {
     world.gather();
     const group = world.group('a');
     const count = group.select(({ cards }) => cards.length);
-    const heard: number[] = [];
-    const unsubscribe = count.subscribe((number) => heard.push(number));
+    const received: number[] = [];
+    const unsubscribe = count.subscribe((number) => received.push(number));
     await world.value(group.propose({ title: 'one' }));
     await world.value(group.propose({ card: 'x' }));
     await turns();
-    expect(heard).toEqual([0, 1]);
+    expect(received).toEqual([0, 1]);
     expect(count.getSnapshot()).toBe(1);
     unsubscribe();
     await world.value(group.propose({ card: 'y' }));
     await turns();
-    expect(heard).toEqual([0, 1]);
+    expect(received).toEqual([0, 1]);
     expect(count.getSnapshot()).toBe(2);
   });
 
@@ -74,15 +74,15 @@ describe('a selected value', () => {
       return { first: cards[0] };
     };
     const first = group.select(select, { isEqual: (one, other) => one.first === other.first });
-    const heard: (string | undefined)[] = [];
-    first.subscribe((part) => heard.push(part.first));
+    const received: (string | undefined)[] = [];
+    first.subscribe((part) => received.push(part.first));
     await world.value(group.propose({ card: 'x' }));
     await turns();
     const part = first.getSnapshot();
     await world.value(group.propose({ card: 'y' }));
     await turns();
     expect(first.getSnapshot()).toBe(part);
-    expect(heard).toEqual([undefined, 'x']);
+    expect(received).toEqual([undefined, 'x']);
     const before = computed;
     for (let i = 0; i < 10; i++) first.getSnapshot();
     expect(computed).toBe(before);
@@ -115,14 +115,14 @@ test('a trace listener receives the initial state and then each step, until it u
   const world = new Groups(board);
   world.gather();
   const group = world.group('a');
-  const heard: string[] = [];
-  const end = group.on('trace', (event) => heard.push(event.name));
-  expect(heard).toEqual(['InitState']);
+  const received: string[] = [];
+  const end = group.on('trace', (event) => received.push(event.name));
+  expect(received).toEqual(['InitState']);
   await world.value(group.propose({ title: 'x' }));
   world.clock.pass(1000);
-  expect(heard).toEqual(expect.arrayContaining(['Decision', 'Commit', 'Applied']));
+  expect(received).toEqual(expect.arrayContaining(['Decision', 'Commit', 'Applied']));
   end();
-  const count = heard.length;
+  const count = received.length;
   await world.value(group.propose({ title: 'y' }));
-  expect(heard).toHaveLength(count);
+  expect(received).toHaveLength(count);
 });

@@ -30,15 +30,15 @@ async function withReader(): Promise<Scene> {
   return { tabs, groups, reader };
 }
 
-type Said<M extends Message = Message> = M extends Message ? Omit<M, 'from' | 'to'> : never;
+type MessageBody<M extends Message = Message> = M extends Message ? Omit<M, 'from' | 'to'> : never;
 
 /** Sends a message to every member. */
-function say({ groups, reader: { member: from, links } }: Scene, said: Said): void {
+function say({ groups, reader: { member: from, links } }: Scene, body: MessageBody): void {
   const group = groups[0]?.id;
   for (const link of links) {
     const to = group === undefined ? undefined : link.admissionTo(group)?.member;
     if (group === undefined || to === undefined) continue;
-    const message: Message = { ...said, from, to };
+    const message: Message = { ...body, from, to };
     link.send(encodeFrame(group, message), 'control');
   }
 }
@@ -49,7 +49,7 @@ const termsOf = ({ groups }: Scene): number[] => groups.map((group) => group.sta
 const number = fc.oneof(fc.nat(12), fc.maxSafeNat());
 
 /** Every kind of Raft message that a learner sends. */
-const saying: fc.Arbitrary<Said> = fc.oneof(
+const saying: fc.Arbitrary<MessageBody> = fc.oneof(
   fc.record({
     kind: fc.constant('AppendEntriesResponse' as const),
     term: number,
@@ -83,7 +83,7 @@ test("M18 no message of a reader raises a member's term or stops a member", asyn
   const before = termsOf(scene);
   let proposed = 0;
   for (const batch of fc.sample(fc.array(saying, { minLength: 1, maxLength: 40 }), 50)) {
-    for (const said of batch) say(scene, said);
+    for (const body of batch) say(scene, body);
     await tabs.pass(20);
     const group = groups[proposed % groups.length];
     expect(await tabs.outcome(group?.propose('x') ?? Promise.reject(new Error()))).toBe(++proposed);
@@ -134,10 +134,10 @@ test('F4 a reader that sends committed entries, or offers to serve subscribers, 
     contact,
   } as const;
   const withRoom = { kind: 'Fetch', term: 1, commit: 0, held: null, room: 8, insists: false, question: 1 } as const;
-  for (const said of [committed, withRoom]) {
+  for (const body of [committed, withRoom]) {
     const scene = await withReader();
     const before = termsOf(scene);
-    say(scene, said);
+    say(scene, body);
     await scene.tabs.until(() => scene.reader.state.isClosed, 'the end of its links');
     expect(scene.reader.state.refusals).toContain('read-only');
     expect(termsOf(scene)).toEqual(before);
@@ -175,15 +175,15 @@ test('a reader may send one frame for each frame it receives, plus a fixed allow
   const clock = { now: () => 0 };
   const peerLinks = new GroupLinks('GGGGGGGGGGGGGGGGGGGGGG' as GroupId, clock);
   const link = { encode: encodeFrame, send: () => true } as unknown as PeerLink;
-  const heard = (): number => {
+  const received = (): number => {
     let count = 0;
     while (peerLinks.mayReaderSend(link)) count++;
     return count;
   };
-  const unasked = heard();
+  const unasked = received();
   expect(unasked).toBeGreaterThan(100);
   const from = 'AAAAAAAAAAAAAAAAAAAAAA.IIIIIIIIIII' as NodeId;
   for (let i = 0; i < 5000; i++) peerLinks.sendOver(link, { kind: 'Join', member: from, machine: 'm' }, 'control');
-  expect(heard()).toBe(5000);
-  expect(heard()).toBe(0);
+  expect(received()).toBe(5000);
+  expect(received()).toBe(0);
 });

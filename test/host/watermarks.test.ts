@@ -106,7 +106,7 @@ test.each([
 ])("I12 %s in another page's report about the server", (_, reported, expected) => {
   const known = { name: null, at: 0, isSameBrowser: false, point: { mark: 2, commit: 5 }, ledTerm: 7 };
   const { lastSeen } = start({ [server]: known });
-  lastSeen.heardOfTerm(server, reported.term, reported.mark);
+  lastSeen.recordServerTerm(server, reported.term, reported.mark);
   expect(lastSeen.termLedBy(server)).toBe(expected.term);
   expect(lastSeen.watermarkOf(server)).toEqual({ mark: expected.mark, commit: 5 });
 });
@@ -118,6 +118,6 @@ test.each([
 ])('I12 with a link to the %s in incarnation %i, term 8 of incarnation 2 is stored as %s', (member, mark, term) => {
   const { lastSeen, connect, afterCrash } = start();
   connect({ mark, commit: 0 }, member);
-  lastSeen.heardOfTerm(server, 8, 2);
+  lastSeen.recordServerTerm(server, 8, 2);
   expect(afterCrash().termLedBy(server)).toBe(term);
 });

@@ -42,15 +42,15 @@ describe('the chat', () => {
   test('stores messages in log order, with their author and time', () => {
     const command = fc.record({ say: fc.string({ minLength: 1 }), as: fc.constantFrom('A', '') });
     agreesWithModel(chat(), command, () => {
-      const said: (ChatMessage & { index: number })[] = [];
+      const sent: (ChatMessage & { index: number })[] = [];
       return {
         apply({ say, as }, { index, wallTime: time, proposer }) {
-          said.push({ index, text: say, name: as, member: proposer, time });
+          sent.push({ index, text: say, name: as, member: proposer, time });
           return index;
         },
         check: (state) => {
-          expect(messagesAfter(state, 0)).toEqual(said);
-          expect(messagesAfter(state, 3, 2)).toEqual(said.slice(3, 5));
+          expect(messagesAfter(state, 0)).toEqual(sent);
+          expect(messagesAfter(state, 3, 2)).toEqual(sent.slice(3, 5));
         },
       };
     });

@@ -197,11 +197,11 @@ interface Outcome {
 
 function check(world: World<string[], string, number>, leader: string, outcome: Outcome): void {
   const { siege, ticks, grownBy, heartbeats } = outcome;
-  const { sent: said, received: heard } = siege;
+  const { sent, received } = siege;
   const state = world.process(leader).disk.state;
   const entries = state?.entries ?? [];
   const fail = (what: string): never => {
-    throw new Error(`${what}, after ${said.messages} messages of ${said.bytes} bytes in ${ticks} ticks`);
+    throw new Error(`${what}, after ${sent.messages} messages of ${sent.bytes} bytes in ${ticks} ticks`);
   };
   if (world.leader !== leader) fail('the leader has changed');
   const snapshotBytes = state?.snapshot?.bytes ?? 0;
@@ -212,8 +212,9 @@ function check(world: World<string[], string, number>, leader: string, outcome: 
   if (keeps > mayKeep) fail(`the log has ${keeps} bytes, where ${mayKeep} are enough`);
   // Allow all data twice, `maxVainBytes`, heartbeats, commit notifications, and a short response to each message.
   const due = entryWeight * (grownBy + snapshotEntries) + (1 + grownBy / snapshotEntries) * snapshotBytes;
-  const allowed = 2 * due + raft.maxVainBytes + snapshotBytes + 60 * ticks + 2 * said.bytes;
-  if (heard.bytes > allowed) fail(`the reader was sent ${heard.bytes} bytes, where ${Math.round(allowed)} are enough`);
+  const allowed = 2 * due + raft.maxVainBytes + snapshotBytes + 60 * ticks + 2 * sent.bytes;
+  if (received.bytes > allowed)
+    fail(`the reader was sent ${received.bytes} bytes, where ${Math.round(allowed)} are enough`);
   // Two followers get the regular heartbeats, those for the group's own reads, and one per tick for readers.
   if (heartbeats > 4 * ticks + 20) fail(`the others were sent ${heartbeats} heartbeats`);
 }

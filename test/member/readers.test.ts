@@ -9,11 +9,11 @@ test(
   'M18 R23 a malicious reader cannot amplify traffic, block log compaction or depose the leader',
   { timeout: 30_000 },
   () => {
-    let said = 0;
+    let payloads = 0;
     const attack = (seed: number): void => {
-      said += besiege(seededRandom(seed)).sent.messages;
+      payloads += besiege(seededRandom(seed)).sent.messages;
     };
     fc.assert(fc.property(fc.nat(), attack), { numRuns: cases(10) });
-    expect(said).toBeGreaterThan(1000);
+    expect(payloads).toBeGreaterThan(1000);
   },
 );

@@ -49,7 +49,7 @@ typedef Browser {
   byte unmarked; /* the entries that its watermark of the server does not cover */
   byte ownGeneration;
   bool mayWrite; /* the answer of `authorize` */
-  bool isHeard
+  bool hasReported
 }
 Browser b[2];
 
@@ -68,7 +68,7 @@ hidden byte i, reported;
 #define isTrusted(x) rule(P26_ONLY_WRITERS, b[x].mayWrite && (disabled != P26_NEWEST_PERMISSIONS || disk.mayWrite[x]))
 #define isPresent(x) ((b[x].link == LINKED && disabled != I10_AWAIT_LINKED) || \
   (b[x].link == CONNECTING && disabled != I10_AWAIT_CONNECTING))
-#define isAwaited(x) (isPresent(x) && isTrusted(x) && !b[x].isHeard)
+#define isAwaited(x) (isPresent(x) && isTrusted(x) && !b[x].hasReported)
 
 inline append() {
   unwritten = unwritten | 1 << entries;
@@ -84,7 +84,7 @@ inline copy(from, to) {
 inline stopProcess() {
   unwritten = 0;
   collected = 0;
-  for (i : 0 .. 1) { b[i].link = OFFLINE; b[i].isHeard = false }
+  for (i : 0 .. 1) { b[i].link = OFFLINE; b[i].hasReported = false }
   skip
 }
 
@@ -176,7 +176,7 @@ inline receiveAppend() {
 
 /* Without a link to the server, it fetches the committed entries of a browser with write access (F1, F4). */
 inline pull(source) {
-  b[me].link != LINKED && !b[me].isHeard && source.mayWrite && source.ownGeneration == b[me].ownGeneration &&
+  b[me].link != LINKED && !b[me].hasReported && source.mayWrite && source.ownGeneration == b[me].ownGeneration &&
     contains(source.knownCommitted, b[me].log) ->
   if
   :: disabled == I12_WATERMARK_COVERS_PULLED -> b[me].unmarked = b[me].unmarked | (source.knownCommitted & ~b[me].log)
@@ -192,7 +192,7 @@ inline learnCommit() {
 
 inline sendLog() {
   server == RECOVERING && b[me].link == LINKED && isTrusted(me) ->
-  b[me].isHeard = true;
+  b[me].hasReported = true;
   if
   :: !b[me].mayWrite -> collect(FORGED)
   :: b[me].mayWrite && disabled == I10_WHOLE_LOGS -> collect(b[me].knownCommitted)

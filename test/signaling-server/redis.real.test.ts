@@ -271,7 +271,7 @@ describe.skipIf(!hasRedis)('servers that share topics through Redis', { timeout:
           here.act(one);
           there.act(one);
           await there.settle(one.peer, shared);
-          expect(there.heard).toEqual(here.heard);
+          expect(there.delivered).toEqual(here.delivered);
         }
         await Promise.all(shared.map((topics) => topics.close()));
       }),
@@ -306,7 +306,7 @@ const step: fc.Arbitrary<Step> = fc.record({
 
 /** A set of peers with fixed names that record the messages they receive. */
 class World {
-  readonly heard: string[][] = [];
+  readonly delivered: string[][] = [];
   readonly #topicsOf: (peer: number) => Topics;
   readonly #peers: RecordingPeer[] = [];
 
@@ -315,7 +315,7 @@ class World {
     for (let i = 0; i < peerCount; i++) {
       const peer = new RecordingPeer(`peer ${i}`);
       this.#peers.push(peer);
-      this.heard.push(peer.heard);
+      this.delivered.push(peer.delivered);
     }
   }
 
@@ -351,7 +351,7 @@ class World {
 class RecordingPeer implements Peer {
   readonly name: string;
   readonly address = '127.0.0.1';
-  readonly heard: string[] = [];
+  readonly delivered: string[] = [];
   readonly topics = new Set<string>();
   #arrived: () => void = () => undefined;
 
@@ -369,13 +369,13 @@ class RecordingPeer implements Peer {
   }
 
   deliver(topic: string, message: ServerMessage): void {
-    if (this.topics.has(topic)) this.heard.push(JSON.stringify(message));
+    if (this.topics.has(topic)) this.delivered.push(JSON.stringify(message));
     this.#arrived();
   }
 
   refuse({ code, topic }: ProtocolError): void {
     if (topic !== null) this.topics.delete(topic);
-    this.heard.push(`${topic}: ${code}`);
+    this.delivered.push(`${topic}: ${code}`);
   }
 
   /** Joins and leaves a topic, as a barrier for all earlier operations on that server. */

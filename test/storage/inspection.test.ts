@@ -82,12 +82,12 @@ test('flotilla inspect prints a report, exports and imports, and refuses a missi
   await level.close();
 
   const file = join(root, 'store');
-  const said = run('inspect', directory, '--export', file);
-  expect(said.status).toBe(0);
-  expect(said.stdout).toContain('term 3, vote b, commit 9');
-  expect(said.stdout).toContain('7 to 12, last term 3');
-  expect(said.stdout).toContain('at index 8, term 1, 150000 bytes: intact');
-  expect(said.stdout).not.toContain(access);
+  const output = run('inspect', directory, '--export', file);
+  expect(output.status).toBe(0);
+  expect(output.stdout).toContain('term 3, vote b, commit 9');
+  expect(output.stdout).toContain('7 to 12, last term 3');
+  expect(output.stdout).toContain('at index 8, term 1, 150000 bytes: intact');
+  expect(output.stdout).not.toContain(access);
 
   const ofFile = run('inspect', file, '--json');
   expect([ofFile.status, ofFile.stderr]).toEqual([0, '']);

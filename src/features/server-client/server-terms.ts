@@ -42,7 +42,7 @@ export class ServerTerms implements GroupFeature {
       const message = this.#received.get(link);
       if (message?.term !== lastTerm) continue;
       this.#received.delete(link);
-      lastSeen.heardOfTerm(message.server, message.term, message.incarnation);
+      lastSeen.recordServerTerm(message.server, message.term, message.incarnation);
     }
   }
 

@@ -52,7 +52,7 @@ interface Neighbor {
   /** The version of `routes`; null until they have arrived. */
   version: number | null;
   routes: readonly PacketRoute[];
-  heardAt: number;
+  lastReceivedAt: number;
 }
 
 /** What the router knows about one channel. */
@@ -174,8 +174,8 @@ export class Router {
   #received(port: Port, sender: string, packet: Packet | null): void {
     const { neighbors, channel } = port;
     if (channel.failure !== null || (neighbors.size >= maxHosts && !neighbors.has(sender))) return;
-    const neighbor = neighbors.get(sender) ?? { version: null, routes: [], heardAt: 0 };
-    neighbor.heardAt = this.#ticks;
+    const neighbor = neighbors.get(sender) ?? { version: null, routes: [], lastReceivedAt: 0 };
+    neighbor.lastReceivedAt = this.#ticks;
     neighbors.set(sender, neighbor);
     switch (packet?.kind) {
       case 'envelope':
@@ -212,8 +212,8 @@ export class Router {
     for (const port of this.#ports) {
       // On a channel that has failed, the beacon is the retry.
       if (this.#ticks % beaconTicks === 0 || port.channel.failure !== null) this.#sendBeacon(port);
-      for (const [id, { heardAt }] of port.neighbors) {
-        if (this.#ticks - heardAt <= silentTicks) continue;
+      for (const [id, { lastReceivedAt }] of port.neighbors) {
+        if (this.#ticks - lastReceivedAt <= silentTicks) continue;
         port.neighbors.delete(id);
         port.channel.forget(id);
         this.update();

@@ -17,7 +17,7 @@ export function ringAfter<Host>(self: HostId, hosts: readonly Host[], idOf: (hos
 
 export class LinkLimit {
   readonly #self: HostId;
-  /** The hosts whose last hello said that they limit their links. */
+  /** The hosts whose last hello announced that they limit their links. */
   readonly #limiting = new Set<HostId>();
   #omitted: ReadonlySet<HostId> = new Set();
   /** Whether `isEnabled` has changed since all hosts were last told. */

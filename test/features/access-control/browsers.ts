@@ -17,14 +17,14 @@ import { signalingUrl, Tabs } from '../../host/tabs.ts';
 import type { LocalGroup } from '../../../src/host/local-group.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
 
-export interface Said {
+export interface AuthoredText {
   readonly by: string;
   readonly text: string;
 }
 
-export const sayings: MachineDefinition<readonly Said[], string, number> = defineMachine({
+export const sayings: MachineDefinition<readonly AuthoredText[], string, number> = defineMachine({
   name: 'sayings',
-  initial: [] as readonly Said[],
+  initial: [] as readonly AuthoredText[],
   may: 'editor',
   apply: (state, text: string, { author }) => ({
     state: [...state, { by: author.id, text }],
@@ -32,7 +32,7 @@ export const sayings: MachineDefinition<readonly Said[], string, number> = defin
   }),
 });
 
-export type Sayings = Group<readonly Said[], string, number>;
+export type Sayings = Group<readonly AuthoredText[], string, number>;
 
 export type FrameObserver = (at: number, receiver: number, frame: Uint8Array) => void;
 

@@ -20,7 +20,7 @@ class Life {
   readonly #hosts = new Map<number, Host>();
   readonly #open = new Map<number, Sayings>();
   readonly #members = new Set<number>();
-  readonly #said: string[] = [];
+  readonly #payloads: string[] = [];
   /** Invite links that a removal has revoked. */
   readonly #ended: string[] = [];
   #link = '';
@@ -104,9 +104,9 @@ class Life {
   }
 
   async #say(by: Sayings): Promise<void> {
-    const text = `${this.#said.length}`;
+    const text = `${this.#payloads.length}`;
     await this.#browsers.outcome(by.propose(text));
-    this.#said.push(text);
+    this.#payloads.push(text);
   }
 
   async #remove(owner: Sayings, number: number): Promise<void> {
@@ -233,7 +233,7 @@ class Life {
     return numbers.every((number) => {
       const group = this.#open.get(number);
       return (
-        group !== undefined && isRunning(group) && group.state.map(({ text }) => text).join() === this.#said.join()
+        group !== undefined && isRunning(group) && group.state.map(({ text }) => text).join() === this.#payloads.join()
       );
     });
   }

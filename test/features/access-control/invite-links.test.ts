@@ -2,19 +2,19 @@
 import { describe, expect, test } from 'vitest';
 import { decodeInvite, encodeInvite, inspectInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
-import { Browsers, stopReasonOf, isRunning, type Said, type Sayings, sayings } from './browsers.ts';
+import { Browsers, stopReasonOf, isRunning, type AuthoredText, type Sayings, sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const open = defineMachine({
   name: 'sayings',
-  initial: [] as readonly Said[],
+  initial: [] as readonly AuthoredText[],
   apply: (state, text: string) => ({ state: [...state, { by: '', text }], result: state.length + 1 }),
 });
 
 const controlled = defineMachine({
   name: 'sayings',
   version: 2,
-  initial: [] as readonly Said[],
+  initial: [] as readonly AuthoredText[],
   may: 'editor',
   apply: (state, text: string) => ({ state: [...state, { by: '', text }], result: state.length + 1 }),
   previous: open,

@@ -5,13 +5,16 @@ import { forceNewGeneration } from '../../../src/features/recovery/new-generatio
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
-import { Browsers, isRunning, type Said, type Sayings, stopReasonOf } from './browsers.ts';
+import { Browsers, isRunning, type AuthoredText, type Sayings, stopReasonOf } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const rules = {
   name: 'sayings',
-  initial: [] as readonly Said[],
-  apply: (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: state.length + 1 }),
+  initial: [] as readonly AuthoredText[],
+  apply: (state: readonly AuthoredText[], text: string) => ({
+    state: [...state, { by: '', text }],
+    result: state.length + 1,
+  }),
 };
 const before = defineMachine(rules);
 const after = defineMachine({ ...rules, version: 2, may: 'editor', previous: before });

@@ -7,12 +7,12 @@ import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
-import { Browsers, stopReasonOf, isRunning, type Said, type Sayings } from './browsers.ts';
+import { Browsers, stopReasonOf, isRunning, type AuthoredText, type Sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
 const before = defineMachine({
   name: 'sayings',
-  initial: [] as readonly Said[],
+  initial: [] as readonly AuthoredText[],
   apply: (state, text: string, { proposer }) => ({
     state: [...state, { by: proposer, text }],
     result: state.length + 1,
@@ -22,7 +22,7 @@ const before = defineMachine({
 const after = defineMachine({
   name: 'sayings',
   version: 2,
-  initial: [] as readonly Said[],
+  initial: [] as readonly AuthoredText[],
   may: 'editor',
   apply: (state, text: string, { author }) => ({
     state: [...state, { by: author.id, text }],

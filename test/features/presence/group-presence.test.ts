@@ -344,7 +344,7 @@ describe('a presence definition', () => {
 });
 
 describe('a host with an invite', () => {
-  const said = (received: readonly Uint8Array[]): unknown[] =>
+  const sent = (received: readonly Uint8Array[]): unknown[] =>
     received.map((frame) => decodeFrame(frame).message).filter(({ kind }) => kind === 'Presence');
 
   test('that is read-only can publish a presence value and receive those of other members', async () => {
@@ -352,7 +352,7 @@ describe('a host with an invite', () => {
     const [a] = (await gather(tabs, 1)) as [Room];
     a.presence.set({ name: 'Ann' });
     const { state, member, received } = await intruder(tabs, a.readOnlyInvite);
-    await tabs.until(() => said(received).length === 1, 'what is shown');
+    await tabs.until(() => sent(received).length === 1, 'what is shown');
     const frame = { kind: 'Presence', from: member, to: a.memberId, run: 1, version: 1, ttlMs: 30_000 } as const;
     state.link?.send(encodeFrame(a.id, { ...frame, value: encodeBounded({ name: 'reader' }) }), 'control');
     await tabs.until(() => names(a).length === 1, 'the reader');

@@ -87,7 +87,7 @@ test('passes on the token of a socket that has closed during hibernation, if the
     serializeAttachment: vi.fn(),
     deserializeAttachment: () => ({
       name,
-      heardAt: Date.now(),
+      lastReceivedAt: Date.now(),
       topics: [{ topic: 'room', joined: position, asked: position }],
     }),
   });

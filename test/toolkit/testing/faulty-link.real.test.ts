@@ -36,7 +36,7 @@ describe.each([
 });
 
 class End implements LinkListener {
-  readonly heard: number[] = [];
+  readonly observed: number[] = [];
   readonly ends: LinkEnd['reason'][] = [];
 
   progressCount = 0;
@@ -46,7 +46,7 @@ class End implements LinkListener {
   }
 
   received([first = -1]: Uint8Array): void {
-    this.heard.push(first);
+    this.observed.push(first);
   }
 
   closed({ reason }: LinkEnd): void {
@@ -79,10 +79,10 @@ test('a FaultyLink at one end can cut both directions when the other end, such a
   for (const number of [1, 2, 3]) other.send(frame(number), 'control');
   layer.send(frame(9), 'control');
   await arrive();
-  expect(ends.map(({ heard }) => heard)).toEqual([[], []]);
+  expect(ends.map(({ observed }) => observed)).toEqual([[], []]);
   layer.setFaults(noFaults);
   await arrive();
-  expect(ends.map(({ heard }) => heard)).toEqual([[1, 2, 3], [9]]);
+  expect(ends.map(({ observed }) => observed)).toEqual([[1, 2, 3], [9]]);
 });
 
 test('a one-way cut buffers frames in order until it heals, and does not affect the other direction', async () => {
@@ -90,11 +90,11 @@ test('a one-way cut buffers frames in order until it heals, and does not affect 
   for (const number of [1, 2, 3]) links[0].send(frame(number), 'control');
   links[1].send(frame(9), 'control');
   await arrive();
-  expect(ends.map(({ heard }) => heard)).toEqual([[9], []]);
+  expect(ends.map(({ observed }) => observed)).toEqual([[9], []]);
   for (const link of links) link.setFaults(noFaults);
   links[0].send(frame(4), 'control');
   await arrive();
-  expect(ends[1].heard).toEqual([1, 2, 3, 4]);
+  expect(ends[1].observed).toEqual([1, 2, 3, 4]);
 });
 
 test('a peer behind a cut does not see the close, and its link fails after a timeout', async () => {
@@ -123,12 +123,12 @@ test('frames arrive after the delay, and keep their order when the delay ends', 
   links[0].send(frame(1), 'bulk');
   clock.pass(499);
   await arrive();
-  expect(ends[1].heard).toEqual([]);
+  expect(ends[1].observed).toEqual([]);
   links[0].setFaults(noFaults);
   links[0].send(frame(2), 'bulk');
   clock.pass(1);
   await arrive();
-  expect(ends[1].heard).toEqual([1, 2]);
+  expect(ends[1].observed).toEqual([1, 2]);
 });
 
 const throttled = [{ bytesPerSecond: 1000 }, { bytesPerSecond: 1000 }] as const;
@@ -144,9 +144,9 @@ test('with limited bandwidth, both ends see a frame progress, and a control fram
   links[0].send(frame(2), 'control');
   await arrive();
   clock.pass(5900);
-  expect(ends[1].heard).toEqual([2]);
+  expect(ends[1].observed).toEqual([2]);
   clock.pass(200);
-  expect(ends[1].heard).toEqual([2, 1]);
+  expect(ends[1].observed).toEqual([2, 1]);
   expect(links[0].progress().pendingBytes).toBe(0);
 });
 
@@ -155,9 +155,9 @@ test('with limited bandwidth, the close arrives after the frames that were sent 
   links[0].send(new Uint8Array(1000).fill(1), 'bulk');
   links[0].close();
   await arrive();
-  expect(ends[1]).toMatchObject({ heard: [], ends: [] });
+  expect(ends[1]).toMatchObject({ observed: [], ends: [] });
   clock.pass(1100);
-  expect(ends[1]).toMatchObject({ heard: [1], ends: ['closed-by-peer'] });
+  expect(ends[1]).toMatchObject({ observed: [1], ends: ['closed-by-peer'] });
 });
 
 test('with packet loss, every frame is retransmitted and arrives in order', async () => {
@@ -165,10 +165,10 @@ test('with packet loss, every frame is retransmitted and arrives in order', asyn
   const numbers = Array.from({ length: 50 }, (_, i) => i);
   for (const number of numbers) links[0].send(frame(number), 'control');
   await arrive();
-  expect(ends[1].heard.length).toBeLessThan(50);
-  for (let i = 0; i < 1000 && ends[1].heard.length < 50; i++) {
+  expect(ends[1].observed.length).toBeLessThan(50);
+  for (let i = 0; i < 1000 && ends[1].observed.length < 50; i++) {
     clock.pass(100);
     await arrive();
   }
-  expect(ends[1].heard).toEqual(numbers);
+  expect(ends[1].observed).toEqual(numbers);
 });

@@ -112,9 +112,9 @@ test('P14 a host that does not adopt the forced recovery of its peer refuses the
   const { alice, bob, secret } = cast;
   const proof = new Uint8Array(96).fill(5);
   const later = [{ id: group, index: 7, term: 3, proof }];
-  const heard: unknown[] = [];
+  const observed: unknown[] = [];
   const met: GroupEntry['onOtherGeneration'] = (generation, _kind, from) => {
-    heard.push([generation, from]);
+    observed.push([generation, from]);
     return Promise.resolve(true);
   };
   const [one, other] = connect(
@@ -122,7 +122,7 @@ test('P14 a host that does not adopt the forced recovery of its peer refuses the
     host(bob, secret, { generation: [], onOtherGeneration: met }),
   );
   await until(() => one.refusals.some(({ by, reason }) => by === 'them' && reason === 'recovered-twice'), 'the reason');
-  expect(heard).toEqual([[later, alice.id]]);
+  expect(observed).toEqual([[later, alice.id]]);
   expect([one, other].some(isConnected)).toBe(false);
 });
 

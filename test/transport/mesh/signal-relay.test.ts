@@ -30,13 +30,13 @@ class Scene {
 
   link(number: number): SecureLink {
     const peer = hostOf(number);
-    const heard: SharedMessage[] = [];
-    this.told.set(peer, heard);
+    const received: SharedMessage[] = [];
+    this.told.set(peer, received);
     const link = {
       peer,
       shares: () => true,
       bufferedBytes: () => this.buffered,
-      sendLinkMessage: (message: SharedMessage) => heard.push(message),
+      sendLinkMessage: (message: SharedMessage) => received.push(message),
     } as unknown as SecureLink;
     this.peers.set(peer, { link, path: undefined });
     return link;
@@ -125,7 +125,7 @@ test('link changes are announced to peers immediately, then at most once per tic
 describe('N7 a host with many links', () => {
   const numbers = Array.from({ length: 20 }, (_, i) => i + 1);
   const announce = (): number[] => {
-    for (const heard of scene.told.values()) heard.length = 0;
+    for (const received of scene.told.values()) received.length = 0;
     scene.signalRelay.tick();
     scene.signalRelay.announceLinks(group);
     return numbers.filter((number) => scene.heardBy(number).length > 0);

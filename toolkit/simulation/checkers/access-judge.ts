@@ -13,7 +13,7 @@ import type { UserRecord } from '../../../src/features/access-control/table/reco
 import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 
 /** A command in an access-controlled group, with its claimed author (`by`) and its actual signer. */
-export interface Deed {
+export interface SignedAction {
   readonly by: HostId;
   readonly signer: HostId;
   /** The last log index at the time the command's session was opened. */
@@ -84,13 +84,13 @@ export class AccessJudge {
   /**
    * Call this before `table` applies the command. Then call the returned function with whether the command succeeded.
    */
-  watch(table: AccessTable, deed: Deed): (isDone: boolean) => void {
-    for (const device of devicesIn(deed.act)) this.#devices.add(device);
-    const author = table.authorOf(deed.by);
-    const mayDo = author !== null && (author.role === 'owner' || mayAnybody(deed.act, author, table));
-    const roles = deed.act === 'write' ? [] : [...this.#devices].map((id) => [id, roleIn(table, id)] as const);
-    const before = { author, mayDo, users: deed.act === 'write' ? [] : table.users, roles: new Map(roles) };
-    return (isDone) => this.#judge(table, deed, before, isDone);
+  watch(table: AccessTable, action: SignedAction): (isDone: boolean) => void {
+    for (const device of devicesIn(action.act)) this.#devices.add(device);
+    const author = table.authorOf(action.by);
+    const mayDo = author !== null && (author.role === 'owner' || mayAnybody(action.act, author, table));
+    const roles = action.act === 'write' ? [] : [...this.#devices].map((id) => [id, roleIn(table, id)] as const);
+    const before = { author, mayDo, users: action.act === 'write' ? [] : table.users, roles: new Map(roles) };
+    return (isDone) => this.#judge(table, action, before, isDone);
   }
 
   /** Discards everything recorded after the log index `last`, because a forced recovery has dropped those entries. */
@@ -104,8 +104,8 @@ export class AccessJudge {
     this.#admittedAt.clear();
   }
 
-  #judge(table: AccessTable, deed: Deed, before: Before, isDone: boolean): void {
-    const { by, signer, opened, act, at } = deed;
+  #judge(table: AccessTable, action: SignedAction, before: Before, isDone: boolean): void {
+    const { by, signer, opened, act, at } = action;
     const { wrong } = this.#init;
     const { author, mayDo } = before;
     const isOfNow = opened >= (this.#admittedAt.get(by) ?? 0);
@@ -120,7 +120,7 @@ export class AccessJudge {
       if (act.kind === 'begin' && !isFirst) wrong('access control was enabled a second time');
       if (act.kind === 'take-over') this.#judgeTakeOver(by, before.users, at);
       if (act.kind === 'join') this.#judgeJoin(table, act, at);
-      this.#remember(table, deed, before);
+      this.#remember(table, action, before);
     }
     if (!table.users.some(({ role }) => role === 'owner')) wrong('the group has no owner');
     // `join` and `secret` are automatic, so they do not count as user activity.
@@ -166,7 +166,7 @@ export class AccessJudge {
   }
 
   /** Records the demotions, removals, new invites and secret holders that result from a command. */
-  #remember(table: AccessTable, { by, act, at: { index } }: Deed, { author, users, roles }: Before): void {
+  #remember(table: AccessTable, { by, act, at: { index } }: SignedAction, { author, users, roles }: Before): void {
     if (act === 'write') return;
     const { humanOf } = this.#init;
     // A user who leaves removes all of their devices. That is not a demotion of the humans who use those devices.
@@ -198,14 +198,14 @@ export class AccessJudge {
 
 const roleIn = (table: AccessTable, device: HostId): Role | null => table.authorOf(device)?.role ?? null;
 
-function devicesIn(act: Deed['act']): readonly HostId[] {
+function devicesIn(act: SignedAction['act']): readonly HostId[] {
   if (act === 'write') return [];
   if (act.kind === 'begin') return act.users.map(({ device }) => device);
   return act.kind === 'join' ? [act.device] : [];
 }
 
 /** Returns whether `author` may perform `act` without being an owner. */
-function mayAnybody(act: Deed['act'], author: Author, table: AccessTable): boolean {
+function mayAnybody(act: SignedAction['act'], author: Author, table: AccessTable): boolean {
   if (act === 'write') return true;
   if (act.kind === 'remove') return act.user === author.id;
   if (act.kind === 'remove-device') return table.device(act.device)?.user === author.id;

@@ -15,7 +15,7 @@ import { type AccessRules, type Right, standardAccessRules } from '../../../src/
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { simGroup, simKeys } from '../../world/sim-access-control.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
-import { type Deed, AccessJudge } from './access-judge.ts';
+import { type SignedAction, AccessJudge } from './access-judge.ts';
 import type { Fail } from './violation.ts';
 
 const publicKeyBytes = 32;
@@ -35,7 +35,7 @@ export const stranger = 'stranger' as HostId;
 /** The separator in device names. Devices of the same simulated human have the same name up to this character. */
 export const nextBrowser = '-';
 
-type Watch = (table: AccessTable, act: Deed['act'], at: Moment) => (isDone: boolean) => void;
+type Watch = (table: AccessTable, act: SignedAction['act'], at: Moment) => (isDone: boolean) => void;
 
 /** An `AccessTable` that reports every command, and whether it succeeded, to a watcher. */
 class WatchedTable extends AccessTable {
@@ -46,7 +46,7 @@ class WatchedTable extends AccessTable {
     this.#watch = watch;
   }
 
-  #tell<Result>(act: Deed['act'], at: Moment, take: () => Result): Result {
+  #tell<Result>(act: SignedAction['act'], at: Moment, take: () => Result): Result {
     const tell = this.#watch(this, act, at);
     let isDone = false;
     try {
@@ -121,7 +121,7 @@ export class AuthorsChecker {
  * Returns the device that an entry names as its author, and the device that signed it. The entry that enables access
  * control is unsigned.
  */
-function signedIn({ raft }: MemberRun, index: Index): Pick<Deed, 'by' | 'signer' | 'opened'> {
+function signedIn({ raft }: MemberRun, index: Index): Pick<SignedAction, 'by' | 'signer' | 'opened'> {
   const entry = raft.entryAt(index);
   if (entry === undefined) throw new RangeError(`entry ${index} was applied, but is missing from the log`);
   const { session, sequence, payloadAt, isSigned } = decodeHeader(entry.data);

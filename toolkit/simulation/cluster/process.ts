@@ -394,14 +394,14 @@ export class SimProcess<State, Command, Result> implements Station {
     this.run(() => {
       const { changesMessage, asInThePaper, isUnguarded } = this.#init;
       this.#init.network.slowLinks?.watcher?.received(message);
-      const said = asInThePaper ? paperMessage(message) : message;
-      const changed = changesMessage === null ? said : changesMessage(said, this.raft);
+      const original = asInThePaper ? paperMessage(message) : message;
+      const changed = changesMessage === null ? original : changesMessage(original, this.raft);
       const arrived = changed !== null && isUnguarded ? unguardedMessage(changed, this.raft) : changed;
       const run = this.#watched;
       if (arrived === null || run === null) return;
       const { commit } = run.raft;
       this.#member?.receive(arrived);
-      if (this.#member?.stopped === null) this.#init.watcher.received(run, said, commit);
+      if (this.#member?.stopped === null) this.#init.watcher.received(run, original, commit);
     });
   }
 

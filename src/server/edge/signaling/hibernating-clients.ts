@@ -15,7 +15,7 @@ export interface SocketContext {
 /** A deployment closes all sockets, so no other release reads this. */
 interface Attachment extends SavedConnection {
   readonly network: string;
-  readonly heardAt: number;
+  readonly lastReceivedAt: number;
   readonly topics: readonly (SavedConnection['topics'][number] & Seat)[];
 }
 
@@ -28,7 +28,7 @@ interface Client {
   readonly socket: AttachedSocket;
   readonly adapter: SignalingSocket;
   readonly connection: Connection;
-  heardAt: number;
+  lastReceivedAt: number;
   /** Cancels the timer that enforces `handshakeMs`; null while the client is in a topic. */
   stopChecking: (() => void) | null;
 }
@@ -69,12 +69,12 @@ export class HibernatingClients {
   }
 
   /** Records an event of a socket, and returns its client; undefined if the server has closed it. */
-  heardFrom(socket: WebSocket): Client | undefined {
+  receivedFrom(socket: WebSocket): Client | undefined {
     // The runtime may not list a socket that has closed during hibernation, but its peers need a `peer-left`.
     if (!this.#clients.has(socket)) this.#restore([socket]);
     const client = this.#clients.get(socket);
     if (client === undefined) return undefined;
-    client.heardAt = this.#config.signaling.clock.now();
+    client.lastReceivedAt = this.#config.signaling.clock.now();
     this.#saveSoon(socket);
     this.#closeSilent();
     return client;
@@ -100,8 +100,8 @@ export class HibernatingClients {
     const now = signaling.clock.now();
     if (now - this.#sweptAt < checkMs) return;
     this.#sweptAt = now;
-    for (const { connection, heardAt } of this.#clients.values()) {
-      if (now - heardAt > silentMs) connection.end('draining', `the client was silent for ${silentMs} ms`);
+    for (const { connection, lastReceivedAt } of this.#clients.values()) {
+      if (now - lastReceivedAt > silentMs) connection.end('draining', `the client was silent for ${silentMs} ms`);
     }
   }
 
@@ -125,8 +125,14 @@ export class HibernatingClients {
     const adapter = new SignalingSocket(socket, 2 * signaling.maxMessageBytes);
     adapter.on('sent', () => this.#saveSoon(socket));
     const connection = new Connection(adapter.asServerSocket, network, this.#topics, signaling, saved);
-    const heardAt = saved?.heardAt ?? signaling.clock.now();
-    const client: Client = { socket: socket as AttachedSocket, adapter, connection, heardAt, stopChecking: null };
+    const lastReceivedAt = saved?.lastReceivedAt ?? signaling.clock.now();
+    const client: Client = {
+      socket: socket as AttachedSocket,
+      adapter,
+      connection,
+      lastReceivedAt,
+      stopChecking: null,
+    };
     this.#clients.set(socket, client);
     adapter.once('close', () => {
       this.#clients.delete(socket);
@@ -149,10 +155,10 @@ export class HibernatingClients {
 
   #save(client: Client): void {
     const { clock } = this.#config.signaling;
-    const { socket, connection, heardAt } = client;
+    const { socket, connection, lastReceivedAt } = client;
     const saved = connection.save();
     const topics = saved.topics.map((each) => ({ ...each, ...this.#topics.seatOf(connection, each.topic) }));
-    socket.serializeAttachment({ ...saved, topics, network: connection.address, heardAt });
+    socket.serializeAttachment({ ...saved, topics, network: connection.address, lastReceivedAt });
     if (topics.length === 0) {
       client.stopChecking ??= clock.every(checkMs, () => connection.check(clock.now()));
     } else {

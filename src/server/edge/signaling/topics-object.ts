@@ -43,14 +43,14 @@ export class TopicsObject implements SignalingObject {
   }
 
   webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): void {
-    const client = this.#clients.heardFrom(socket);
+    const client = this.#clients.receivedFrom(socket);
     if (client === undefined) closeSocket(socket);
     else if (this.#spend(client.connection.address, costs.message)) client.adapter.receive(message);
     else client.connection.end(overBudget.code, overBudget.message);
   }
 
   webSocketClose(socket: WebSocket): void {
-    this.#clients.heardFrom(socket)?.adapter.close();
+    this.#clients.receivedFrom(socket)?.adapter.close();
     closeSocket(socket);
   }
 

@@ -32,14 +32,14 @@ function again(message: Message): Message {
   return message.kind === 'AppendEntriesResponse' ? { ...message, index: message.index - 1 } : message;
 }
 
-/** Creates a fault-free group whose members duplicate every message that matches `isSaidTwice`. */
-function groupThatRepeats(isSaidTwice: (message: Message) => boolean, change: (plan: Plan) => Plan = (plan) => plan) {
+/** Creates a fault-free group whose members duplicate every message that matches `isDuplicated`. */
+function groupThatRepeats(isDuplicated: (message: Message) => boolean, change: (plan: Plan) => Plan = (plan) => plan) {
   class Repeats extends Raft {
     override ready(): Ready | null {
       const ready = super.ready();
       if (ready === null) return null;
       const messages = ready.messages.flatMap((message) =>
-        isSaidTwice(message) ? [message, again(message)] : [message],
+        isDuplicated(message) ? [message, again(message)] : [message],
       );
       return { ...ready, messages };
     }
@@ -74,15 +74,15 @@ function violationOf(action: () => void): string | null {
   }
 }
 
-function underLoad(isSaidTwice: (message: Message) => boolean): string | null {
-  const { workload, healed } = groupThatRepeats(isSaidTwice);
+function underLoad(isDuplicated: (message: Message) => boolean): string | null {
+  const { workload, healed } = groupThatRepeats(isDuplicated);
   return violationOf(() => {
     checkTraffic(healed, workload);
   });
 }
 
-function atRest(isSaidTwice: (message: Message) => boolean): string | null {
-  const { workload, healed } = groupThatRepeats(isSaidTwice);
+function atRest(isDuplicated: (message: Message) => boolean): string | null {
+  const { workload, healed } = groupThatRepeats(isDuplicated);
   workload.stop();
   healed.group.pass(10_000);
   return violationOf(() => {

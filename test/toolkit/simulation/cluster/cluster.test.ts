@@ -101,7 +101,7 @@ describe('the clock of a process', () => {
 class FakeStation implements Station {
   readonly name: string;
   isRunning = true;
-  readonly heard: number[] = [];
+  readonly delivered: number[] = [];
   readonly peers = new Set<string>();
 
   constructor(name: string) {
@@ -117,7 +117,7 @@ class FakeStation implements Station {
   }
 
   received(message: MemberMessage): void {
-    if (message.kind === 'TimeoutNow') this.heard.push(message.term);
+    if (message.kind === 'TimeoutNow') this.delivered.push(message.term);
   }
 }
 
@@ -159,7 +159,7 @@ describe('the network', () => {
     expect(a.peers).toEqual(new Set(['b']));
     expect(send(50)).not.toContain(false);
     runAll(queue);
-    expect(b.heard).toEqual(inOrder(50));
+    expect(b.delivered).toEqual(inOrder(50));
   });
 
   it('applies endFaults() also to a node that is added afterwards', () => {
@@ -179,26 +179,26 @@ describe('the network', () => {
     network.clearQueues();
     send(1);
     runAll(queue);
-    expect(b.heard).toEqual([1, 1, 2]);
+    expect(b.delivered).toEqual([1, 1, 2]);
   });
 
   it('loses, repeats and reorders messages on demand', () => {
     const losing = connect({ loss: 300 });
     losing.send(200);
     runAll(losing.queue);
-    expect(losing.b.heard.length).toBeLessThan(180);
-    expect(losing.b.heard).toEqual(losing.b.heard.toSorted((x, y) => x - y));
+    expect(losing.b.delivered.length).toBeLessThan(180);
+    expect(losing.b.delivered).toEqual(losing.b.delivered.toSorted((x, y) => x - y));
 
     const repeating = connect({ duplication: 300 });
     repeating.send(200);
     runAll(repeating.queue);
-    expect(repeating.b.heard.length).toBeGreaterThan(220);
+    expect(repeating.b.delivered.length).toBeGreaterThan(220);
 
     const reordering = connect({ reorders: true });
     reordering.send(200);
     runAll(reordering.queue);
-    expect(reordering.b.heard).not.toEqual(inOrder(200));
-    expect(reordering.b.heard.toSorted((x, y) => x - y)).toEqual(inOrder(200));
+    expect(reordering.b.delivered).not.toEqual(inOrder(200));
+    expect(reordering.b.delivered.toSorted((x, y) => x - y)).toEqual(inOrder(200));
   });
 
   it('drops messages silently on a one-way cut, and closes the connection once both directions are cut', () => {
@@ -206,7 +206,7 @@ describe('the network', () => {
     network.cut('a', 'b');
     expect(send(3)).not.toContain(false);
     runAll(queue);
-    expect(b.heard).toEqual([]);
+    expect(b.delivered).toEqual([]);
     expect(network.path('a', 'b').isOpen).toBe(true);
     network.cut('b', 'a');
     runAll(queue);
@@ -225,13 +225,13 @@ describe('the network', () => {
   it.each([
     ['delivers the messages that a node sent before a graceful close', true, [1, 2, 3, 4, 5]],
     ['drops in-flight messages when their sender crashes', false, []],
-  ])('%s', (_, isAnnounced, heard) => {
+  ])('%s', (_, isAnnounced, delivered) => {
     const { queue, network, a, b, send } = connect();
     send(5);
     a.isRunning = false;
     network.left(a, isAnnounced);
     runAll(queue);
-    expect(b.heard).toEqual(heard);
+    expect(b.delivered).toEqual(delivered);
     expect([...b.peers]).toEqual([]);
   });
 });
