@@ -136,6 +136,7 @@ export class Person {
     if (this.#tab === null) return this.#open();
     this.#tell('is back');
     this.#tab.process.resume();
+    this.#reportVisibility();
     this.#reportNetwork(isOnline ? 'resumed' : 'online');
   }
 
@@ -147,7 +148,16 @@ export class Person {
   hide(): void {
     this.#tell('hides the page');
     this.device.isHidden = true;
-    this.#tab?.process.later(() => document.dispatchEvent(new Event('visibilitychange')));
+    this.#reportVisibility();
+  }
+
+  /** Does what the `visibilitychange` listeners of a page do. */
+  #reportVisibility(): void {
+    const tab = this.#tab;
+    tab?.process.later(() => {
+      document.dispatchEvent(new Event('visibilitychange'));
+      tab.host?.pageChanged();
+    });
   }
 
   freeze(): void {
