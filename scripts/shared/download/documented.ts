@@ -7,9 +7,9 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 4, kB: 211, rounds: 2 },
-  accounts: { requests: 8, kB: 262, rounds: 2 },
+  'peer-to-peer': { requests: 4, kB: 214, rounds: 2 },
+  accounts: { requests: 8, kB: 265, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 300;
+export const documentedSingleFileKb = 303;
