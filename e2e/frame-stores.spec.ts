@@ -39,18 +39,30 @@ async function closeFrame(page: Page, name: string): Promise<void> {
 
 const heldLocks = (page: Page): Promise<unknown> => page.evaluate(async () => (await navigator.locks.query()).held);
 
-test('a closed frame keeps its store from other tabs and frames, also after a reload', async ({ openTab, harness }) => {
+test('a closed frame keeps its store from other tabs, also after a reload', async ({ openTab, harness }) => {
   const page = await openTab(pageAt(harness));
   const a = await openFrame(page, 'a');
+  const b = await openFrame(page, 'b');
   await closeFrame(page, 'a');
   expect(await openFrame(await openTab(page.url()), 'a')).not.toBe(a);
-  const b = await openFrame(page, 'b');
   expect(b).not.toBe(a);
   await page.reload();
   expect(await openFrame(page, 'b')).toBe(b);
   expect(await memberOf(await openTab(page.url()))).not.toBe(a);
   expect(await openFrame(page, 'a')).toBe(a);
 });
+
+for (const release of ['released-b5a8a54a', 'library']) {
+  test(`a frame whose name changes on each load keeps its member: ${release} @long`, async ({ openTab, harness }) => {
+    const page = await openTab(pageAt(harness, release));
+    const member = await openFrame(page, 'first');
+    await closeFrame(page, 'first');
+    expect(await openFrame(page, 'second')).toBe(member);
+    await page.reload();
+    await expect.poll(() => heldLocks(page)).toEqual([]);
+    expect(await openFrame(page, 'third')).toBe(member);
+  });
+}
 
 for (const name of ['a', '']) {
   test(`a duplicated tab does not get the store of the closed frame "${name}" @long`, async ({ openTab, harness }) => {

@@ -11,8 +11,8 @@ import { reservationLock } from './database-names.ts';
 
 const reservations = /* @__PURE__ */ Symbol.for('flotilla.reservations');
 
-/** A window of this origin. Its map has the key of the frame for which each database is reserved. */
-type Holder = Window & Pick<typeof globalThis, 'Promise'> & { [reservations]?: Map<string, string> };
+/** A window of this origin. Its set has the names of the databases that it reserves. */
+type Holder = Window & Pick<typeof globalThis, 'Promise'> & { [reservations]?: Set<string> };
 
 function isSameOrigin(other: Window | null): other is Holder {
   try {
@@ -37,24 +37,23 @@ function holders(): readonly Holder[] {
   return [...new Set([outermost, ...siblings.filter(isSameOrigin)])];
 }
 
-/** Returns the databases that this tab has reserved, each with the key of its frame. */
-export function ownReservations(): ReadonlyMap<string, string> {
-  return new Map(holders().flatMap((holder) => [...(holder[reservations] ?? [])]));
+/** Returns the databases that this tab has reserved. */
+export function ownReservations(): ReadonlySet<string> {
+  return new Set(holders().flatMap((holder) => [...(holder[reservations] ?? [])]));
 }
 
 /** Reserves a database for a frame of this tab, and extends the earlier reservations to new holders. */
-export async function reserve(database: string, frameKey: string): Promise<void> {
-  const all = [...new Map(ownReservations()).set(database, frameKey)];
-  const [outermost] = holders().map((holder) => Promise.all(all.map(([name, key]) => hold(holder, name, key))));
+export async function reserve(database: string): Promise<void> {
+  const all = [...new Set(ownReservations()).add(database)];
+  const [outermost] = holders().map((holder) => Promise.all(all.map((name) => hold(holder, name))));
   // A sibling that is being removed may never answer.
   await outermost;
 }
 
-async function hold(holder: Holder, database: string, frameKey: string): Promise<void> {
-  const held = (holder[reservations] ??= new Map<string, string>());
-  const isHeld = held.has(database);
-  held.set(database, frameKey);
-  if (isHeld) return;
+async function hold(holder: Holder, database: string): Promise<void> {
+  const held = (holder[reservations] ??= new Set<string>());
+  if (held.has(database)) return;
+  held.add(database);
   await new Promise<void>((resolve) => {
     const keep = (): Promise<void> => {
       resolve();

@@ -36,7 +36,7 @@ export interface LockedDatabase {
  * Locks a database for a tab that is its own host (`member: 'tab'`). A reloaded tab gets its previous database. A new
  * tab takes an unused one, which brings back the member of a closed tab, or otherwise creates one. The most recently
  * closed database is tried first: it has the latest state, and may hold the only remaining voter. The database of
- * a frame does not count as unused while its tab reserves it.
+ * a frame is reserved for its tab, where any new frame may take it, because some pages generate their frames' names.
  * @param lost called if the tab loses the lock
  * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
  */
@@ -52,7 +52,8 @@ export async function takeDatabase(lost: (reason: RaftError) => void): Promise<L
 async function lockFirstFree(): Promise<LockedDatabase> {
   const key = rememberedKey();
   await renewReservations();
-  const remembered = rememberedNumber(key);
+  // Before 0.5, a frame used the tab's key.
+  const remembered = readNumber(tabStorage, key) ?? readNumber(tabStorage, tabKey);
   if (remembered !== null) {
     const signal = AbortSignal.timeout(reloadGraceMs);
     await awaitRelease(nameOf(remembered), signal);
@@ -60,38 +61,23 @@ async function lockFirstFree(): Promise<LockedDatabase> {
     if (database !== null) return database;
   }
   for (const number of candidates()) {
-    const database = isOfAnotherFrame(number, key) ? null : await take(number, key, { ifAvailable: true });
+    const database = await take(number, key, { ifAvailable: true });
     if (database !== null) return database;
   }
   throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are in use: close some tabs`);
 }
 
-function rememberedNumber(key: string): number | null {
-  // Before 0.5, a frame used the tab's key.
-  const ofTab = readNumber(tabStorage, tabKey);
-  return readNumber(tabStorage, key) ?? (ofTab === null || isOfAnotherFrame(ofTab, key) ? null : ofTab);
-}
-
-/** Returns the databases that the named frames of this tab have used, each with the key of its frame. */
-function namedFrames(): ReadonlyMap<string, string> {
-  const frames = new Map<string, string>();
-  for (const key of tabStorage.keys()) {
-    const number = key.startsWith(`${tabKey}.`) ? readNumber(tabStorage, key) : null;
-    if (number !== null) frames.set(nameOf(number), key);
-  }
-  return frames;
-}
-
-function isOfAnotherFrame(number: number, key: string): boolean {
-  const owner = ownReservations().get(nameOf(number)) ?? namedFrames().get(nameOf(number));
-  return owner !== undefined && owner !== key;
+/** Returns the databases that the named frames of this tab have used. */
+function databasesOfFrames(): readonly string[] {
+  const keys = [...tabStorage.keys()].filter((key) => key.startsWith(`${tabKey}.`));
+  return keys.flatMap((key) => readNumber(tabStorage, key) ?? []).map(nameOf);
 }
 
 /** A reload ends the tab's reservations, also those of frames that are closed and cannot renew their own. */
 async function renewReservations(): Promise<void> {
-  for (const [name, key] of namedFrames()) {
+  for (const name of databasesOfFrames()) {
     if (ownReservations().has(name)) continue;
-    if (!(await isAnyHeld(reservationLock(name), tabDatabaseLock(name)))) await reserve(name, key);
+    if (!(await isAnyHeld(reservationLock(name), tabDatabaseLock(name)))) await reserve(name);
   }
 }
 
@@ -122,6 +108,6 @@ async function take(number: number, key: string, options: LockOptions): Promise<
   }
   isTaken = true;
   if (readNumber(tabStorage, key) !== number) tabStorage.set(key, String(number));
-  if (isFrame()) await reserve(name, key);
+  if (isFrame()) await reserve(name);
   return { name, lock };
 }
