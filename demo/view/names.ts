@@ -32,9 +32,9 @@ export function initialsOf(id: NodeId): string {
   return number.length === 1 && /\D/.test(first) ? first + number : number;
 }
 
-/** A name for a narrow column. A long numbered name is shortened in the middle, so that its number stays visible. */
+/** A name for a narrow column. A long numbered name keeps its initial and its number, as in the ring. */
 export function shortNameOf(id: NodeId): string {
-  return letterOf(id).replace(/^([\w-])[ -~]{3,}?(\d{1,3})$/, '$1…$2');
+  return letterOf(id).replace(/^([\w-])[ -~]{3,}?(\d{1,3})$/, '$1$2');
 }
 
 /** Terms take turns with six colours and six shapes: `shared/palette.css` has the colours. */

@@ -8,7 +8,10 @@ const id = (name: string): NodeId => name as NodeId;
 
 test.each([
   ['n3', 'C', 'C'],
-  ['Ann 2', 'Ann 2', 'An'],
+  ['Ann', 'Ann', 'An'],
+  ['Ann 2', 'Ann 2', 'A2'],
+  ['server1', 'server1', 's1'],
+  ['0', 'S0', 'S0'],
   ['דנה', '\u2068דנה\u2069', 'דנ'],
   ['👩🏽‍🚀Ada', '\u2068👩🏽‍🚀Ada\u2069', '👩🏽‍🚀A'],
 ])('the member %s is displayed as %s, with the initials %s', (name, shown, initials) => {
