@@ -85,6 +85,20 @@ test('the live view starts with three real members, and shows them as it shows s
   await expectState(page, 'x', '1');
 });
 
+test('a member that is added while another is closed gets its own store @long', async ({ openTab }) => {
+  const [page] = await openClass(openTab, 0);
+  const storeOf = (name: string): Promise<string | null> =>
+    page.evaluate((key) => sessionStorage.getItem(key), `flotilla.slot.member ${name}`);
+  const closed = await storeOf('C');
+  await page.getByRole('button', { name: 'Close C' }).click();
+  await page.getByRole('button', { name: 'Add a member' }).click();
+  await expect.poll(() => storeOf('D')).not.toBeNull();
+  expect(await storeOf('D')).not.toBe(closed);
+  await page.getByRole('button', { name: 'Reopen C' }).click();
+  await expectMembers(page, 4);
+  expect(await storeOf('C')).toBe(closed);
+});
+
 test('two more tabs show all members, commands and unique names, and a tab that left can rejoin @long', async ({
   openTab,
 }) => {

@@ -72,6 +72,8 @@ function Window<Member>({ cluster, collector, frame, member }: WindowProps<Membe
           {frame.state === 'failed' ? frame.problem : isDown && 'Its log and vote stay in IndexedDB.'}
         </p>
       )}
+      {/* Keeps a newly added member from taking this one's store. */}
+      {!('src' in frame) && <iframe hidden name={`member ${name}`} title="Placeholder" />}
     </section>
   );
 }

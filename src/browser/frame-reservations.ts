@@ -42,6 +42,11 @@ export function ownReservations(): ReadonlySet<string> {
   return new Set(holders().flatMap((holder) => [...(holder[reservations] ?? [])]));
 }
 
+/** Returns the names of the frames that exist now, including those that are blank or still loading. */
+export function frameNames(): readonly string[] {
+  return holders().flatMap(({ document }) => Array.from(document.querySelectorAll('iframe'), ({ name }) => name));
+}
+
 /** Reserves a database for a frame of this tab, and extends the earlier reservations to new holders. */
 export async function reserve(database: string): Promise<void> {
   const all = [...new Set(ownReservations()).add(database)];

@@ -2,7 +2,14 @@
 import { RaftError } from '../errors.ts';
 import type { StoreLock } from '../host/platform.ts';
 import { databasePrefix, reservationLock, tabDatabaseLock } from './database-names.ts';
-import { awaitRelease, isAnyHeld, isReservedElsewhere, ownReservations, reserve } from './frame-reservations.ts';
+import {
+  awaitRelease,
+  frameNames,
+  isAnyHeld,
+  isReservedElsewhere,
+  ownReservations,
+  reserve,
+} from './frame-reservations.ts';
 import { requestLock } from './web-locks.ts';
 import { originStorage, tabStorage, type WebStorage } from './web-storage.ts';
 
@@ -36,7 +43,8 @@ export interface LockedDatabase {
  * Locks a database for a tab that is its own host (`member: 'tab'`). A reloaded tab gets its previous database. A new
  * tab takes an unused one, which brings back the member of a closed tab, or otherwise creates one. The most recently
  * closed database is tried first: it has the latest state, and may hold the only remaining voter. The database of
- * a frame is reserved for its tab, where any new frame may take it, because some pages generate their frames' names.
+ * a frame is reserved for its tab. A new frame there may take that of a removed one, because some pages generate
+ * their frames' names.
  * @param lost called if the tab loses the lock
  * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
  */
@@ -61,6 +69,7 @@ async function lockFirstFree(): Promise<LockedDatabase> {
     if (database !== null) return database;
   }
   for (const number of candidates()) {
+    if (isOfAnotherFrame(number, key)) continue;
     const database = await take(number, key, { ifAvailable: true });
     if (database !== null) return database;
   }
@@ -71,6 +80,11 @@ async function lockFirstFree(): Promise<LockedDatabase> {
 function databasesOfFrames(): readonly string[] {
   const keys = [...tabStorage.keys()].filter((key) => key.startsWith(`${tabKey}.`));
   return keys.flatMap((key) => readNumber(tabStorage, key) ?? []).map(nameOf);
+}
+
+function isOfAnotherFrame(number: number, ownKey: string): boolean {
+  const keys = frameNames().map((name) => `${tabKey}.${name}`);
+  return keys.some((key) => key !== ownKey && readNumber(tabStorage, key) === number);
 }
 
 /** A reload ends the tab's reservations, also those of frames that are closed and cannot renew their own. */
