@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import { at } from '../../scripts/shared/pages.ts';
 import { scriptDirectory } from '../compiled-command.ts';
@@ -36,7 +37,7 @@ function run(tier: string, args: readonly string[]): { readonly status: number |
   }
   const env = { ...process.env, TEST_TIER: tier };
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' });
-  return { status, output: stdout + stderr };
+  return { status, output: stripVTControlCharacters(stdout + stderr) };
 }
 
 test.each([
