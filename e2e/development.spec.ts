@@ -104,6 +104,7 @@ test('an edited reducer runs in every tab and browser, and never in a production
     await expectAll(pages, 'd c b a');
     const commands = secondary.getByLabel('Commands').getByRole('listitem');
     await expect(commands).toContainText(['d', 'c', 'b', 'a'].map((item) => `+ state[0]: "${item}"`));
+    expect(problems).toEqual([]);
 
     // An edit while all pages are closed reaches the stored groups, and a new browser that only the server can supply.
     const link = first.url();
@@ -114,7 +115,8 @@ test('an edited reducer runs in every tab and browser, and never in a production
     await returned[1].evaluate(() => group.propose('e'));
     await expectAll(returned, 'A B C D E');
     await eve.close();
-    expect(problems).toEqual([]);
+    // Only the browser that had the earlier state can report the difference.
+    expect(problems).toEqual([expect.stringContaining('That is expected if you have edited the reducer')]);
 
     // Without development mode, a hot update keeps the old code, with a warning.
     await returned[1].close();
