@@ -102,8 +102,12 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
     // One browser reloads with an edited reducer, while the other still runs the old one.
     const path = join(steps.folder, 'public/list.js');
     const reducer = readFileSync(path, 'utf8');
+    const currentTag = async (): Promise<string | null> => (await fetch(`${address}/list.js`)).headers.get('etag');
+    const oldTag = await currentTag();
     writeFileSync(path, reducer.replace(/\[\.\.\.others, (.*?)]/, '[$1, ...others]'));
     await expect.poll(async () => (await fetch(`${address}/list.js`)).text()).toContain('...others]');
+    // Wrangler serves the new text at once, but confirms a browser's cached copy until it has noticed the edit.
+    await expect.poll(currentTag).not.toBe(oldTag);
     await ann.reload();
     await add(ben, 'tea');
     await expect(ann.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
