@@ -3,7 +3,7 @@ import type { NodeId, OperationRecord } from 'flotilla/devtools';
 
 /** A client stays connected for this long after its response, in milliseconds. */
 const connectedMs = 3000;
-/** So many clients have room below the ring. */
+/** The number of clients that fit below the ring. */
 const mostClients = 2;
 
 /** A client's latest request. */
