@@ -109,10 +109,13 @@ test("D19 a new owner's claim repeats the relaxed writes of its predecessor", as
   await store.write({ ...founding, entries: range(1, 3, 1) });
   const write = vi.spyOn(database.connection, 'write');
   await store.write(hint);
+  const slot = store.storage.digestSlot ?? expect.fail();
+  slot.digest = { index: 2, time: 0, form: 1, substitute: 0, digest: 7 };
   await store.write(hint);
   const relaxed = write.mock.calls.flatMap(([operations]) => operations);
   await store.reopen();
-  expect(relaxed).toHaveLength(3);
+  // Two journal records, the repeat of the first, and the start record with the digest.
+  expect(relaxed).toHaveLength(4);
   expect(write).toHaveBeenLastCalledWith(expect.arrayContaining(relaxed), true);
   await database.close();
 });
