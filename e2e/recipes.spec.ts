@@ -10,6 +10,7 @@ import type { Page } from 'playwright/test';
 import { createServer, type ViteDevServer } from 'vite';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
+import { folderOf } from './application-folder.ts';
 import { expect, test } from './fixtures.ts';
 import { startNostrRelay } from './nostr-relay.ts';
 import { PokerTeam } from './planning-poker.ts';
@@ -45,7 +46,7 @@ test.beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-recipes-'));
   run('npm', 'pack', '--silent', at(''));
   const versions = [...recipes, ...adapters, 'planning-poker', 'quiz', 'shopping-list'].flatMap((recipe) => {
-    cpSync(at(`examples/${recipe}`), join(folder, recipe), { recursive: true });
+    cpSync(at(folderOf(recipe)), join(folder, recipe), { recursive: true });
     writeFileSync(join(folder, recipe, 'sign-out.js'), signOutModule);
     const manifest = JSON.parse(readFileSync(join(folder, recipe, 'package.json'), 'utf8')) as {
       readonly dependencies: object;

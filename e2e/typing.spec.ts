@@ -1,5 +1,5 @@
 /**
- * Types into each framework's example, and into the recipe for text fields. An example needs a shared field "Title", a
+ * Types into each framework's film poll, and into the recipe for text fields. A poll needs a shared field "Title", a
  * presence field "Your name", and a status line that lists the names with `.join(', ')`.
  */
 import { readFileSync } from 'node:fs';
@@ -8,12 +8,13 @@ import vue from '@vitejs/plugin-vue';
 import type { Locator, Page } from 'playwright/test';
 import type { Plugin } from 'vite';
 import { at, serve, type Site } from '../scripts/shared/pages.ts';
+import { folderOf } from './application-folder.ts';
 import { expect, test } from './fixtures.ts';
 
 const titleOf = (page: Page): Locator => page.getByLabel('Title', { exact: true });
 const nameOf = (page: Page): Locator => page.getByLabel('Your name');
 
-/** Takes an example's options from the query, and logs each render of its status line. */
+/** Takes a poll's options from the query, and logs each render of its status line. */
 function instrumented(folder: string): Plugin {
   const query = 'new URLSearchParams(location.search)';
   const options = `${query}.get('signaling'), iceServers: [], outbox: ${query}.has('guarded')`;
@@ -60,8 +61,8 @@ async function edit(field: Locator, whileComposing?: () => Promise<unknown>): Pr
 }
 
 for (const framework of ['react', 'vue', 'svelte']) {
-  test.describe(`the ${framework} example, with 150 ms of delay`, () => {
-    const folder = `examples/${framework}`;
+  test.describe(`the ${framework} poll, with 150 ms of delay`, () => {
+    const folder = folderOf(framework);
     let site: Site;
     test.beforeAll(async () => {
       site = await serve(folder, [instrumented(folder), svelte(), vue()]);
@@ -114,12 +115,12 @@ for (const framework of ['react', 'vue', 'svelte']) {
   });
 }
 
-/** Replaces the React example's script with the recipe, as it is printed. */
+/** Replaces the React poll's script with the recipe, as it is printed. */
 const recipe: Plugin = {
   name: 'text-field-recipe',
   enforce: 'pre',
   load(id) {
-    if (!id.endsWith('examples/react/main.tsx')) return null;
+    if (!id.endsWith(`${folderOf('react')}/main.tsx`)) return null;
     const blocks = readFileSync(at('docs/guides/recipes.md'), 'utf8').split(/^```.*\n/m);
     return `${blocks.find((block) => block.includes('function DraftTitle'))}
       import { openFromUrl } from 'flotilla';
@@ -134,7 +135,7 @@ const recipe: Plugin = {
 test("the recipe's draft survives a remote change and a timeout, which both fields report @long", async ({
   cluster,
 }) => {
-  const site = await serve('examples/react', [recipe, instrumented('examples/react')]);
+  const site = await serve(folderOf('react'), [recipe, instrumented(folderOf('react'))]);
   try {
     const group = await cluster({ members: 2, url: urlOf(site) });
     const [a, b] = group.members;

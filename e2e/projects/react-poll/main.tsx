@@ -1,3 +1,4 @@
+/** The film poll of the Vue and Svelte examples in React, for the tests that run all three. */
 import { openFromUrl, RaftError } from 'flotilla';
 import { hooksFor, useConnection, useOpenGroup } from 'flotilla/react';
 import { type SubmitEvent, useState } from 'react';
@@ -82,4 +83,4 @@ function Status() {
   return <p role="status">{problem ?? `Online ${names.join(', ')}`}</p>;
 }
 
-createRoot(document.querySelector('main')!).render(<App />);
+createRoot(document.body.appendChild(document.createElement('main'))).render(<App />);
