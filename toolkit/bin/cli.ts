@@ -1,6 +1,10 @@
 #!/usr/bin/env node
-/** The entry point of the `flotilla` command. It is outside `src/` because it adds a tool to the library's commands. */
+/** The entry point of the `flotilla` command. It is outside `src/` because it adds tools to the library's commands. */
 import { runProgram } from '../../src/cli/program.ts';
 import { addCheck } from './check-command.ts';
+import { addCreate } from './create-command.ts';
 
-await runProgram(addCheck);
+await runProgram((program) => {
+  addCreate(program);
+  addCheck(program);
+});

@@ -1,0 +1,113 @@
+/** Turns the files of an example into those of a project that works outside this repository, for `createProject`. */
+import { createHash } from 'node:crypto';
+import { isBuiltin } from 'node:module';
+import { posix } from 'node:path';
+import type { Files, PackedLibrary } from './library.ts';
+import { nextCommands } from './next-commands.ts';
+
+interface Manifest {
+  readonly name?: string;
+  readonly scripts?: Readonly<Record<string, string>>;
+  readonly dependencies?: object;
+  readonly devDependencies?: object;
+}
+
+export interface Project {
+  readonly files: Files;
+  readonly commands: readonly string[];
+}
+
+/** One list serves all examples, because npm omits their own `.gitignore` files from the package. */
+const gitignore = `node_modules/
+*.log
+
+# Build output
+/dist/
+/build/
+.cloudflare/
+.next/
+.svelte-kit/
+.wrangler/
+next-env.d.ts
+*.tsbuildinfo
+
+# Test output
+playwright-report/
+test-results/
+
+# Secrets and stored groups
+.dev.vars
+.env
+*.local
+/data/
+flotilla-data/
+
+# npm installs Flotilla from this file, so commit it even if other rules ignore archives.
+!/vendor/
+!/vendor/*.tgz
+`;
+
+/** Cloudflare's limit for a Worker with preview URLs. npm allows more. */
+const maxNameLength = 54;
+
+/**
+ * Returns a name that is valid for both a package and a Worker.
+ * @param taken the project's dependencies, whose names it must not share
+ */
+export function projectName(folderName: string, taken: readonly string[]): string {
+  const plain = folderName.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase();
+  const name = plain.match(/[a-z\d]+/g)?.join('-') ?? '';
+  const losesLetters = /(?![a-z\d])[\p{L}\p{N}]/u.test(plain);
+  if (name !== '' && name.length <= maxNameLength && !losesLetters) {
+    return taken.includes(name) || isBuiltin(name) ? `${name}-app` : name;
+  }
+  // Without the hash, two such projects would get the same name, and deploying one would replace the other.
+  const hash = createHash('sha256').update(folderName).digest('hex').slice(0, 6);
+  const start = name.slice(0, maxNameLength - hash.length - 1).replace(/-$/, '');
+  return `${start === '' ? 'app' : start}-${hash}`;
+}
+
+/** Points links that leave the example to the installed package, and installs Flotilla from `vendor`. */
+function relocate(markdown: string, path: string): string {
+  const installed = posix.relative(posix.dirname(path), 'node_modules/flotilla');
+  return markdown
+    .replaceAll(/(?<=\]\(|^\[.+\]: )\.\.\/[^)\s]*/gm, (link) => {
+      const target = posix.join(posix.dirname(path), link);
+      return target.startsWith('../') ? posix.join(installed, 'examples/this', target) : link;
+    })
+    .replaceAll('npm install --install-links ~/flotilla', 'npm install');
+}
+
+function completeReadme(readme: string, commands: readonly string[], tarball: string): string {
+  const run = readme.includes('npm install') ? [] : ['## Run', ['```sh', ...commands, '```'].join('\n')];
+  const library =
+    `Flotilla is not on npm, so this project installs it from \`${tarball}\`. Commit that file. After\n` +
+    '`npm install`, the [manual](node_modules/flotilla/README.md) is in `node_modules/flotilla`.';
+  return `${[readme.trimEnd(), ...run, '## The copy of Flotilla', library].join('\n\n')}\n`;
+}
+
+export function projectFrom(library: PackedLibrary, example: string, folderName: string): Project {
+  const prefix = `${example}/`;
+  const copied = [...library.examples].filter(([path]) => path.startsWith(prefix));
+  const files = new Map(copied.map(([path, content]) => [path.slice(prefix.length), content]));
+  const textOf = (path: string): string => files.get(path)?.toString() ?? '';
+  const vendored = `vendor/${library.tarballName}`;
+
+  const { name: _exampleName, ...manifest } = JSON.parse(textOf('package.json')) as Manifest;
+  const dependencies = { ...manifest.dependencies, flotilla: `file:${vendored}` };
+  const name = projectName(folderName, Object.keys({ ...dependencies, ...manifest.devDependencies }));
+  files.set('package.json', `${JSON.stringify({ name, ...manifest, dependencies }, null, 2)}\n`);
+
+  // Editing the text keeps the layout. The indentation distinguishes the Worker's name from those of its bindings.
+  const wrangler = textOf('wrangler.json').replace(/(?<=^ {2}"name": ")[^"]*/m, name);
+  if (files.has('wrangler.json')) files.set('wrangler.json', wrangler);
+
+  for (const path of files.keys()) {
+    if (path.endsWith('.md')) files.set(path, relocate(textOf(path), path));
+  }
+  const commands = nextCommands(manifest.scripts ?? {});
+  files.set('README.md', completeReadme(textOf('README.md'), commands, vendored));
+  files.set('.gitignore', gitignore);
+  files.set(vendored, library.tarball);
+  return { files, commands };
+}
