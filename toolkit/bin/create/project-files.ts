@@ -24,6 +24,7 @@ const gitignore = `node_modules/
 # Build output
 /dist/
 /build/
+/public/flotilla.js
 .cloudflare/
 .next/
 .svelte-kit/
@@ -36,8 +37,8 @@ playwright-report/
 test-results/
 
 # Secrets and stored groups
-.dev.vars
-.env
+.dev.vars*
+.env*
 *.local
 /data/
 flotilla-data/
