@@ -26,7 +26,8 @@ const product = {
   browser: [...belowFeatures, 'features'],
   node: [...belowFeatures, 'features'],
   server: [...belowFeatures, 'features', 'node'],
-  vite: ['server'],
+  // Of `transport` only the type of an ICE server.
+  vite: ['server', 'transport'],
   cli: [...belowFeatures, 'features', 'node', 'server'],
   // Of `browser` only the types of its options.
   bindings: ['browser', 'group', 'machine'],

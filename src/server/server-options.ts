@@ -135,7 +135,7 @@ const validateStore: Validator = <Value>(given: Value, name?: string): Value => 
   return postgres(pool, { ...rest, address: address ?? undefined }) as Value;
 };
 
-const validators: Validators<ServerOptions> = {
+export const serverValidators: Validators<ServerOptions> = {
   url: validateUrl,
   mountPath: validateMountPath,
   store: validateStore,
@@ -159,7 +159,7 @@ const validators: Validators<ServerOptions> = {
   logger: validateLogger,
 };
 
-export const validateServerOptions: Validator = callOptions<ServerOptions>(validators);
+export const validateServerOptions: Validator = callOptions<ServerOptions>(serverValidators);
 
 export const defaultUrl = '/flotilla';
 export const defaultDirectory = 'flotilla-data';

@@ -1,13 +1,28 @@
 /** `flotilla/vite`: mounts a server in Vite's dev and preview servers. */
 import type { Server } from 'node:net';
-import { defaultDirectory, type ServerOptions, validateServerOptions } from '../server/server-options.ts';
+import { callOptions } from '../arguments.ts';
+import { defaultDirectory, type ServerOptions, serverValidators } from '../server/server-options.ts';
+import type { IceServer } from '../transport/network/connection.ts';
+import { iceServersRoute, type Middleware, validateIceServerList } from './ice-servers-route.ts';
 import { mountWhileListening } from './mount.ts';
 import { globOf, viteDenies } from './private-folders.ts';
-import { developmentStore, previewStore, vitestStore } from './stores.ts';
+import { type ChosenStore, developmentStore, previewStore, vitestStore } from './stores.ts';
+
+/** The options of `createServer`, and one of the plugin's own. */
+export interface FlotillaPluginOptions extends ServerOptions {
+  /**
+   * The STUN and TURN servers to serve at `/ice-servers`, as the signaling Worker does in production. Browsers on one
+   * computer need none, so `[]` is enough. By default the path is left to the application.
+   */
+  readonly iceServers?: readonly IceServer[];
+}
+
+const validateOptions = callOptions<FlotillaPluginOptions>({ ...serverValidators, iceServers: validateIceServerList });
 
 /** What the plugin uses of Vite's dev and preview servers. */
 interface ViteServer {
   readonly httpServer: Server | null;
+  readonly middlewares?: { use(middleware: Middleware): unknown };
   readonly config?: {
     readonly mode?: string;
     readonly plugins?: readonly { readonly name: string }[];
@@ -39,15 +54,22 @@ export interface FlotillaPlugin {
 /**
  * Returns a plugin that runs a server while Vite's dev or preview server listens. Routes get it from `getServer` of
  * `flotilla/server`. Nothing runs in a build, or in middleware mode.
- * @param options those of `createServer`. `keepVote` defaults to true, because Vite cuts its connections at once.
- *   Without `store`, the preview has a folder of its own, and Vitest a temporary one.
+ * @param options those of `createServer`, and `iceServers`. `keepVote` defaults to true, because Vite cuts its
+ *   connections at once. Without `store`, the preview has a folder of its own, and Vitest a temporary one.
  * @throws RaftError INVALID_ARGUMENT
  */
-export function flotilla(options: ServerOptions = {}): FlotillaPlugin {
-  const read = validateServerOptions(options);
+export function flotilla(options: FlotillaPluginOptions = {}): FlotillaPlugin {
+  const { iceServers, ...read } = validateOptions(options);
   const { store = { directory: defaultDirectory }, backup } = read;
   const globs = [store, backup].flatMap((place) => (place && 'directory' in place ? globOf(place.directory) : []));
   const settings = { ...read, keepVote: read.keepVote ?? true };
+
+  function mount({ httpServer, middlewares }: ViteServer, chooseStore: () => Promise<ChosenStore>): void {
+    if (httpServer === null) return;
+    mountWhileListening(httpServer, chooseStore);
+    if (iceServers !== undefined) middlewares?.use(iceServersRoute(iceServers));
+  }
+
   return {
     name: 'flotilla',
     config: ({ server }) => ({
@@ -58,11 +80,11 @@ export function flotilla(options: ServerOptions = {}): FlotillaPlugin {
     }),
     configureServer(vite) {
       const choose = isVitest(vite) ? vitestStore : developmentStore;
-      if (vite.httpServer !== null) mountWhileListening(vite.httpServer, () => choose(settings));
+      mount(vite, () => choose(settings));
     },
-    configurePreviewServer({ httpServer, config }) {
-      const warn = (message: string): void => config?.logger?.warn(message);
-      if (httpServer !== null) mountWhileListening(httpServer, () => previewStore(settings, warn));
+    configurePreviewServer(vite) {
+      const warn = (message: string): void => vite.config?.logger?.warn(message);
+      mount(vite, () => previewStore(settings, warn));
     },
   };
 }

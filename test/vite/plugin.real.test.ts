@@ -104,6 +104,35 @@ test.each([
   if (url.startsWith('/')) expect(await (await createInPage(getServer().address())).propose('one')).toBe(1);
 });
 
+test.each([
+  { name: 'dev', start: develop },
+  { name: 'preview', start: preview },
+])('the $name server serves `iceServers` only if the option is given', async ({ start }) => {
+  const iceServers = [{ urls: ['turn:turn.test'], username: 'ann', credential: 'secret' }];
+  for (const options of [{ iceServers }, { iceServers: [] }, {}]) {
+    const { config, root, store, port } = await project();
+    writeFileSync(join(root, 'index.html'), 'the page');
+    const vite = await start({ ...config, build: { outDir: '.' }, plugins: [flotilla({ store, ...options })] });
+    onTestFinished(() => vite.close());
+    const request = (path: string, method = 'GET') => fetch(`http://localhost:${port}${path}`, { method });
+    const textOf = async (path: string): Promise<string> => (await request(path)).text();
+    const expected = options.iceServers === undefined ? 'the page' : JSON.stringify(options.iceServers);
+    for (const path of ['/ice-servers', '/ice-servers/', '/ice-servers?a=b']) {
+      expect(await textOf(path)).toContain(expected);
+    }
+    expect(await textOf('/ice-servers/other')).toContain('the page');
+    expect((await request('/ice-servers', 'POST')).status).toBe(404);
+    await vite.close();
+  }
+});
+
+test.each([[() => []], ['stun:stun.test'], [['stun:stun.test']], [[null]], [[{ url: 'stun:stun.test' }]]])(
+  'refuses %j as `iceServers`',
+  (iceServers) => {
+    expect(() => flotilla({ iceServers } as never)).toThrow('iceServers must be a list');
+  },
+);
+
 test('`getServer` does not choose among several servers', async () => {
   await Promise.all([mount(), mount()]);
   expect(getServer).toThrow('several open servers');
