@@ -1,0 +1,95 @@
+/**
+ * The shared state, and the reducer that every browser runs with the same commands in the same order. It must be
+ * deterministic. Once you have deployed it, change it only in a new version: see the README.
+ */
+import { defineMachine, developmentMode } from 'flotilla';
+import { z } from 'zod';
+
+export const columnIds = ['todo', 'doing', 'done'] as const;
+export type ColumnId = (typeof columnIds)[number];
+
+export const columnRules: Record<ColumnId, { name: string; limit?: number }> = {
+  todo: { name: 'To do' },
+  doing: { name: 'Doing', limit: 3 },
+  done: { name: 'Done' },
+};
+export const maxTitleLength = 80;
+export const maxTextLength = 1000;
+
+export type Card = { id: string; text: string };
+export type Columns = Record<ColumnId, Card[]>;
+export type Board = { title: string; columns: Columns };
+
+const id = z.string().max(36);
+const title = z.string().min(1).max(maxTitleLength);
+const text = z.string().min(1).max(maxTextLength);
+const column = z.enum(columnIds);
+/** The card that will follow, or null for the end. A position would go stale when others edit the column. */
+const before = id.nullable();
+
+// `was` and `from` say what the user saw. If that has changed, the command is refused instead of overwriting it.
+const commandSchema = z.discriminatedUnion('op', [
+  z.object({ op: z.literal('rename'), title, was: title }),
+  z.object({ op: z.literal('add'), id, text, to: column, before }),
+  z.object({ op: z.literal('edit'), id, text, was: text }),
+  z.object({ op: z.literal('move'), id, from: column, to: column, before }),
+  z.object({ op: z.literal('remove'), id, was: text }),
+]);
+export type Command = z.infer<typeof commandSchema>;
+
+/** Returns a card with its place, or null if the board does not have it. */
+export function findCard(columns: Columns, id: string) {
+  for (const column of columnIds) {
+    const cards = columns[column];
+    const index = cards.findIndex((card) => card.id === id);
+    const card = cards[index];
+    if (card) return { card, column, before: cards[index + 1]?.id ?? null };
+  }
+  return null;
+}
+
+function insert(board: Board, card: Card, to: ColumnId, before: string | null): Board {
+  const cards = board.columns[to];
+  const { name, limit = Infinity } = columnRules[to];
+  if (cards.length >= limit) throw new Error(`“${name}” is full: it holds ${limit} cards.`);
+  const index = cards.findIndex(({ id }) => id === before);
+  return { ...board, columns: { ...board.columns, [to]: cards.toSpliced(index < 0 ? cards.length : index, 0, card) } };
+}
+
+/** Returns the next board, and as the result the command that undoes this one. Throwing refuses the command. */
+export function apply(board: Board, command: Command): { state: Board; result: Command } {
+  if (command.op === 'rename') {
+    const { title, was } = command;
+    if (board.title !== was) throw new Error(`Somebody else has renamed the board, so it is not called “${title}”.`);
+    return { state: { ...board, title }, result: { op: 'rename', title: was, was: title } };
+  }
+
+  const { id } = command;
+  const found = findCard(board.columns, id);
+  if (command.op === 'add') {
+    if (found) throw new Error('This card is already on the board.');
+    const { text, to, before } = command;
+    return { state: insert(board, { id, text }, to, before), result: { op: 'remove', id, was: text } };
+  }
+
+  if (!found) throw new Error('This card is not on the board any more.');
+  const { card, column, before } = found;
+  const rest = { ...board, columns: { ...board.columns, [column]: board.columns[column].filter((it) => it !== card) } };
+  if (command.op === 'move') {
+    if (column !== command.from) throw new Error('Somebody else has moved this card.');
+    const state = insert(rest, card, command.to, command.before);
+    return { state, result: { op: 'move', id, from: command.to, to: column, before } };
+  }
+
+  if (card.text !== command.was) throw new Error('Somebody else has changed this card.');
+  if (command.op === 'remove') return { state: rest, result: { op: 'add', id, text: card.text, to: column, before } };
+  const state = insert(rest, { id, text: command.text }, column, before);
+  return { state, result: { op: 'edit', id, text: card.text, was: command.text } };
+}
+
+export const emptyBoard: Board = { title: 'Untitled board', columns: { todo: [], doing: [], done: [] } };
+
+// Under `npm run dev`, an edit of this file replays the board's commands with the new code.
+export const machine = developmentMode(
+  defineMachine({ name: 'board', initial: emptyBoard, command: commandSchema, apply }),
+);
