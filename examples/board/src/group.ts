@@ -1,0 +1,22 @@
+/** Each board is one Flotilla group. These are the options that open it, and the hooks that read it. */
+import { definePresence, RaftError } from 'flotilla';
+import { hooksFor } from 'flotilla/react';
+import { z } from 'zod';
+import { columnIds, machine } from './board.ts';
+import { network } from './network.ts';
+
+export const maxNameLength = 30;
+
+// A cursor is relative to a column, because a phone and a laptop arrange the columns differently.
+const fraction = z.number().min(0).max(1);
+const cursor = z.object({ column: z.enum(columnIds), x: fraction, y: fraction });
+const presence = definePresence({
+  schema: z.object({ name: z.string().max(maxNameLength), cursor: cursor.nullable() }),
+});
+
+// The outbox keeps changes on disk until they are saved, so that they survive a reload.
+export const options = { machine, presence, outbox: true, ...network };
+
+export const { GroupProvider, useGroup, usePending, usePresence, useReplicated } = hooksFor(machine, presence);
+
+export const sentenceOf = (error: unknown) => (error instanceof RaftError ? error.userMessage : String(error));

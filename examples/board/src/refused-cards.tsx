@@ -1,0 +1,54 @@
+/** Keeps the text of cards that the board has refused, until the user adds it again or discards it. */
+import type { Command } from './board.ts';
+import { useGroup, usePending, useReplicated } from './group.ts';
+import { localValue } from './local-value.ts';
+
+type Refused = { board: string; id: string; text: string; reason: string };
+
+const refused = localValue<Refused[]>('refused cards', []);
+
+export function discardRefused(board: string, id?: string) {
+  refused.set(refused.get().filter((card) => card.board !== board || (id !== undefined && card.id !== id)));
+}
+
+/** Keeps the text of a refused command, in place of an earlier text of its card. Returns false if it has none. */
+export function keepRefused(board: string, command: Command, reason: string): boolean {
+  if (!('text' in command)) return false;
+  discardRefused(board, command.id);
+  refused.set([...refused.get(), { board, id: command.id, text: command.text, reason }]);
+  return true;
+}
+
+export function RefusedCards({ change }: { change: (command: Command) => boolean }) {
+  const group = useGroup();
+  const cards = refused.use().filter(({ board }) => board === group.id);
+  // A change that waits leaves the optimistic state as soon as it conflicts, which can be long before it is refused.
+  useReplicated();
+  const unlikely = usePending().flatMap((entry) => {
+    const reason = group.predict(entry).error?.userMessage;
+    return reason && 'text' in entry.command ? { key: entry.id, text: entry.command.text, reason } : [];
+  });
+
+  function addAgain({ id, text }: Refused) {
+    if (change({ op: 'add', id: crypto.randomUUID(), text, to: 'todo', before: null })) discardRefused(group.id, id);
+  }
+
+  return (
+    <section className="refused" aria-label="Refused cards" aria-live="polite">
+      {cards.map((card) => (
+        <article key={card.id}>
+          <p>{card.text}</p>
+          <small>Not saved: {card.reason}</small>
+          <button onClick={() => addAgain(card)}>Add as a new card</button>
+          <button onClick={() => discardRefused(group.id, card.id)}>Discard</button>
+        </article>
+      ))}
+      {unlikely.map(({ key, text, reason }) => (
+        <article key={key}>
+          <p>{text}</p>
+          <small>Will probably be refused: {reason}</small>
+        </article>
+      ))}
+    </section>
+  );
+}
