@@ -1,0 +1,123 @@
+/** Sharing a board, leaving it, and continuing without a browser that may never return. */
+import { type GroupId, inviteLink, RaftError, signOut } from 'flotilla';
+import { useConnection } from 'flotilla/react';
+import { QRCodeSVG } from 'qrcode.react';
+import { type ReactNode, useRef, useState } from 'react';
+import { useNavigate } from 'react-router';
+import { sentenceOf, useGroup } from './group.ts';
+import { discardRefused } from './refused-cards.tsx';
+
+/** A button that opens a modal dialog. The content is mounted only while it is open, so its state starts afresh. */
+function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [isOpen, setOpen] = useState(false);
+  function open() {
+    setOpen(true);
+    dialog.current?.showModal();
+  }
+  return (
+    <>
+      <button className={className} onClick={open}>
+        {label}
+      </button>
+      <dialog ref={dialog} aria-label={label} onClose={() => setOpen(false)}>
+        <header>
+          <h2>{label}</h2>
+          <button className="remove" aria-label="Close" onClick={() => dialog.current?.close()} />
+        </header>
+        {isOpen && children}
+      </dialog>
+    </>
+  );
+}
+
+export function Share() {
+  return (
+    <Dialog label="Share" className="primary">
+      <ShareLink />
+    </Dialog>
+  );
+}
+
+function ShareLink() {
+  const group = useGroup();
+  const isHosted = useConnection(({ server }) => server?.isHosted);
+  const [outcome, setOutcome] = useState('Copy link');
+  const link = inviteLink(group.invite, `/boards/${group.id}`);
+  const isLocal = /(^|\.)localhost$|^127\.|^\[::1]$/.test(location.hostname);
+  const copy = () =>
+    navigator.clipboard.writeText(link).then(
+      () => setOutcome('Copied'),
+      () => setOutcome('Select the link to copy it'),
+    );
+  return (
+    <>
+      <QRCodeSVG value={link} size={240} marginSize={4} title="QR code of the link" />
+      <input aria-label="Share link" readOnly value={link} onFocus={({ target }) => target.select()} />
+      <p>
+        Anybody with this link can edit the board. {!isHosted && 'Keep this page open until they have joined.'}{' '}
+        {isLocal && 'This address works only on this computer: deploy the application to reach other devices.'}
+      </p>
+      <button className="primary" onClick={copy}>
+        {outcome}
+      </button>
+    </>
+  );
+}
+
+export function Leave({ id }: { id: GroupId }) {
+  return (
+    <Dialog label="Leave board">
+      <ConfirmLeave id={id} />
+    </Dialog>
+  );
+}
+
+function ConfirmLeave({ id }: { id: GroupId }) {
+  const navigate = useNavigate();
+  const [isLeaving, setLeaving] = useState(false);
+  const [error, setError] = useState<unknown>();
+  // `signOut` hands this browser's vote to the others, and refuses if data would be lost.
+  const discard = error instanceof RaftError && ['ONLY_COPY', 'UNSENT_COMMANDS'].includes(error.code);
+  async function leave() {
+    setLeaving(true);
+    try {
+      await signOut({ id, discard });
+      discardRefused(id);
+      await navigate('/');
+    } catch (reason) {
+      setError(reason);
+      setLeaving(false);
+    }
+  }
+  return (
+    <>
+      <p>This deletes the board from this browser. Others keep it, and you need its link to come back.</p>
+      {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
+      <button className="danger" onClick={leave} disabled={isLeaving}>
+        {discard ? 'Leave anyway, and lose it' : 'Leave'}
+      </button>
+    </>
+  );
+}
+
+export function ContinueWithout({ names, reopen }: { names: (string | null)[]; reopen: () => void }) {
+  const group = useGroup();
+  const [error, setError] = useState<unknown>();
+  const who = names.length === 1 && names[0] ? names[0] : 'them';
+  // A recovery stops the group, which continues when it is opened again.
+  const recover = () => group.recover({ acceptDataLoss: true }).then(reopen, setError);
+  return (
+    <Dialog label={`Continue without ${who}`}>
+      <p>
+        The missing browsers may have saved changes that this one has not seen. If you continue,{' '}
+        <b>the board loses those changes</b>, and that cannot be undone. Your own changes are kept.
+      </p>
+      <p>If they can open the board once more, wait for that: nothing is lost then.</p>
+      {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
+      <button className="danger" onClick={recover}>
+        Continue, and accept the loss
+      </button>
+    </Dialog>
+  );
+}
