@@ -15,7 +15,7 @@ export default defineConfig(({ mode }) => ({
   ],
   build: {
     manifest: 'build-manifest.json', // the files that src/offline.ts caches
-    chunkSizeWarningLimit: 1000, // React, the router and Flotilla together exceed the default of 500 kB
+    chunkSizeWarningLimit: 1500, // React, the router and Flotilla together exceed the default of 500 kB
   },
   test: { dir: 'src' },
 }));

@@ -1,0 +1,48 @@
+import type { Page } from '@playwright/test';
+import { expect, test } from 'flotilla/playwright';
+import { machine } from '../src/board.ts';
+
+const doing = (page: Page) => page.getByRole('region', { name: 'Doing' });
+
+async function addCard(page: Page, text: string) {
+  await doing(page).getByRole('textbox').fill(text);
+  await doing(page).getByRole('button', { name: 'Add', exact: true }).click();
+}
+
+test('both sides of a partition take the last place: the majority gets it, and no text is lost', async ({
+  cluster,
+}) => {
+  // The first browser starts a board, and the others open its share link.
+  let link = '/';
+  const group = await cluster({
+    machine,
+    isolation: 'browser',
+    url: () => link,
+    async enter(page, { invite }) {
+      if (invite !== null) return;
+      await page.getByRole('button', { name: 'New board' }).click();
+      await page.getByRole('button', { name: 'Share' }).click();
+      link = await page.getByLabel('Share link').inputValue();
+      await page.getByRole('button', { name: 'Close' }).click();
+    },
+  });
+  const [ann, ben, eve] = group.members;
+  await addCard(ann.page, 'Pack');
+  await addCard(ann.page, 'Cook');
+  await expect(doing(ben.page).getByRole('listitem')).toHaveText(['Pack', 'Cook']);
+
+  const partition = await group.isolate(ann);
+  await addCard(ann.page, 'Swim');
+  await addCard(ben.page, 'Sail');
+  await expect(doing(eve.page).getByRole('listitem')).toHaveText(['Pack', 'Cook', 'Sail']);
+  await expect(doing(ann.page).getByRole('listitem')).toHaveText(['Pack', 'Cook', 'Swim']);
+  await expect(ann.page.getByRole('main').getByRole('status')).toContainText('1 unsaved change');
+
+  await partition.undo();
+  for (const { page } of [ann, ben, eve]) {
+    await expect(doing(page).getByRole('listitem')).toHaveText(['Pack', 'Cook', 'Sail']);
+  }
+  const refused = ann.page.getByRole('region', { name: 'Refused cards' });
+  await expect(refused).toContainText('Swim');
+  await expect(refused).toContainText('Not saved: “Doing” is full');
+});

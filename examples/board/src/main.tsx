@@ -1,0 +1,23 @@
+import './capture.ts'; // first, before the router reads the address
+import { StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { BrowserRouter, Navigate, Route, Routes } from 'react-router';
+import { BoardList } from './board-list.tsx';
+import { BoardPage } from './board-page.tsx';
+import { prepareOfflineStart } from './offline.ts';
+import './style.css';
+
+createRoot(document.querySelector('#root')!).render(
+  <StrictMode>
+    <BrowserRouter>
+      <Routes>
+        <Route path="/" element={<BoardList />} />
+        <Route path="/boards/:id" element={<BoardPage />} />
+        <Route path="*" element={<Navigate to="/" replace />} />
+      </Routes>
+    </BrowserRouter>
+  </StrictMode>,
+);
+
+// If this fails, as it does offline, the next visit tries again.
+if (import.meta.env.PROD) prepareOfflineStart().catch(() => undefined);
