@@ -1,0 +1,116 @@
+/** Checks the project that `flotilla create` makes of each example, and the names that it derives from folders. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join, posix } from 'node:path';
+import fc from 'fast-check';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { findLibrary, listExamples, packLibrary } from '../../toolkit/bin/create/library.ts';
+import { projectFrom, projectName } from '../../toolkit/bin/create/project-files.ts';
+import { writeProject } from '../../toolkit/bin/create/project-folder.ts';
+
+interface Manifest {
+  readonly name: string;
+  readonly scripts: object;
+  readonly dependencies: object;
+  readonly devDependencies?: object;
+}
+
+const packed = await packLibrary(findLibrary());
+const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, part = '']) => part);
+
+describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
+  const { files, commands } = projectFrom(packed, example, 'My Project');
+  const textOf = (path: string): string => files.get(path)?.toString() ?? '';
+  const paths = [...files.keys()];
+  const manifest = JSON.parse(textOf('package.json')) as Manifest;
+
+  test('is named after its folder, and so is its Worker', () => {
+    expect(manifest.name).toBe('my-project');
+    if (!files.has('wrangler.json')) return;
+    const original = JSON.parse(readFileSync(`examples/${example}/wrangler.json`, 'utf8')) as object;
+    expect(JSON.parse(textOf('wrangler.json'))).toEqual({ ...original, name: 'my-project' });
+  });
+
+  test('imports only its own files and its dependencies', () => {
+    const packages = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
+    const withoutExtension = (path: string): string => path.replace(/\.[jt]sx?$/, '');
+    const isAvailable = (id: string, importer: string): boolean => {
+      // SvelteKit generates these.
+      if (/^(\.\/)?\$|^\.\/(build|\.cloudflare|\.svelte-kit)\//.test(id)) return true;
+      // A build script copies this file, and `@/` is the root of a Next.js project.
+      if (id === '/flotilla.js') return true;
+      if (id.startsWith('@/')) return isAvailable(`.${id.slice(1)}`, 'package.json');
+      if (!id.startsWith('.')) return isBuiltin(id) || packages.some((name) => `${id}/`.startsWith(`${name}/`));
+      return paths.map(withoutExtension).includes(withoutExtension(posix.join(posix.dirname(importer), id)));
+    };
+    const sources = paths.filter((path) => /\.([jt]sx?|svelte|vue|html|json)$/.test(path));
+    const missing = sources.flatMap((path) =>
+      matches(textOf(path), /(?:\bfrom |\bimport[ (]|"extends": )['"]([^'"\s]+)['"]/g).filter(
+        (id) => !isAvailable(id, path),
+      ),
+    );
+    expect(missing).toEqual([]);
+  });
+
+  test('has a script for each command that is printed or in its README', () => {
+    expect(commands.slice(0, 2)).toEqual(['npm install', expect.stringMatching(/^npm (start|run dev)$/)]);
+    const named = matches([...commands, textOf('README.md')].join('\n'), /npm (?:run |(?=start|test))([\w:-]+)/g);
+    expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
+  });
+
+  test('has a README that works outside this repository', () => {
+    const readme = textOf('README.md');
+    expect(readme).toContain('npm install');
+    expect(readme).not.toMatch(/~\/flotilla|this repository|`examples\//);
+    const isPresent = (link: string): boolean => {
+      const [, published] = /^node_modules\/flotilla\/((?:docs\/|examples\/|[A-Z]+\.md).*)/.exec(link) ?? [];
+      return published === undefined
+        ? paths.some((path) => `${path}/`.startsWith(posix.join(link, '/')))
+        : existsSync(published);
+    };
+    expect(matches(readme, /\]\((?!\w+:)([^)#]+)/g).filter((link) => !isPresent(link))).toEqual([]);
+  });
+
+  test('lets Git track all of its files, and ignore what the example ignores', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'flotilla-example-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const own = `examples/${example}/.gitignore`;
+    const patterns = existsSync(own) ? matches(readFileSync(own, 'utf8'), /^\/?([^#!\s]\S*?)\/?$/gm) : [];
+    const ignored = ['node_modules', ...patterns].map((pattern) => `${pattern.replaceAll('*', 'x')}/file`);
+    const empty = [...paths, ...new Set(ignored)].map((path) => [path, ''] as const);
+    writeProject(folder, new Map([...empty, ['.gitignore', textOf('.gitignore')]]));
+    const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: folder, encoding: 'utf8' });
+    git('init', '--quiet');
+    // Like a user's global rule, this pattern file ranks below the project's.
+    writeProject(join(folder, '.git/user'), new Map([['ignore', '*.tgz\nvendor/\n']]));
+    const listed = git('-c', 'core.excludesFile=.git/user/ignore', 'ls-files', '--others', '--exclude-standard');
+    expect(listed.trim().split('\n').sort()).toEqual(paths.toSorted());
+  });
+});
+
+test.each([
+  ['My Board', 'my-board'],
+  ['.hidden_board.', 'hidden-board'],
+  ['Café Zürich', 'cafe-zurich'],
+  ['node_modules', 'node-modules'],
+  ['Flotilla', 'flotilla-app'],
+  ['http', 'http-app'],
+])('the folder %s gives the name %s', (folder, name) => {
+  expect(projectName(folder, ['flotilla'])).toBe(name);
+});
+
+test('folders whose names are not Latin or too long do not share a Worker', () => {
+  const folders = ['доска', '看板', 'доска 2', '看板 2', `${'a'.repeat(60)}1`, `${'a'.repeat(60)}2`];
+  expect(new Set(folders.map((folder) => projectName(folder, []))).size).toBe(folders.length);
+});
+
+test('every folder gives a name that npm and Cloudflare accept', () => {
+  const folders = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ maxLength: 200, size: 'max' }));
+  fc.assert(
+    fc.property(folders, (folder) => {
+      expect(projectName(folder, [])).toMatch(/^[a-z\d]([a-z\d-]{0,52}[a-z\d])?$/);
+    }),
+  );
+});

@@ -1,0 +1,163 @@
+/** Tests `flotilla create` with real npm. Most cases use a small package, which packs much faster than ours. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { createProject, type ProjectInit } from '../../toolkit/bin/create/create-project.ts';
+import { changeDirectory } from '../../toolkit/bin/create/next-commands.ts';
+import { writeProject } from '../../toolkit/bin/create/project-folder.ts';
+import { compileCommand } from '../compiled-command.ts';
+import { isWindows } from '../platform.ts';
+
+const cli = resolve(await compileCommand('toolkit/bin/cli.ts'));
+const { files: published } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly files: string[] };
+
+let root = '';
+const at = (path: string): string => join(root, path);
+const list = (path: string): string[] => readdirSync(at(path)).sort();
+
+function write(path: string, content = ''): void {
+  mkdirSync(dirname(at(path)), { recursive: true });
+  writeFileSync(at(path), content);
+}
+
+beforeEach(() => {
+  root = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-create-test-')));
+  const scripts = { prepack: 'exit 1', prepare: 'exit 1' };
+  write('library/package.json', JSON.stringify({ name: 'flotilla', version: '1.2.3', files: published, scripts }));
+  write('library/dist/lib/index.js', 'export {};');
+  write('library/examples/board/package.json', JSON.stringify({ scripts: { dev: 'vite', test: 'vitest' } }));
+  write('library/examples/board/src/main.ts');
+  for (const folder of ['work', 'temporary']) mkdirSync(at(folder));
+  for (const name of ['TMPDIR', 'TEMP']) vi.stubEnv(name, at('temporary'));
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(root, { recursive: true });
+});
+
+const create = (folder: string, init: Partial<ProjectInit> = {}) =>
+  createProject({ library: at('library'), example: 'board', folder: at(folder), ...init });
+
+const run = (...args: readonly string[]) =>
+  spawnSync(process.execPath, [cli, 'create', ...args], { cwd: at('work'), encoding: 'utf8' });
+
+const tarListing = (project: string, flags: string): string =>
+  execFileSync('tar', [flags, 'vendor/flotilla-1.2.3.tgz'], { cwd: at(project), encoding: 'utf8' });
+
+const projectFiles = ['.gitignore', 'README.md', 'package.json', 'src', 'vendor'];
+
+test("creates missing parents, runs none of the library's scripts, and ignores the user's settings for packing", async () => {
+  vi.stubEnv('npm_config_dry_run', 'true');
+  vi.stubEnv('npm_config_pack_destination', at('work'));
+  vi.stubEnv('NODE_DISABLE_COMPILE_CACHE', '1');
+  expect(await create('work/new parent/My Board')).toEqual(['npm install', 'npm run dev', 'npm test']);
+  expect(list('work')).toEqual(['new parent']);
+  expect(list('work/new parent/My Board')).toEqual(projectFiles);
+  expect(JSON.parse(readFileSync(at('work/new parent/My Board/package.json'), 'utf8'))).toMatchObject({
+    name: 'my-board',
+    dependencies: { flotilla: 'file:vendor/flotilla-1.2.3.tgz' },
+  });
+  expect(list('library')).toEqual(['dist', 'examples', 'package.json']);
+  expect(list('temporary')).toEqual([]);
+});
+
+test('neither the project nor the packed copy gets leftovers of an example, and the copy lacks the project', async () => {
+  const leftovers = ['node_modules/a/index.js', 'dist/index.html', '.dev.vars', '.wrangler/state', 'ignored/a.txt'];
+  for (const path of leftovers) write(`library/examples/board/${path}`);
+  write('library/examples/board/.gitignore', 'ignored');
+  await create('library/examples/mine');
+  expect(list('library/examples/mine')).toEqual(projectFiles);
+  expect(tarListing('library/examples/mine', '-tzf').trim().split(/\r?\n/).sort()).toEqual([
+    'package/dist/lib/index.js',
+    'package/examples/board/package.json',
+    'package/examples/board/src/main.ts',
+    'package/package.json',
+  ]);
+});
+
+test('packs hard links as files, because pnpm installs them and npm skips them', async () => {
+  linkSync(at('library/dist/lib/index.js'), at('library/dist/lib/same.js'));
+  await create('work');
+  expect(tarListing('work', '-tvzf')).toContain('same.js');
+  expect(tarListing('work', '-tvzf')).not.toContain('link to');
+});
+
+test('leaves nothing behind if npm is missing', async () => {
+  vi.stubEnv('PATH', at('work'));
+  await expect(create('work/a/b')).rejects.toThrow('Check that npm is installed');
+  expect([...list('work'), ...list('temporary')]).toEqual([]);
+});
+
+test('leaves nothing behind if it is interrupted', async () => {
+  await expect(create('work/a', { signal: AbortSignal.abort() })).rejects.toThrow('Interrupted');
+  expect([...list('work'), ...list('temporary')]).toEqual([]);
+});
+
+test('refuses a folder that has been filled while the library was packed', async () => {
+  const creating = create('work');
+  write('work/notes.txt');
+  await expect(creating).rejects.toThrow('is not empty');
+  expect(list('work')).toEqual(['notes.txt']);
+});
+
+test.each(['work', 'work/new/board'])('a failed write into %s removes only what it has created', (folder) => {
+  const clashing = new Map(['src/a', 'b', 'b/c'].map((path) => [path, '']));
+  expect(() => writeProject(at(folder), clashing)).toThrow('Could not create');
+  expect(list('work')).toEqual([]);
+});
+
+test.each([
+  ['full', 'is not empty: it contains .hidden'],
+  ['.', 'is not empty'],
+  ['full/.hidden', 'is a file'],
+  ['', 'Name a folder'],
+])('refuses the folder "%s"', (folder, message) => {
+  write('work/full/.hidden', 'mine');
+  expect(run(folder)).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining(message) as string });
+  expect(list('work/full')).toEqual(['.hidden']);
+  expect(readFileSync(at('work/full/.hidden'), 'utf8')).toBe('mine');
+});
+
+test.each(['unknown', '../signaling-server', 'quiz/', 'loggers', 'serve', 'README.md', ''])(
+  'refuses the example "%s", and lists the choices',
+  (example) => {
+    const { status, stderr } = run('project', '--example', example);
+    expect(status).toBe(2);
+    expect(stderr).toMatch(/Choose one of: auction, board, .*, quiz, /);
+    expect(list('work')).toEqual([]);
+  },
+);
+
+test('creates the starter in the current folder, and prints the next commands', () => {
+  const { status, stdout } = run('.');
+  expect(status).toBe(0);
+  expect(stdout).toContain('run:\n\n  npm install\n  npm run dev\n  npm test\n  npm run deploy\n');
+  expect(JSON.parse(readFileSync(at('work/wrangler.json'), 'utf8'))).toMatchObject({ name: 'work' });
+  expect(existsSync(at('work/index.html'))).toBe(true);
+});
+
+test.skipIf(isWindows).each(['plain', 'my board', "Ann's $HOME `id` *", '-p', '~', 'доска'])(
+  'a shell follows the printed cd to %s',
+  (folder) => {
+    mkdirSync(at(`work/${folder}`));
+    const script = `${changeDirectory(folder, 'linux')} && pwd`;
+    expect(execFileSync('sh', ['-c', script], { cwd: at('work'), encoding: 'utf8' })).toBe(`${at('work')}/${folder}\n`);
+  },
+);
+
+test('quotes a path for the shells of Windows', () => {
+  expect(changeDirectory('..\\my board', 'win32')).toBe('cd "..\\my board"');
+});
