@@ -1,6 +1,17 @@
 /** What developers type into the site's search, by the page that should answer it. */
 export const searchTerms: Readonly<Record<string, readonly string[]>> = {
-  'getting-started': ['install', 'quick start', 'without bundler', 'script tag', 'QR code', 'share link'],
+  'getting-started': [
+    'starter',
+    'template',
+    'create a project',
+    'scaffold',
+    'install',
+    'quick start',
+    'without bundler',
+    'script tag',
+    'QR code',
+    'share link',
+  ],
   concepts: ['quorum', 'leader election', 'split brain', 'peer-to-peer', 'late join'],
   comparison: ['CRDT', 'Yjs'],
   'guides/state-machines': [

@@ -241,7 +241,8 @@ test('every CLI option and npm script used in a documentation code block exists'
     if (!['sh', 'ini', 'dockerfile', ''].includes(language)) return [];
     const lines = code.replaceAll(/\\\n|"?, "/g, ' ').split('\n');
     return lines.flatMap((line) => {
-      const [, command = '', rest = ''] = /\b(flotilla(?:-signaling| serve| member| inspect)) (.*)/.exec(line) ?? [];
+      const [, command = '', rest = ''] =
+        /\b(flotilla(?:-signaling| create| serve| member| inspect)) (.*)/.exec(line) ?? [];
       return [...rest.matchAll(/--[a-z-]+/g)].map(([option]) => `${command} ${option}`);
     });
   });
@@ -250,6 +251,8 @@ test('every CLI option and npm script used in a documentation code block exists'
   const missing = blocks.flatMap(({ name, code }) => {
     // The README of an example also runs the example's own scripts.
     const folders = ['.', /^examples\/[^/]+(?=\/)/.exec(name)?.[0] ?? '.'];
+    // A block that creates the starter goes on to run the starter's scripts.
+    if (/flotilla create \S+$/m.test(code)) folders.push('examples/board');
     const manifests = folders.map((each) => `${each}/package.json`).filter((path) => existsSync(path));
     const scripts = manifests.flatMap((path) =>
       Object.keys((JSON.parse(readFileSync(path, 'utf8')) as { readonly scripts?: object }).scripts ?? {}),
