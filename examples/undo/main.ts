@@ -30,7 +30,16 @@ function showError(error: unknown) {
 }
 
 const history = new UndoHistory(group, showError);
-for (const { settled } of group.restored) settled.catch(showError);
+// The outbox also sends the edits from before a reload, and those of a tab that has closed meanwhile.
+const watched = new Set<number>();
+function watchRestored() {
+  for (const { id, settled } of group.restored) {
+    if (!watched.has(id)) settled.catch(showError);
+    watched.add(id);
+  }
+}
+watchRestored();
+group.on('pending', watchRestored);
 group.upgrade({ timeoutMs: Infinity }).catch(showError);
 
 /** The fields with unsaved text, which a remote change must not erase. */
