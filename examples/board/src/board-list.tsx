@@ -3,7 +3,7 @@ import { createGroup, type ListedGroup, listGroups } from 'flotilla';
 import { useEffect, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import { machine } from './board.ts';
-import { options, sentenceOf } from './group.ts';
+import { copies, options, sentenceOf } from './group.ts';
 
 export function BoardList() {
   const navigate = useNavigate();
@@ -41,7 +41,10 @@ export function BoardList() {
       <ul>
         {boards?.map(({ id, name, usedAt, waiting }) => (
           <li key={id}>
-            <Link to={`/boards/${id}`}>{name ?? 'Not opened yet'}</Link>
+            <Link to={`/boards/${id}`}>
+              {name ?? 'Not opened yet'}
+              {copies.get().includes(id) && ' (copy)'}
+            </Link>
             <small>
               {usedAt !== null && new Date(usedAt).toLocaleDateString(undefined, { dateStyle: 'medium' })}
               {waiting > 0 && ` · unsaved changes: ${waiting}`}

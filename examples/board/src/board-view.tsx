@@ -1,11 +1,10 @@
 /** An open board: its title, toolbar, status line and columns. */
-import type { RaftError } from 'flotilla';
 import { useConnection } from 'flotilla/react';
 import { useEffect, useState } from 'react';
 import { type Command, maxTitleLength } from './board.ts';
 import { BoardColumns } from './columns.tsx';
 import { ContinueWithout, Share } from './dialogs.tsx';
-import { useGroup, usePending, useReplicated } from './group.ts';
+import { copies, useGroup, usePending, useReplicated } from './group.ts';
 import { People } from './people.tsx';
 import { RefusedCards } from './refused-cards.tsx';
 import { useChanges } from './use-changes.ts';
@@ -17,7 +16,8 @@ export function BoardView({ reopen }: { reopen: () => void }) {
   useEffect(() => {
     // Switches the board to the version of the reducer that this page has. The status line explains a delay.
     group.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
-    return group.on('conflict', ({ code, userMessage }: RaftError) => {
+    return group.on('conflict', ({ code, userMessage }) => {
+      if (code === 'COPIED') copies.set([...new Set([...copies.get(), ...group.status().conflicts])]);
       setNotice(code === 'COPIED' ? `${userMessage} Your version is kept as a copy in My boards.` : userMessage);
     });
   }, [group, setNotice]);
@@ -93,7 +93,8 @@ function Title({ change }: { change: (command: Command) => boolean }) {
 }
 
 function StatusLine({ reopen }: { reopen: () => void }) {
-  const problem = useConnection((status) => status.problem);
+  const isCopy = copies.use().includes(useGroup().id);
+  const problem = useConnection((status) => status.problem ?? (isCopy && 'This copy is not shared with anybody'));
   const missing = useConnection(({ cause }) => cause?.kind === 'no-quorum' && cause.missing.map(({ name }) => name));
   const unsaved = usePending().length;
   const waiting = unsaved > 0 ? ` (${unsaved} unsaved ${unsaved === 1 ? 'change' : 'changes'})` : '';

@@ -5,7 +5,7 @@ import { type ReactNode, type SubmitEvent, useEffect, useState } from 'react';
 import { type ColumnId, type Columns, columnIds, columnRules, type Command, findCard, maxTextLength } from './board.ts';
 import { CardView, type Draft, dragSettings } from './card.tsx';
 import { useReplicated } from './group.ts';
-import { Cursors, useCursorTracking } from './people.tsx';
+import { Cursors } from './people.tsx';
 
 type Change = (command: Command) => boolean;
 
@@ -69,7 +69,6 @@ export function BoardColumns({ change }: { change: Change }) {
 function Column({ id, count, change, children }: { id: ColumnId; count: number; change: Change; children: ReactNode }) {
   const { name, limit } = columnRules[id];
   const { ref } = useDroppable({ id, collisionPriority: 1 }); // lower than that of its cards
-  const tracking = useCursorTracking(id);
   const [text, setText] = useState('');
 
   function add(event: SubmitEvent) {
@@ -79,7 +78,7 @@ function Column({ id, count, change, children }: { id: ColumnId; count: number; 
   }
 
   return (
-    <section ref={ref} className="column" aria-label={name} {...tracking}>
+    <section ref={ref} className="column" aria-label={name} data-column={id}>
       <h2>
         {name}
         <small className={count >= (limit ?? Infinity) ? 'is-full' : ''}>

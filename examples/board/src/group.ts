@@ -3,6 +3,7 @@ import { definePresence, RaftError } from 'flotilla';
 import { hooksFor } from 'flotilla/react';
 import { z } from 'zod';
 import { columnIds, machine } from './board.ts';
+import { localValue } from './local-value.ts';
 import { network } from './network.ts';
 
 export const maxNameLength = 30;
@@ -18,5 +19,8 @@ const presence = definePresence({
 export const options = { machine, presence, outbox: true, ...network };
 
 export const { GroupProvider, useGroup, usePending, usePresence, useReplicated } = hooksFor(machine, presence);
+
+/** The ids of the boards in which Flotilla has kept changes that were lost when others continued without this browser. */
+export const copies = localValue<string[]>('copies', []);
 
 export const sentenceOf = (error: unknown) => (error instanceof RaftError ? error.userMessage : String(error));

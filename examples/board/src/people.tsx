@@ -1,5 +1,5 @@
 /** Who is online, and where they point. Presence bypasses the log, and disappears with its tab. */
-import { type CSSProperties, type PointerEvent, useEffect } from 'react';
+import { type CSSProperties, useEffect } from 'react';
 import type { ColumnId } from './board.ts';
 import { maxNameLength, useGroup, usePresence } from './group.ts';
 import { localValue } from './local-value.ts';
@@ -12,12 +12,29 @@ function colourOf(member: string): CSSProperties {
   return { background: `oklch(0.48 0.13 ${hue})` };
 }
 
+/** Finds the column by position, because the target of the event is the page itself during a drag. */
+function cursorAt({ type, x, y }: PointerEvent) {
+  const element = document.elementsFromPoint(x, y).find((candidate) => candidate.matches('[data-column]'));
+  if (!element || type === 'pointerleave') return null;
+  const { left, top, width, height } = element.getBoundingClientRect();
+  const within = (fraction: number) => Math.min(Math.max(fraction, 0), 1);
+  const column = element.getAttribute('data-column') as ColumnId;
+  return { column, x: within((x - left) / width), y: within((y - top) / height) };
+}
+
 export function People() {
   const group = useGroup();
   const name = myName.use();
   const others = usePresence(({ others }) => others.map(({ member, value }) => ({ member, name: value.name })));
 
-  useEffect(() => group.presence.set({ name: name.trim(), cursor: null }), [group, name]);
+  useEffect(() => {
+    const publish = (event?: PointerEvent) => group.presence.set({ name, cursor: event ? cursorAt(event) : null });
+    const listening = new AbortController();
+    publish();
+    document.documentElement.addEventListener('pointermove', publish, { signal: listening.signal, capture: true });
+    document.documentElement.addEventListener('pointerleave', publish, { signal: listening.signal });
+    return () => listening.abort();
+  }, [group, name]);
 
   return (
     <div className="people">
@@ -37,19 +54,6 @@ export function People() {
       />
     </div>
   );
-}
-
-/** Returns the handlers with which a column publishes this user's cursor. */
-export function useCursorTracking(column: ColumnId) {
-  const update = usePresence(({ update }) => update);
-  const within = (fraction: number) => Math.min(Math.max(fraction, 0), 1);
-  return {
-    onPointerMove({ clientX, clientY, currentTarget }: PointerEvent) {
-      const { left, top, width, height } = currentTarget.getBoundingClientRect();
-      update({ cursor: { column, x: within((clientX - left) / width), y: within((clientY - top) / height) } });
-    },
-    onPointerLeave: () => update({ cursor: null }),
-  };
 }
 
 export function Cursors({ column }: { column: ColumnId }) {
