@@ -7,7 +7,7 @@
  * private, so its users need the tarball either way.
  */
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
@@ -34,6 +34,12 @@ async function bundlePageFile(): Promise<void> {
   writeFileSync(pageFile, `${code}/*!\n${ours}\n\n${licences}\n*/\n${map}`);
 }
 
+/** In a clone, npx links the commands and sets their mode only once, so a rebuild has to set it again. */
+function makeCommandsExecutable(): void {
+  const { bin } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly bin: Record<string, string> };
+  for (const path of Object.values(bin)) chmodSync(path, 0o755);
+}
+
 /** Whether the build is up to date. `npm ci && npm pack` runs this script twice. */
 function isDone(): boolean {
   const made = statSync(pageFile, { throwIfNoEntry: false })?.mtimeMs ?? 0;
@@ -51,5 +57,6 @@ if (!isDone()) {
   rmSync(libraryFolder, { recursive: true, force: true });
   rmSync(pageFile, { force: true });
   await Promise.all([writeDeclarations(), bundleLibrary(), bundleKitPages(`${libraryFolder}/dist/playwright`)]);
+  makeCommandsExecutable();
   await bundlePageFile();
 }

@@ -45,6 +45,13 @@ async function bundle(contents: string, options: BuildOptions = {}) {
   return { code: outputFiles[0]?.text ?? '', sources, externals: imports.filter(({ external }) => external) };
 }
 
+test.each(['src/node/cli.js', 'signaling-server/cli.js'])(
+  'the build makes %s executable, for npx in a clone',
+  (path) => {
+    expect(execFileSync(resolve('dist/lib', path), ['--help'], { encoding: 'utf8' })).toContain('Usage: flotilla');
+  },
+);
+
 test('every source file is in one file of the package, so its classes and state exist once', () => {
   const sources = [...modules().values()].flatMap((code) => [...new Set(sourcesIn(code))]);
   const shared = ['src/errors.ts', 'src/encoding/immutable-sorted-map.ts', 'src/group/group.ts'];
