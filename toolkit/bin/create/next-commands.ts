@@ -1,4 +1,4 @@
-/** The commands that `flotilla create` suggests. They have no comments, which zsh and cmd.exe would take for arguments. */
+/** The commands that `flotilla create` suggests. They have no comments, which zsh and cmd.exe take for arguments. */
 
 /** Returns the commands that install, run, test and deploy a project, as far as it has scripts for them. */
 export function nextCommands(scripts: Readonly<Record<string, string>>): string[] {
