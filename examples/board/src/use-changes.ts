@@ -17,7 +17,8 @@ export function useChanges() {
   const [notice, setNotice] = useState('');
 
   function report(command: Command, error: RaftError) {
-    if (error.code === 'ABORTED' || (error.code === 'CLOSED' && error.outcome === 'unknown')) return;
+    // The outbox still has such a change, and sends it when the board is open again.
+    if (error.outcome === 'unknown' && ['CLOSED', 'RECOVERED'].includes(error.code)) return;
     if (!keepRefused(group.id, command, error.userMessage)) setNotice(error.userMessage);
   }
 
@@ -60,7 +61,7 @@ export function useChanges() {
   /** Reverts the last step that was not refused. It leaves the history even if that fails, or it would block it. */
   function revert(steps: Step[], setSteps: typeof setDone, setOpposite: typeof setDone) {
     const index = steps.findLastIndex((step) => group.predict(step).kind === 'applied');
-    const inverse = steps[index] && group.predict(steps[index]).result;
+    const inverse = index >= 0 && group.predict(steps[index]).result;
     setSteps(steps.slice(0, Math.max(index, 0)));
     if (!inverse) return;
     const step = send(inverse);
