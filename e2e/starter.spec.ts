@@ -1,0 +1,246 @@
+/**
+ * Uses the starter by hand, on the library's sources: typing and dragging while another user edits, undo, refusals
+ * and leaving. `create.spec.ts` and `board-week.spec.ts` test it as a created project.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type BrowserContext, type BrowserContextOptions, devices, type Locator, type Page } from 'playwright/test';
+import type { Plugin } from 'vite';
+import { serve, type Site } from '../scripts/shared/pages.ts';
+import { flotilla } from '../src/vite/index.ts';
+import { test as base, expect } from './fixtures.ts';
+
+let site: Site;
+const directory = mkdtempSync(join(tmpdir(), 'flotilla-starter-'));
+
+const asStarter: Plugin = {
+  name: 'starter',
+  config: () => ({ base: '/', build: { manifest: 'build-manifest.json', chunkSizeWarningLimit: Infinity } }),
+};
+
+type Visit = (name: string, address?: string, device?: BrowserContextOptions) => Promise<Page>;
+
+/** `visit` opens the address in a new browser, or else starts a board there. An uncaught error fails the test. */
+const test = base.extend<{ readonly visit: Visit }>({
+  visit: async ({ browser }, use) => {
+    const contexts: BrowserContext[] = [];
+    const errors: string[] = [];
+    await use(async (name, address, device) => {
+      const context = await browser.newContext(device);
+      contexts.push(context);
+      context.on('weberror', (error) => errors.push(String(error.error())));
+      const page = await context.newPage();
+      await page.goto(address ?? site.url);
+      if (address === undefined) await button(page, 'New board').click();
+      await page.getByLabel('Your name').fill(name);
+      return page;
+    });
+    await Promise.all(contexts.map((context) => context.close()));
+    expect(errors).toEqual([]);
+  },
+});
+
+test.beforeAll(async () => {
+  site = await serve('examples/board', [
+    asStarter,
+    flotilla({ url: '/signaling', iceServers: [], store: { directory } }),
+  ]);
+});
+
+test.afterAll(async () => {
+  await site.close();
+  rmSync(directory, { recursive: true });
+});
+
+const button = (page: Page, name: string | RegExp): Locator => page.getByRole('button', { name, exact: true });
+const region = (page: Page, name: string): Locator => page.getByRole('region', { name });
+const cards = (page: Page, column: string): Locator => region(page, column).getByRole('listitem');
+const status = (page: Page): Locator => page.getByRole('main').getByRole('status');
+
+async function add(page: Page, column: string, ...texts: readonly string[]): Promise<void> {
+  for (const text of texts) {
+    await page.getByLabel(`New card in ${column}`).fill(text);
+    await page.keyboard.press('Enter');
+  }
+}
+
+async function linkOf(page: Page): Promise<string> {
+  await button(page, 'Share').click();
+  const link = await page.getByLabel('Share link').inputValue();
+  await page.keyboard.press('Escape');
+  return link;
+}
+
+async function centreOf(element: Locator): Promise<{ x: number; y: number }> {
+  const box = await element.boundingBox();
+  if (box === null) throw new Error('the element is not visible');
+  return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
+}
+
+/** Drags a card with the mouse until the column shows it, without dropping it. */
+async function dragTo(page: Page, text: string, column: string): Promise<void> {
+  await button(page, text).hover();
+  await page.mouse.down();
+  const { x, y } = await centreOf(region(page, column));
+  await page.mouse.move(x, y + 150, { steps: 10 });
+  await expect(cards(page, column).filter({ hasText: text }).first()).toBeAttached();
+}
+
+async function drop(page: Page): Promise<void> {
+  await page.mouse.up();
+  await expect(page.locator('[data-dnd-placeholder]')).toHaveCount(0);
+}
+
+test('cards move by mouse, keyboard and touch, and a full column returns them', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Pack', 'Cook', 'Swim');
+  await add(ann, 'Doing', 'Read');
+  const ben = await visit('Ben', await linkOf(ann), devices['Pixel 7']);
+
+  // Ben's card arrives during the drag.
+  await dragTo(ann, 'Pack', 'Doing');
+  await add(ben, 'Done', 'Shop');
+  await expect(status(ben)).toHaveText('All changes are saved');
+  await drop(ann);
+  await expect(cards(ben, 'Doing')).toHaveText(['Read', 'Pack']);
+  await expect(cards(ann, 'Done')).toHaveText(['Shop']);
+
+  await button(ann, 'Move Cook').press('Space');
+  await expect(ann.getByText('Picked up Cook.').or(ann.getByText('To do, place 1'))).toBeAttached();
+  await ann.keyboard.press('ArrowDown');
+  await expect(ann.getByText('To do, place 2')).toBeAttached();
+  await ann.keyboard.press('Space');
+  await expect(cards(ben, 'To do')).toHaveText(['Swim', 'Cook']);
+  await expect(button(ann, 'Move Cook')).toBeFocused();
+
+  await ben.evaluate(() => scrollTo(0, 0));
+  const touch = await ben.context().newCDPSession(ben);
+  const from = await centreOf(button(ben, 'Swim'));
+  await touch.send('Input.dispatchTouchEvent', { type: 'touchStart', touchPoints: [from] });
+  await expect(ben.locator('[data-dnd-dragging]')).toBeVisible();
+  const to = await centreOf(button(ben, 'Read'));
+  for (const y of [(from.y + to.y) / 2, to.y - 10, to.y - 5]) {
+    await touch.send('Input.dispatchTouchEvent', { type: 'touchMove', touchPoints: [{ x: from.x, y }] });
+  }
+  await expect(region(ben, 'Doing')).toContainText('3 of 3');
+  await touch.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [] });
+  await expect(cards(ann, 'To do')).toHaveText(['Cook']);
+  await expect(cards(ann, 'Doing')).toHaveCount(3);
+
+  await dragTo(ann, 'Cook', 'Doing');
+  await drop(ann);
+  await expect(ann.getByRole('alert')).toContainText('“Doing” is full');
+  await expect(cards(ann, 'To do')).toHaveText(['Cook']);
+  await add(ann, 'Doing', 'Sail');
+  await expect(ann.getByLabel('New card in Doing')).toHaveValue('Sail');
+});
+
+test('a draft survives a move of its card, and keeps its text if the card is removed', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Pack', 'Cook');
+  const ben = await visit('Ben', await linkOf(ann));
+
+  await button(ann, 'Pack').click();
+  await ann.keyboard.type(' the');
+  await dragTo(ben, 'Pack', 'Done');
+  await expect(region(ann, 'Done').getByText('Ben')).toBeVisible(); // his cursor
+  await drop(ben);
+  await expect(region(ann, 'Done').getByLabel('Card text')).toBeFocused();
+  await ann.keyboard.type(' tent\n');
+  await expect(cards(ben, 'Done')).toHaveText(['Pack the tent']);
+
+  await button(ann, 'Cook').click();
+  await ann.keyboard.type(' <b>soup</b>');
+  await button(ben, 'Remove Cook').click();
+  await expect(region(ann, 'Refused cards')).toContainText('Cook <b>soup</b>');
+  await ann.reload();
+  await button(ann, 'Add as a new card').click();
+  await expect(cards(ben, 'To do')).toHaveText(['Cook <b>soup</b>']);
+  await expect(region(ann, 'Refused cards')).toBeEmpty();
+});
+
+test("undo and redo revert only the user's own changes", async ({ visit }) => {
+  const ann = await visit('Ann');
+  const ben = await visit('Ben', await linkOf(ann));
+  await add(ann, 'To do', 'Pack', 'Cook', 'Swim');
+  await button(ann, 'Remove Pack').click();
+  await button(ben, 'Swim').click();
+  await ben.keyboard.type(' far\n');
+  await expect(cards(ann, 'To do')).toHaveText(['Cook', 'Swim far']);
+
+  await button(ann, 'Undo').click();
+  await expect(cards(ben, 'To do')).toHaveText(['Pack', 'Cook', 'Swim far']);
+  await ann.keyboard.press('Control+z');
+  await expect(ann.getByRole('alert')).toHaveText('Somebody else has changed this card.');
+  await ann.keyboard.press('Control+z');
+  await expect(cards(ben, 'To do')).toHaveText(['Pack', 'Swim far']);
+  await button(ann, 'Redo').click();
+  await expect(cards(ben, 'To do')).toHaveText(['Pack', 'Cook', 'Swim far']);
+});
+
+test('a tab reports the refusal of a card that a closed tab has left in its outbox @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'Doing', 'Pack', 'Cook');
+  const link = await linkOf(ann);
+  const ben = await visit('Ben', link);
+  const browser = { ann: ann.context(), ben: ben.context() };
+  await ben.close();
+  await add(ann, 'Doing', 'Read');
+  await expect(status(ann)).toHaveText('All changes are saved');
+  await ann.close();
+
+  const tabs = [await browser.ben.newPage(), await browser.ben.newPage()] as const;
+  for (const tab of tabs) {
+    await tab.goto(link);
+    await expect(button(tab, 'Continue without Ann')).toBeVisible();
+  }
+  await add(tabs[1], 'Doing', 'Sail');
+  await expect(status(tabs[1])).toContainText('1 unsaved change');
+  await tabs[1].close();
+  await expect(cards(tabs[0], 'Doing')).toHaveText(['Pack', 'Cook', 'Sail']);
+  await (await browser.ann.newPage()).goto(link);
+  await expect(region(tabs[0], 'Refused cards')).toContainText('SailNot saved: “Doing” is full');
+  await expect(cards(tabs[0], 'Doing')).toHaveText(['Pack', 'Cook', 'Read']);
+});
+
+test('the list has the titles, and leaving asks before it deletes the only copy @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await ann.getByLabel('Board title').fill('Trip');
+  await ann.keyboard.press('Enter');
+  const link = await linkOf(ann);
+  const ben = await visit('Ben', link);
+  await expect(ben).toHaveTitle('Trip');
+  await ben.getByRole('link', { name: 'My boards' }).click();
+  await ben.getByRole('link', { name: 'Trip' }).click();
+  await expect(ben.getByRole('list', { name: 'Online' })).toHaveText('Ann');
+
+  await button(ann, 'Leave board').click();
+  await button(ann, 'Leave').click();
+  await expect(ann.getByText('You have no boards')).toBeVisible();
+  await add(ben, 'To do', 'Pack');
+  await expect(status(ben)).toHaveText('All changes are saved');
+  await button(ben, 'Leave board').click();
+  await button(ben, 'Leave').click();
+  await expect(ben.getByRole('alert')).toContainText('only on this device');
+  await button(ben, /Leave anyway/).click();
+  await expect(ben.getByText('You have no boards')).toBeVisible();
+
+  // Nobody has the board now, so its link waits. The visitor can give up.
+  await ann.goto(link);
+  await expect(status(ann)).toContainText('waiting for someone');
+  await button(ann, 'Leave board').click();
+  await button(ann, 'Leave').click();
+  await expect(ann.getByText('You have no boards')).toBeVisible();
+});
+
+test('the page loads and saves without a network', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await expect.poll(() => ann.evaluate(async () => (await caches.match('/')) !== undefined)).toBe(true);
+  await ann.evaluate(async () => (await navigator.serviceWorker.ready).scope);
+  await ann.context().setOffline(true);
+  await add(ann, 'To do', 'Pack');
+  await expect(status(ann)).not.toContainText(/unsaved|Saving/);
+  await ann.reload();
+  await expect(cards(ann, 'To do')).toHaveText(['Pack']);
+});
