@@ -11,7 +11,10 @@ const fileName = /(?<![\w:/@.*+-])\w[\w.-]*(?:\/[\w.-]+)*\.(?:tsx?|md)\b/g;
 const wideComment = /^(?=.{121})[ \t]*(?:\/\/|\/?\*).*/gmu;
 
 /** The pages that build an example, and name files relative to its folder. */
-const projects: Readonly<Record<string, string>> = { 'docs/full-stack.md': 'examples/auction' };
+const projects: Readonly<Record<string, string>> = {
+  'docs/full-stack.md': 'examples/auction',
+  'docs/getting-started.md': 'examples/board',
+};
 
 const listed = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
