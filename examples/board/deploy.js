@@ -14,11 +14,11 @@ if (isTooOld) {
     console.error('Install it from https://nodejs.org, and run `npm run deploy` again.');
     process.exit(1);
   }
-  // npm chooses the newest release that supports the running Node.
   console.error('This dry run uses an older Wrangler.');
 }
 
+const wrangler = isTooOld ? 'wrangler@4.86' : 'wrangler@4';
 const options = { stdio: 'inherit', shell: process.platform === 'win32' };
-const { status, error } = spawnSync('npx', ['--yes', 'wrangler@4', 'deploy', ...args], options);
+const { status, error } = spawnSync('npx', ['--yes', wrangler, 'deploy', ...args], options);
 if (error) throw error;
 process.exit(status ?? 1);
