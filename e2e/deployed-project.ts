@@ -1,0 +1,121 @@
+/**
+ * Stands in for Cloudflare in the starter's tests: workerd serves a copy of what `npm run deploy` would upload. The
+ * address and the Durable Object's storage stay the same across deployments.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePort } from '../scripts/shared/free-port.ts';
+import type { CreatedProject } from './created-project.ts';
+import { expect } from './fixtures.ts';
+
+interface WranglerConfig {
+  readonly assets: { readonly directory: string };
+}
+
+/** These stop Wrangler's requests to other hosts. Its banner checks for updates. */
+const offlineWrangler = {
+  WRANGLER_HIDE_BANNER: 'true',
+  WRANGLER_SEND_METRICS: 'false',
+  WRANGLER_SEND_ERROR_REPORTS: 'false',
+  CLOUDFLARE_CF_FETCH_ENABLED: 'false',
+  npm_config_prefer_offline: 'true',
+  npm_config_audit: 'false',
+};
+
+export class DeployedProject {
+  readonly address: string;
+  readonly #project: CreatedProject;
+  readonly #site: string;
+  #stop = (): Promise<unknown> => Promise.resolve();
+
+  static async open(project: CreatedProject): Promise<DeployedProject> {
+    return new DeployedProject(project, await freePort());
+  }
+
+  private constructor(project: CreatedProject, port: number) {
+    this.address = `http://localhost:${port}`;
+    this.#project = project;
+    this.#site = join(project.folder, '.wrangler/site');
+    Object.assign(project.env, offlineWrangler, { XDG_CONFIG_HOME: join(project.folder, '.wrangler/home') });
+  }
+
+  read(name: string): string {
+    return readFileSync(join(this.#project.folder, name), 'utf8');
+  }
+
+  write(name: string, text: string): void {
+    writeFileSync(join(this.#project.folder, name), text);
+  }
+
+  /** Replaces a text that a file of the project must contain. */
+  edit(name: string, text: string, replacement: string): void {
+    const before = this.read(name);
+    expect(before, name).toContain(text);
+    const after = before.replace(text, () => replacement);
+    this.write(name, after);
+  }
+
+  readmeSection(heading: RegExp): string {
+    const sections = this.read('README.md').split(/^(?=## )/m);
+    const section = sections.find((text) => heading.test(text.slice(0, text.indexOf('\n'))));
+    if (section === undefined) throw new Error(`the README has no heading that matches ${heading}`);
+    return section;
+  }
+
+  /** Applies the diffs in a Markdown text. The line before each diff names its file. */
+  applyDiffs(markdown: string): void {
+    const diffs = [...markdown.matchAll(/`([^`\n]+)`[^`\n]*\n\n```diff\n([\s\S]*?)```/g)];
+    expect(diffs, `the diffs in ${markdown}`).not.toEqual([]);
+    for (const [, name = '', diff = ''] of diffs) {
+      for (const hunk of diff.trimEnd().split(/\n\n(?=-)/)) {
+        const without = (sign: string): string =>
+          hunk
+            .split('\n')
+            .flatMap((line) => (line.startsWith(sign) ? [] : line.slice(1)))
+            .join('\n');
+        this.edit(name, without('+'), without('-'));
+      }
+    }
+  }
+
+  /** Builds the project while the previous deployment still runs, and then replaces that. */
+  async deploy(): Promise<void> {
+    const { folder } = this.#project;
+    await this.#project.run('npm', 'run', 'deploy', '--', '--dry-run', '--outdir', '.wrangler/upload');
+    await this.stop();
+    const config = JSON.parse(this.read('wrangler.json')) as WranglerConfig;
+    const assets = join(this.#site, config.assets.directory);
+    rmSync(assets, { recursive: true, force: true });
+    cpSync(join(folder, config.assets.directory), assets, { recursive: true });
+    cpSync(join(folder, '.wrangler/upload/worker.js'), join(this.#site, 'worker.js'));
+    writeFileSync(join(this.#site, 'wrangler.json'), JSON.stringify({ ...config, build: undefined, no_bundle: true }));
+    await this.#start();
+  }
+
+  /** Starts Wrangler in a process group of its own, because `npx` passes no signal on. */
+  async #start(): Promise<void> {
+    const ports = ['--port', new URL(this.address).port, '--inspector-port', String(await freePort())];
+    const child = spawn('npx', ['--yes', 'wrangler@4.86', 'dev', '--config', 'wrangler.json', ...ports], {
+      cwd: this.#site,
+      env: this.#project.env,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    child.stdout.resume();
+    const closed = once(child, 'close');
+    this.#stop = () => {
+      if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL');
+      return closed;
+    };
+    const isReady = async (): Promise<boolean> =>
+      (await fetch(`${this.address}/ice-servers`).catch(() => null))?.ok === true;
+    await expect.poll(isReady, { message: 'the Worker responds', timeout: 120_000 }).toBe(true);
+  }
+
+  async stop(): Promise<void> {
+    await this.#stop();
+    this.#stop = () => Promise.resolve();
+  }
+}
