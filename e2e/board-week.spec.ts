@@ -1,0 +1,344 @@
+/**
+ * A week in the life of the starter: created from the packed package, built for production and served by workerd. At
+ * each step, every page shows the right cards or says why it waits.
+ */
+import type { Page } from 'playwright/test';
+import type { TabCluster } from '../toolkit/playwright/index.ts';
+import { accessibilityViolations } from './accessibility.ts';
+import { BoardUser, type Cards, type ColumnName } from './board-user.ts';
+import { type CreatedProject, createProject } from './created-project.ts';
+import { DeployedProject } from './deployed-project.ts';
+import { expect, test as base } from './fixtures.ts';
+
+const test = base.extend<{ project: CreatedProject; site: DeployedProject }>({
+  async project({}, use) {
+    const project = await createProject();
+    await use(project);
+    project.remove();
+  },
+  async site({ project }, use) {
+    const site = await DeployedProject.open(project);
+    await use(site);
+    await site.stop();
+  },
+});
+test.describe.configure({ mode: 'parallel', timeout: 900_000 });
+
+const laptop = { width: 1280, height: 720 };
+const phone = { width: 390, height: 844 };
+test.use({ viewport: laptop, actionTimeout: 60_000 });
+
+async function expectAccessible(page: Page, what: string): Promise<void> {
+  for (const size of [phone, laptop]) {
+    await page.setViewportSize(size);
+    expect.soft(await accessibilityViolations(page), `${what}, ${size.width} pixels wide`).toEqual([]);
+  }
+}
+
+interface Week {
+  readonly site: DeployedProject;
+  readonly group: TabCluster<unknown, unknown, unknown>;
+  readonly isHosted: boolean;
+  readonly ann: BoardUser;
+  readonly ben: BoardUser;
+  /** The share link of the first day. */
+  readonly link: string;
+  /** The cards that the board has saved, according to the story. */
+  readonly saved: Cards;
+  title: string;
+}
+
+const withCard = (cards: Cards, column: ColumnName, text: string): Cards => ({
+  ...cards,
+  [column]: [...cards[column], text],
+});
+
+async function allSee({ saved }: Week, ...users: readonly BoardUser[]): Promise<void> {
+  for (const user of users) await user.seesSaved(saved);
+}
+
+/** Adds a browser that follows a link, and resolves once it has joined. */
+async function follow(group: Week['group'], link: string, name: string, whileOpening?: (page: Page) => Promise<void>) {
+  const member = await group.join({
+    async enter(page) {
+      await page.goto(link);
+      await whileOpening?.(page);
+    },
+  });
+  const user = new BoardUser(member, name);
+  await user.introduce();
+  return user;
+}
+
+async function startBoard(site: DeployedProject, group: Week['group'], isHosted: boolean): Promise<Week> {
+  const title = 'Summer trip';
+  const ann = new BoardUser(
+    await group.join({ enter: (page) => page.getByRole('button', { name: 'New board' }).click() }),
+    'Ann',
+  );
+  await ann.introduce();
+  await ann.title.fill(title);
+  await ann.title.press('Enter');
+  await ann.add('To do', 'Pack');
+  await ann.button('Share').click();
+  const link = await ann.page.getByLabel('Share link').inputValue();
+  await expectAccessible(ann.page, 'the share dialog');
+  await ann.button('Close').click();
+
+  const ben = await follow(group, link, 'Ben');
+  await expect(ben.title).toHaveValue(title);
+  await expect(ann.online).toHaveText(['Ben']);
+  await expect(ben.online).toHaveText(['Ann']);
+  expect(ben.page.url(), 'the address holds no secret').toBe(link.replace(/#.*/, ''));
+  await expect.poll(async () => (await ann.member.status()).server?.isHosted === true).toBe(isHosted);
+  return { site, group, isHosted, ann, ben, link, title, saved: { 'To do': ['Pack'], Doing: [], Done: [] } };
+}
+
+async function editUnderDelay(week: Week): Promise<void> {
+  const { group, ann, ben, saved } = week;
+  await group.slow(ann.member, ben.member, 300);
+  if (week.isHosted) for (const { member } of [ann, ben]) await group.slow(member, group.server, 300);
+  const addAll = async (user: BoardUser, column: ColumnName, texts: readonly string[]): Promise<void> => {
+    for (const text of texts) await user.add(column, text);
+    saved[column].push(...texts);
+  };
+  await Promise.all([addAll(ann, 'Doing', ['Book', 'Plan']), addAll(ben, 'Done', ['Vote', 'Save up'])]);
+  await allSee(week, ann, ben);
+
+  // Both change one card. Either may win, and the other keeps their text.
+  const textOf = ({ name }: BoardUser): string => `Pack for ${name}`;
+  for (const user of [ann, ben]) await user.startEditing('Pack', textOf(user));
+  await Promise.all([ann, ben].map(({ page }) => page.keyboard.press('Enter')));
+  const refusalsOf = (user: BoardUser): Promise<number> => user.region('Refused cards').getByText('Not saved').count();
+  await expect.poll(async () => (await refusalsOf(ann)) + (await refusalsOf(ben))).toBe(1);
+  const [winner, loser] = (await refusalsOf(ben)) === 1 ? [ann, ben] : [ben, ann];
+  await expect(loser.region('Refused cards')).toContainText(textOf(loser));
+  await expectAccessible(loser.page, 'the board');
+  await loser.button('Add as a new card').click();
+  saved['To do'] = [textOf(winner), textOf(loser)];
+  await allSee(week, ann, ben);
+  await group.heal();
+}
+
+async function reloadOffline(week: Week): Promise<void> {
+  const { ann, ben, saved } = week;
+  const outage = await ben.member.offline();
+  // This also disconnects the service worker, which is not part of the page.
+  await ben.page.context().setOffline(true);
+  await ben.add('To do', 'Buy a map');
+  await expect(ben.status).toContainText('1 unsaved change');
+  await ann.add('Done', 'Find the tent');
+  await ben.page.reload();
+  await ben.sees(withCard(saved, 'To do', 'Buy a map'));
+  await expect(ben.status).toContainText(/offline.*1 unsaved change/i);
+
+  await ben.page.context().setOffline(false);
+  await outage.undo();
+  saved['To do'].push('Buy a map');
+  saved.Done.push('Find the tent');
+  await allSee(week, ann, ben);
+}
+
+/** Ben closes his page. Ann then saves a card that no other browser has, and closes hers. */
+async function closeInTurn({ group, ann, ben }: Week, text: string, expected: Cards): Promise<void> {
+  await ben.member.close();
+  await group.untilConverged();
+  await expect(ann.online).toHaveCount(0);
+  await ann.add('Done', text);
+  await ann.seesSaved(expected);
+  await ann.member.close();
+}
+
+async function returnAlone(week: Week): Promise<void> {
+  const { ben, saved } = week;
+  const withoutAnn = withCard(saved, 'To do', 'Borrow a stove');
+  saved.Done = [...saved.Done, 'Call the farm'];
+  await closeInTurn(week, 'Call the farm', saved);
+
+  await ben.comeBack(week.title);
+  await ben.add('To do', 'Borrow a stove');
+  if (week.isHosted) {
+    saved['To do'].push('Borrow a stove');
+    await allSee(week, ben);
+  } else {
+    await expect(ben.status).toContainText(/waiting for.*Ann.*1 unsaved change/i);
+    await expect(ben.button('Continue without Ann')).toBeVisible();
+    await ben.sees(withoutAnn);
+    await expectAccessible(ben.page, 'the waiting board');
+  }
+  await ben.page.getByRole('link', { name: 'My boards' }).click();
+  await expect(ben.page.getByRole('listitem')).toContainText([week.title]);
+  await expect(ben.page.getByText('unsaved changes: 1')).toHaveCount(week.isHosted ? 0 : 1);
+  await expectAccessible(ben.page, 'the list');
+  await ben.member.close();
+}
+
+async function openOldLink(week: Week): Promise<BoardUser> {
+  const { ann, ben, saved } = week;
+  const eve = await follow(week.group, week.link, 'Eve', async (page) => {
+    if (week.isHosted) return;
+    await expect(page.getByRole('status')).toContainText(/waiting for someone/i);
+    await expectAccessible(page, 'the waiting link');
+    await ann.comeBack(week.title);
+  });
+  await allSee(week, eve);
+  await expect(eve.title).toHaveValue(week.title);
+
+  if (week.isHosted) await ann.comeBack(week.title);
+  else saved['To do'].push('Borrow a stove'); // from Ben's outbox
+  await ben.comeBack(week.title);
+  await allSee(week, ann, ben, eve);
+  return eve;
+}
+
+/** Follows the README. Version 2 marks the title, and puts new cards first, so a replay with it would reorder them. */
+function writeSecondVersion(site: DeployedProject): void {
+  const first = site.read('src/board.ts');
+  const definition = /export const machine = developmentMode\(([\s\S]*?),?\s*\);\n$/;
+  const [, second = ''] = /```[jt]s\n([\s\S]*?)```/.exec(site.readmeSection(/reducer/)) ?? [];
+  expect(first).toMatch(definition);
+  site.write('src/board-v1.ts', first.replace(definition, 'export const boardV1 = $1;\n'));
+  site.edit('src/board-v1.ts', ', developmentMode }', ' }');
+  site.write('src/board.ts', first.replace(definition, second));
+  site.edit('src/board.ts', 'version: 2,', "version: 2, migrate: (old) => ({ ...old, title: old.title + ' II' }),");
+  site.edit('src/board.ts', 'index < 0 ? cards.length : index', 'Math.max(index, 0)');
+}
+
+async function isVoter({ member }: BoardUser): Promise<boolean> {
+  const { members } = (await member.status()).member;
+  return members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
+}
+
+async function findVoter(users: readonly BoardUser[]): Promise<BoardUser> {
+  for (const user of users) if (await isVoter(user)) return user;
+  throw new Error('no browser votes');
+}
+
+/** A reload can pass the vote beside the server's to an old page, which delays the upgrade while it is online. */
+async function upgradeWithout(old: BoardUser, updated: BoardUser): Promise<void> {
+  const isUpgraded = async (): Promise<boolean> => {
+    const digest = await updated.member.evaluate((group) => group.digest());
+    return digest?.version === 2;
+  };
+  await expect.poll(async () => (await isUpgraded()) || (await isVoter(old))).toBe(true);
+  const outage = await old.member.offline();
+  await expect.poll(isUpgraded).toBe(true);
+  await outage.undo();
+}
+
+async function deployNewReducer(week: Week, eve: BoardUser): Promise<void> {
+  const { ann, ben, saved } = week;
+  writeSecondVersion(week.site);
+  await week.site.deploy();
+  await ben.add('Done', 'Check the car');
+  saved.Done.push('Check the car');
+  await allSee(week, ann, ben, eve);
+
+  // An upgrade needs a majority of the voters. These are all three browsers, or else the server and one of them.
+  await week.group.untilConverged();
+  const voter = await findVoter([ann, ben, eve]);
+  const [early = ann, late = ben] = [ann, ben, eve].filter((user) => user !== voter);
+  week.title += ' II';
+
+  // One new page locks nobody out, and writes with the old reducer.
+  await early.page.reload();
+  await expect(early.title).toHaveValue(week.title);
+  await early.add('Done', 'Print the tickets');
+  saved.Done.push('Print the tickets');
+  await allSee(week, ann, ben, eve);
+
+  await voter.page.reload();
+  if (week.isHosted) await upgradeWithout(late, early);
+  await expect(late.status).toContainText(/reload/i);
+  await early.add('To do', 'Buy bread');
+  saved['To do'].unshift('Buy bread');
+  await allSee(week, early, voter);
+
+  await late.page.reload();
+  await late.add('Doing', 'Drive');
+  saved.Doing.unshift('Drive');
+  await allSee(week, ann, ben, eve);
+  for (const { title } of [ann, ben, eve]) await expect(title).toHaveValue(week.title);
+}
+
+async function leaveBoard(week: Week, eve: BoardUser): Promise<void> {
+  const { ann, ben, saved } = week;
+  const address = eve.page.url();
+  await eve.button('Leave board').click();
+  await expectAccessible(eve.page, 'the dialog for leaving');
+  await eve.button('Leave').click();
+  await expect(eve.page.getByText('You have no boards')).toBeVisible();
+  await expectAccessible(eve.page, 'the empty list');
+  await eve.page.goto(address);
+  await expect(eve.page.getByRole('alert')).toContainText('link');
+  await eve.member.close();
+
+  await expect(ann.online).toHaveText(['Ben']);
+  await ben.add('To do', 'Fill the tank');
+  saved['To do'].unshift('Fill the tank');
+  await allSee(week, ann, ben);
+}
+
+async function continueWithoutAnn(week: Week): Promise<void> {
+  const { ann, ben, saved } = week;
+  const annsCards = { ...saved, Done: ['Lock the door', ...saved.Done] };
+  await closeInTurn(week, 'Lock the door', annsCards);
+
+  await ben.comeBack(week.title);
+  await ben.add('To do', 'Send a card');
+  await ben.button('Continue without Ann').click();
+  await expect(ben.page.getByRole('dialog')).toContainText('loses those changes');
+  await expectAccessible(ben.page, 'the dialog for continuing');
+  await ben.button('Continue, and accept the loss').click();
+  saved['To do'] = ['Send a card', ...saved['To do']];
+  await allSee(week, ben);
+
+  // Ann learns that the board has continued without her last card, which a copy still has.
+  await ann.comeBack(week.title);
+  await expect(ann.page.getByRole('alert')).toContainText('recent changes may be missing');
+  await ann.button('Open again').click();
+  await expect(ann.page.getByRole('alert')).toContainText('copy in My boards');
+  await allSee(week, ann, ben);
+  await ann.add('To do', 'Come home');
+  saved['To do'].unshift('Come home');
+  await allSee(week, ann, ben);
+  await ann.page.getByRole('link', { name: 'My boards' }).click();
+  await expect(ann.page.getByRole('listitem')).toHaveCount(2);
+  await ann.page.getByRole('link', { name: '(copy)' }).click();
+  await ann.sees(annsCards);
+  await expect(ann.status).toContainText('not shared');
+}
+
+for (const isHosted of [false, true]) {
+  test(`the starter lives through a week ${isHosted ? 'with' : 'without'} hosting @long`, async ({ site, cluster }) => {
+    if (isHosted) site.applyDiffs(site.readmeSection(/host/));
+    await site.deploy();
+    const group = await cluster<0, unknown, unknown, unknown>({
+      members: 0,
+      isolation: 'browser',
+      url: () => site.address,
+      timeoutMs: 120_000,
+    });
+
+    const week = await test.step('Ann starts a board, and Ben joins', () => startBoard(site, group, isHosted));
+    const errors: string[] = [];
+    const collectErrors = ({ page, name }: BoardUser): void => {
+      page.context().on('weberror', (event) => errors.push(`${name}: ${event.error().stack}`));
+    };
+    for (const user of [week.ann, week.ben]) collectErrors(user);
+    await test.step('both edit under delay', () => editUnderDelay(week));
+    await test.step('Ben goes offline and reloads', () => reloadOffline(week));
+    await test.step('both close the page, and Ben returns alone', () => returnAlone(week));
+    const eve = await test.step('Eve opens the old link while nobody is online', () => openOldLink(week));
+    collectErrors(eve);
+    await test.step('a new reducer is deployed while old pages are open', () => deployNewReducer(week, eve));
+    await test.step('Eve leaves the board', () => leaveBoard(week, eve));
+    if (!isHosted) await test.step('Ben continues without Ann, who returns later', () => continueWithoutAnn(week));
+    expect(errors, 'uncaught errors').toEqual([]);
+  });
+}
+
+test("the starter's own tests pass with hosting @long", async ({ project, site }) => {
+  site.applyDiffs(site.readmeSection(/host/));
+  expect(await project.run('npm', 'test')).toMatch(/Tests +\d+ passed[\s\S]*\d+ passed/);
+});
