@@ -8,6 +8,7 @@ import type { Progress } from './progress.ts';
 import { quorumIndex } from './quorum.ts';
 import type { Leader } from './role-state.ts';
 import type { RaftState } from './raft-state.ts';
+import type { Rules } from './safety-rules.ts';
 import { type Entry, type Index, type Term, entryBytes } from './types.ts';
 import { appendAsLeader } from './roles.ts';
 
@@ -70,7 +71,8 @@ export function acknowledge(replica: RaftState, leader: Leader, progress: Progre
 
 /**
  * Advances the commit index to the highest index that a quorum has stored, or that the leader of a two-voter group may
- * commit alone (W1), if that entry is from the leader's own term (R6, R22). Returns whether the commit index changed.
+ * commit without the other voter (W1, W9), if that entry is from the leader's own term (R6, R22). Returns whether the
+ * commit index changed.
  */
 export function advanceCommit(replica: RaftState, leader: Leader): boolean {
   const { log, rules } = replica;
@@ -101,6 +103,7 @@ export function commitTo(replica: RaftState, index: Index): void {
  * Returns whether an entry of the current term is committed. Only then is a leader's commit index known to be up to
  * date (Q1).
  */
-export function knowsCommit({ rules, log, term }: RaftState): boolean {
+export function knowsCommit(replica: RaftState, rules: Rules = replica.rules): boolean {
+  const { log, term } = replica;
   return rules.knowsCommit({ commitTerm: log.termAt(log.commit), term });
 }

@@ -2,6 +2,7 @@
  * The follower's side of log replication (paper, section 5.3): handles appends, heartbeats and `TimeoutNow` from the
  * current leader. Called by `message-dispatch.ts`.
  */
+import { takeOffer } from './commit-offers.ts';
 import { commitTo } from './commitment.ts';
 import { campaignForTransfer } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
@@ -68,6 +69,7 @@ export function handleAppendEntries(replica: RaftState, message: AppendEntries):
 
   takeEntries(replica, message, missing);
   commitTo(replica, rules.followerCommit({ leaderCommit: message.commit, verified }));
+  if (message.offered !== undefined) takeOffer(replica, message.offered, verified);
   acceptAppend(replica, message, verified);
 }
 

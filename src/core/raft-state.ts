@@ -7,6 +7,8 @@ import { exclusionOf, isVoter } from './configuration.ts';
 import type { FailedRead, ReadyRead, SnapshotRead, StagedPart } from './effects.ts';
 import { type LinkActivity, unknownActivity } from './link-activity.ts';
 import { RaftLog } from './log.ts';
+import { noOfferRequests, type OfferRequests } from './offer-requests.ts';
+import { type OfferRules, standardOfferRules } from './offer-rules.ts';
 import { electionTicksFor, type RaftOptions } from './options.ts';
 import type { Random } from './random.ts';
 import type { PendingRead, ReadBatch } from './read-rounds.ts';
@@ -44,6 +46,8 @@ export class RaftState {
   readonly untracedRules: Rules;
   readonly log: RaftLog;
   links: LinkActivity = unknownActivity;
+  offerRequests: OfferRequests = noOfferRequests;
+  offerRules: OfferRules = standardOfferRules;
   readonly #random: Random;
   readonly #drawElectionTimeout: ((electionTicks: number) => number) | undefined;
   #listener: TraceListener | null = null;

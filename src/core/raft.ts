@@ -12,6 +12,8 @@ import type { PeerProtocol } from './peer-protocol.ts';
 import { endQuiet, heartbeatTicks, reportReachable, sendHeartbeats, setResting, tickLeader } from './heartbeats.ts';
 import { ticksUntilDeadline } from './next-deadline.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
+import type { OfferRequests } from './offer-requests.ts';
+import { type OfferRules, standardOfferRules } from './offer-rules.ts';
 import { electionTicksFor, type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
 import { applied, hardStateWithCommit, hasReady, persisted, takeReady } from './ready.ts';
@@ -51,6 +53,10 @@ export interface RaftInit {
   readonly options?: Partial<RaftOptions>;
   /** Reports slow transfers, which then do not time out. Default: only timeouts decide when to resend. */
   readonly links?: LinkActivity;
+  /** Names the members that ask for commit offers. Default: none does. @internal */
+  readonly offerRequests?: OfferRequests;
+  /** Overrides for the rules of commit offers, with which tests break one. @internal */
+  readonly offerRules?: Partial<OfferRules>;
   /** Overrides for the standard safety rules. Tests and lessons use them to break a rule deliberately. */
   readonly rules?: Partial<Rules>;
   /** The initial trace listener. See `Raft.observe`. */
@@ -88,6 +94,8 @@ export class Raft {
       drawElectionTimeout,
     });
     if (hooks.links !== undefined) this.#replica.links = hooks.links;
+    if (hooks.offerRequests !== undefined) this.#replica.offerRequests = hooks.offerRequests;
+    if (hooks.offerRules !== undefined) this.#replica.offerRules = { ...standardOfferRules, ...hooks.offerRules };
     this.#replica.drawElectionTimeout();
     if (trace !== undefined) this.observe(trace, traceDetails);
   }

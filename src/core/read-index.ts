@@ -9,7 +9,7 @@ import { isMember } from './configuration.ts';
 import { roundConfirmedAlone } from './two-voters.ts';
 import { maxTimeoutFactor } from './options.ts';
 import { quorumIndex } from './quorum.ts';
-import type { PendingRead, ReadBatch } from './read-rounds.ts';
+import type { ConfirmedRead, PendingRead, ReadBatch } from './read-rounds.ts';
 import type { Leader } from './role-state.ts';
 import type { ReadyRead } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
@@ -37,10 +37,14 @@ export function requestRead(replica: RaftState): ReadRequestResult {
   if (pendingReads(replica) >= replica.options.maxPendingReads) return { accepted: false, reason: 'too-many' };
   const context = replica.nextReadContext++;
   if (replica.tracing) replica.emit({ name: 'ReadStart', context });
-  if (role.name === 'leader')
-    role.reads.request({ from: id, context }, knowsCommit(replica) ? replica.log.commit : null);
+  if (role.name === 'leader') role.reads.request({ from: id, context }, readIndexOf(replica, role));
   else replica.newReads.push({ from: id, context });
   return { accepted: true, context };
+}
+
+/** Returns the highest index that any member may have committed (Q10); null while that is unknown (Q1). */
+function readIndexOf(replica: RaftState, { offered }: Leader): Index | null {
+  return knowsCommit(replica) ? replica.offerRules.readIndex({ commit: replica.log.commit, offered }) : null;
 }
 
 export function pendingReads({ role, newReads, inflightReads: askedReads, confirmedReads }: RaftState): number {
@@ -57,7 +61,7 @@ export function pendingReads({ role, newReads, inflightReads: askedReads, confir
  * `maxPendingReads`.
  */
 export function handleReadIndex(replica: RaftState, { from, context }: ReadIndex): void {
-  const { role, log, options, configuration } = replica;
+  const { role, options, configuration } = replica;
   const isSame = (read: PendingRead): boolean => read.from === from && read.context === context;
   // Q11: forwarding a repeated request again would multiply the requests at each hop.
   if (replica.inflightReads.some(({ reads }) => reads.some(isSame))) return;
@@ -65,7 +69,7 @@ export function handleReadIndex(replica: RaftState, { from, context }: ReadIndex
   const isFull = pending >= options.maxPendingReads;
   if (role.name === 'leader' && !isFull) {
     const isOfReader = !isMember(configuration, from) || configuration.readers.includes(from);
-    role.reads.request({ from, context }, knowsCommit(replica) ? log.commit : null, isOfReader);
+    role.reads.request({ from, context }, readIndexOf(replica, role), isOfReader);
   } else if (replica.mayForward(from) && !isFull) {
     replica.newReads.push({ from, context });
   } else {
@@ -81,8 +85,29 @@ export function confirmReads(replica: RaftState, leader: Leader): void {
   const { rules } = replica;
   const answered = quorumIndex(replica.configuration, (id) => leader.progress.get(id)?.round ?? 0);
   const quorumRound = Math.max(answered, roundConfirmedAlone(replica, leader));
-  for (const read of leader.reads.confirm((round) => rules.isConfirmed({ round, quorumRound }))) {
-    confirm(replica, read, read.index);
+  leader.reads.confirm((round) => rules.isConfirmed({ round, quorumRound }));
+  releaseReads(replica, leader);
+}
+
+/** A confirmed read waits only if its index is that of an uncommitted offer (Q10). */
+function mayRelease({ offerRules, log }: RaftState, { index }: ConfirmedRead): boolean {
+  return offerRules.mayReleaseRead({ readIndex: index, commit: log.commit });
+}
+
+/** Returns whether `releaseReads` has work to do. The oldest read has the lowest index. */
+export function hasReadsToRelease(replica: RaftState, { reads }: Leader): boolean {
+  const [oldest] = reads.confirmed;
+  return oldest !== undefined && mayRelease(replica, oldest);
+}
+
+/** Hands out the read indexes that are confirmed and committed. */
+export function releaseReads(replica: RaftState, leader: Leader): void {
+  if (!hasReadsToRelease(replica, leader)) return;
+  const { confirmed } = leader.reads;
+  leader.reads.confirmed = [];
+  for (const read of confirmed) {
+    if (mayRelease(replica, read)) confirm(replica, read, read.index);
+    else leader.reads.confirmed.push(read);
   }
 }
 

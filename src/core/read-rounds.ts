@@ -39,6 +39,8 @@ export class ReadRounds {
   #number = 0;
   /** Rounds with reads that no quorum has acknowledged yet, oldest first. */
   #open: Round[] = [];
+  /** Reads whose round is acknowledged, oldest first, until their index is committed (Q10). */
+  confirmed: ConfirmedRead[] = [];
   /** Reads that have no read index yet, because the leader has not committed an entry in its term (Q1). */
   #early: PendingRead[] = [];
   /** Reads that are waiting for the next round to start. */
@@ -54,7 +56,8 @@ export class ReadRounds {
   }
 
   get pending(): number {
-    return this.#early.length + this.#queue.length + this.#open.reduce((sum, { reads }) => sum + reads.length, 0);
+    const inRounds = this.#open.reduce((sum, { reads }) => sum + reads.length, 0);
+    return this.#early.length + this.#queue.length + inRounds + this.confirmed.length;
   }
 
   /**
@@ -71,18 +74,18 @@ export class ReadRounds {
 
   /**
    * Queues a read for the next heartbeat round.
-   * @param commit the commit index; null until an entry of this term is committed, in which case the read first waits
+   * @param index the read index; null until an entry of this term is committed, in which case the read first waits
    *   for `commitKnown`
    * @param isOfReader whether the read comes from a read-only member or a non-member. A round sends a heartbeat to
    *   every member, so all such replicas together may trigger only one extra round per tick (Q9).
    */
-  request(read: PendingRead, commit: Index | null, isOfReader = false): void {
+  request(read: PendingRead, index: Index | null, isOfReader = false): void {
     this.requested++;
-    if (commit === null) {
+    if (index === null) {
       this.#early.push(read);
       return;
     }
-    this.#queue.push({ ...read, index: commit });
+    this.#queue.push({ ...read, index });
     this.#isUrgent ||= !isOfReader || !this.#hasExtraRoundForReader;
     this.#hasExtraRoundForReader ||= isOfReader;
   }
@@ -117,24 +120,23 @@ export class ReadRounds {
   }
 
   /**
-   * Removes the rounds that a quorum has acknowledged, and returns their reads, which are now confirmed.
+   * Removes the rounds that a quorum has acknowledged, and moves their reads to `confirmed`.
    * @param isConfirmed returns whether a quorum has acknowledged the given round
    */
-  confirm(isConfirmed: (round: number) => boolean): ConfirmedRead[] {
-    const confirmed: ConfirmedRead[] = [];
+  confirm(isConfirmed: (round: number) => boolean): void {
     let ended = 0;
     for (const round of this.#open) {
       if (!isConfirmed(round.number)) break;
-      for (const read of round.reads) confirmed.push(read);
+      for (const read of round.reads) this.confirmed.push(read);
       ended++;
     }
     if (ended > 0) this.#open.splice(0, ended);
-    return confirmed;
   }
 
-  /** Removes and returns all unconfirmed reads, so that they can be failed when the leader steps down (Q4). */
+  /** Removes and returns all reads, so that they can be failed when the leader steps down (Q4). */
   takeAll(): PendingRead[] {
-    const all = [...this.#early, ...this.#queue, ...this.#open.flatMap(({ reads }) => reads)];
+    const all = [...this.#early, ...this.#queue, ...this.#open.flatMap(({ reads }) => reads), ...this.confirmed];
+    this.confirmed = [];
     this.#early = [];
     this.#queue = [];
     this.#open = [];

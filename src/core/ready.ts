@@ -8,11 +8,19 @@ import type { PeerProtocol } from './peer-protocol.ts';
 import { isMember, isOnlyVoter } from './configuration.ts';
 import { handleRequestVoteResponse } from './elections.ts';
 import { applyChange, leaveJointIfDue } from './joint-consensus.ts';
-import { sendReadIndex, hasReadIndexToSend, hasReadyReads, takeReadyReads } from './read-index.ts';
+import {
+  sendReadIndex,
+  hasReadIndexToSend,
+  hasReadyReads,
+  hasReadsToRelease,
+  releaseReads,
+  takeReadyReads,
+} from './read-index.ts';
 import type { Ready, Write } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
 import { endQuiet, sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
+import { commitOffered, scheduleOffers } from './commit-offers.ts';
 import { acknowledge } from './commitment.ts';
 import { messageEvents } from './trace.ts';
 import { mayLeadAlone } from './two-voters.ts';
@@ -26,7 +34,7 @@ export function hasReady(replica: RaftState, peerProtocol: PeerProtocol | null):
   const { role } = replica;
   return (
     hasOutput(replica) ||
-    (role.name === 'leader' && role.reads.wantsRound) ||
+    (role.name === 'leader' && (role.reads.wantsRound || hasReadsToRelease(replica, role))) ||
     hasReadIndexToSend(replica) ||
     peerProtocol?.hasMessagesToSend(replica) === true
   );
@@ -52,8 +60,12 @@ function hasOutput(replica: RaftState): boolean {
 
 export function takeReady(replica: RaftState, peerProtocol: PeerProtocol | null): Ready | null {
   const { role } = replica;
-  if (role.name !== 'leader') sendReadIndex(replica);
-  else if (role.reads.wantsRound) sendHeartbeats(replica, role);
+  if (role.name === 'leader') {
+    releaseReads(replica, role);
+    if (role.reads.wantsRound) sendHeartbeats(replica, role);
+  } else {
+    sendReadIndex(replica);
+  }
   peerProtocol?.sendMessages(replica);
   if (!hasOutput(replica)) return null;
   const write = takeWrite(replica);
@@ -175,9 +187,11 @@ export function persisted(replica: RaftState, write: Write): void {
     if (own !== undefined && log.durable > own.match) {
       if (replica.tracing) replica.emit({ name: 'ReceiveSelfAppend', ackIndex: log.durable });
       if (replica.options.persistsFirst === true) for (const progress of role.progress.values()) progress.dirty = true;
+      scheduleOffers(replica, role);
       acknowledge(replica, role, own, log.durable);
     }
   }
+  commitOffered(replica);
   release(replica, pending.messages);
 }
 

@@ -3,6 +3,7 @@
  * progress as `dirty`. The appends are built when the driver calls `ready`, so that all entries proposed until then are
  * batched.
  */
+import { makeOffer, offerFor } from './commit-offers.ts';
 import { acknowledge, advanceCommit } from './commitment.ts';
 import { otherVoterOfPair } from './two-voters.ts';
 import type { Progress } from './progress.ts';
@@ -42,18 +43,19 @@ export function tickMembers(replica: RaftState, leader: Leader): void {
 /** Returns whether `sendAppends` has anything to send. */
 export function hasAppendsToSend(replica: RaftState, leader: Leader): boolean {
   for (const [to, progress] of leader.progress) {
-    if (progress.dirty && to !== replica.id && isDue(replica, progress)) return true;
+    if (progress.dirty && to !== replica.id && isDue(replica, to, progress)) return true;
   }
   return false;
 }
 
-function isDue(replica: RaftState, progress: Progress): boolean {
+function isDue(replica: RaftState, to: NodeId, progress: Progress): boolean {
   if (!maySend(progress)) return false;
   const { log } = replica;
   if (log.termAt(progress.next - 1) === undefined) {
     return progress.recentlyActive && replica.snapshot !== null;
   }
-  return purposeOf(replica, progress) !== null || (progress.mayCarryEntries && progress.next <= lastToSend(replica));
+  const hasEntries = progress.mayCarryEntries && progress.next <= lastToSend(replica);
+  return hasEntries || purposeOf(replica, to, progress) !== null;
 }
 
 /** Returns the index of the last entry that the leader may send (I8). */
@@ -69,12 +71,17 @@ function maySend(progress: Progress): boolean {
   return progress.state === 'replicate' || (progress.state === 'probe' && !progress.paused);
 }
 
-/** Why an append is sent even without entries: to probe how far the logs match, or to announce a new commit index. */
+/**
+ * Why an append is sent even without entries: to probe how far the logs match, or to announce a new commit index or a
+ * commit offer.
+ */
 type Purpose = 'probe' | 'commit';
 
-function purposeOf({ log }: RaftState, progress: Progress): Purpose | null {
+function purposeOf(replica: RaftState, to: NodeId, progress: Progress): Purpose | null {
   if (progress.mustProbe) return 'probe';
-  return !progress.paused && progress.wantsCommit(log.commit) ? 'commit' : null;
+  if (progress.paused) return null;
+  const offered = offerFor(replica, to, progress, progress.next - 1);
+  return progress.wantsCommit(Math.max(replica.log.commit, offered)) ? 'commit' : null;
 }
 
 export function sendAppends(replica: RaftState, leader: Leader): void {
@@ -85,7 +92,7 @@ export function sendAppends(replica: RaftState, leader: Leader): void {
     // Probes for lost appends would only pile up behind the appends that the link is still delivering.
     if (progress.mustProbe && progress.state === 'replicate' && replica.links.isDelivering(to))
       progress.mustProbe = false;
-    const purpose = purposeOf(replica, progress);
+    const purpose = purposeOf(replica, to, progress);
     progress.mustProbe = false;
     let sent = sendAppend(replica, to, progress, purpose, batch);
     while (sent !== null) {
@@ -163,6 +170,7 @@ function sendAppend(
   // Only pure commit notifications need no response; a probe always does.
   const isHeld = progress.state === 'probe' && prevIndex > 0 && prevIndex === progress.match;
   const needsNoAnswer = entries.length === 0 && purpose === 'commit' && progress.state === 'replicate';
+  const offered = makeOffer(replica, to, progress, prevIndex + entries.length);
   replica.send({
     kind: 'AppendEntries',
     from: replica.id,
@@ -174,9 +182,11 @@ function sendAppend(
     commit: log.commit,
     ...(needsNoAnswer && { needsNoAnswer }),
     ...(isHeld && { isHeld }),
+    ...(offered > 0 && { offered }),
   });
   progress.sent(entries.length, bytes);
-  progress.sentCommit(log.commit);
+  // An offer takes the place of the later commit notification.
+  progress.sentCommit(Math.max(log.commit, offered));
   return batch;
 }
 

@@ -16,6 +16,8 @@ export interface Follower {
   slowPeriod?: number | undefined;
   /** The ticks that the election timer has skipped for that reason since the last leader contact. */
   skippedTicks?: number;
+  /** The highest index that this leader has offered, up to which this log matches the leader's (R28). */
+  offered?: Index;
 }
 
 export interface PreCandidate {
@@ -57,6 +59,8 @@ export interface Leader {
    * (M1).
    */
   pendingChangeIndex: Index;
+  /** The highest index offered to any member, which may have committed it before this leader (R28). */
+  offered: Index;
   readonly reads: ReadRounds;
   transfer: Transfer | null;
   /** The leader of a two-voter group may commit without the other voter only after this index is committed (W1). */

@@ -104,6 +104,7 @@ export function becomeLeader(replica: RaftState): void {
     // M1: any entry in the log may be a pending membership change, so allow no new change until all of them are
     // applied.
     pendingChangeIndex: log.lastIndex,
+    offered: 0,
     reads: new ReadRounds(),
     transfer: null,
     // W4, W6: `hasBothVotes` means that the previous leader was already allowed to commit alone, so this one is too.

@@ -1,5 +1,5 @@
 /**
- * Flexible quorums for groups of two voters (rules W1 to W8 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
+ * Flexible quorums for groups of two voters (rules W1 to W9 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
  * "Flexible Paxos", 2016).
  *
  * A majority of two is both, so with plain Raft, closing either browser would stop the group. Instead, an election
@@ -88,11 +88,36 @@ export function decidesAlone(
 }
 
 /**
- * Returns the highest index that the leader of a two-voter group may commit without the other voter; 0 if it may not
- * act alone.
+ * Returns whether a learner's copy counts like that of the other voter (W9). A server that may commit alone waits for
+ * that voter only to have a second copy, which a page that asks for commit offers can hold as well.
+ */
+export function isSecondCopy(replica: RaftState, leader: Leader, id: NodeId): boolean {
+  const { options, configuration, log, offerRequests } = replica;
+  if (!offerRequests.asksForOffers(id) || !configuration.learners.includes(id)) return false;
+  return replica.offerRules.countsLearner({
+    isServer: !options.leavesVote,
+    mayCommitAlone: decidesAlone(replica, leader, replica.untracedRules, true),
+    hasUnappliedChange: leader.pendingChangeIndex > log.applied,
+    isRecoverySource: !configuration.readers.includes(id) && offerRequests.isRecoverySource(id),
+  });
+}
+
+/** Returns the highest uncommitted index that the leader and a second copy have both stored; 0 if there is none. */
+function indexWithSecondCopy(replica: RaftState, leader: Leader): Index {
+  let copied = 0;
+  for (const id of replica.configuration.learners) {
+    const match = leader.progress.get(id)?.match ?? 0;
+    if (match > Math.max(copied, replica.log.commit) && isSecondCopy(replica, leader, id)) copied = match;
+  }
+  return Math.min(copied, leader.progress.get(replica.id)?.match ?? 0);
+}
+
+/**
+ * Returns the highest index that the leader of a two-voter group may commit without the other voter: alone (W1), or
+ * with a second copy (W9). Returns 0 if it may do neither.
  */
 export function indexCommittedAlone(replica: RaftState, leader: Leader): Index {
-  if (!decidesAlone(replica, leader)) return 0;
+  if (!decidesAlone(replica, leader)) return indexWithSecondCopy(replica, leader);
   const matchOf = (id: NodeId): Index => leader.progress.get(id)?.match ?? 0;
   const match = matchOf(replica.id);
   const change = openingChange(replica);
@@ -119,6 +144,8 @@ export function advanceVoteVersion(replica: RaftState, leader: Leader): Index | 
   const { log, term, configuration, rules } = replica;
   if (otherVoterOfPair(replica) === null || log.commit < leader.sealIndex) return null;
   if (!rules.knowsCommit({ commitTerm: log.termAt(log.commit), term })) return null;
+  const isServer = !replica.options.leavesVote;
+  if (isServer && !replica.offerRules.mayVoteInAdvance({ offered: leader.offered, commit: log.commit })) return null;
   const stored = [replica.durableHardState, ...replica.pendingWrites.map(({ write }) => write.hardState)];
   const mayLeadAlone = stored.some((hardState) => hardState?.mayLeadAlone === true);
   const isConfigurationDurable = replica.durableCommit >= configuration.version;

@@ -186,6 +186,8 @@ export interface AppendEntries extends MessageHeader {
    * @internal
    */
   readonly omitted?: readonly number[] | undefined;
+  /** A commit offer: the entries up to this index are committed once the follower has stored them (R28). @internal */
+  readonly offered?: Index | undefined;
 }
 
 /**
