@@ -367,6 +367,8 @@ export interface ClusterInit {
   readonly drawElectionTimeout?: RaftInit['drawElectionTimeout'];
   /** What the links of every member report. */
   readonly links?: RaftInit['links'];
+  /** Which members ask for commit offers, and broken rules for them. */
+  readonly offers?: Pick<RaftInit, 'offerRequests' | 'offerRules'>;
   /** Replaces the call of `raft.ready()`, for tests that inspect each `Ready`. */
   readonly take?: (raft: Raft, name: string) => Ready | null;
   /** If true, the members emit no trace events. */
@@ -417,6 +419,7 @@ export class Cluster {
         ...(!isSilent && { trace: (event: TraceEvent) => this.trace.push(event) }),
         ...(rules && { rules }),
         ...(links && { links }),
+        ...this.#init.offers,
         ...(drawElectionTimeout && { drawElectionTimeout }),
       });
     const member = new Member(node(name), state, start);
