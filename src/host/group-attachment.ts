@@ -58,6 +58,7 @@ export class GroupAttachment implements GroupListener {
       tab,
       machineVersion: machine.version,
       ...(options.guest && { isGuest: true }),
+      ...(options.earlyCommit && { asksForOffers: true }),
       votes: () => isVoter(replicas.networked.member.configuration, replicas.networked.member.id),
       findExclusion: (_host, member) => this.connections.access.findExclusion(member),
       checkPeer: (link, device) => this.#features.find((feature) => feature.checkPeer)?.checkPeer?.(link, device),

@@ -54,6 +54,13 @@ export interface OpeningOptions<Value> {
    */
   readonly guest?: boolean | undefined;
   /**
+   * Whether this page gets results in one round trip to the leader instead of two, where it and the leader are enough
+   * to commit: as a voter among two or three, or with a server. Commands are as durable and reads as consistent, but
+   * this page can have a result before the leader's `state` has the command. A leader before 0.7.0 ignores this.
+   * Default: false.
+   */
+  readonly earlyCommit?: boolean | undefined;
+  /**
    * The minimum durability of a group that this call creates: the number of disks, from 0 to 9, that must store a
    * command before it is acknowledged. Default: 0, no minimum. Use `group.setMinDurableCopies` for an existing group.
    * A server counts as one disk.
@@ -213,6 +220,7 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   settings: validateSettings,
   autopilot: validateAutopilot,
   guest: flag,
+  earlyCommit: flag,
   minDurableCopies: validateMinimum,
   logger: validateLogger,
   timing: validateTiming,

@@ -79,7 +79,7 @@ export class ReplicaNetworking {
     if (this.links.add(peer)) ours.peerDisconnected(member);
     lastSeen.connected(peer);
     this.joining.peerConnected(link);
-    ours.peerConnected(member, machineVersion, link.minor, admission.isGuest);
+    ours.peerConnected(member, machineVersion, link.minor, admission);
     this.#replica.signOuts.connected(peer);
     this.access.reconcile();
     for (const feature of features) feature.onPeerConnected?.(peer);

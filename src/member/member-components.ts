@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../clock.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
+import type { OfferRequests } from '../core/offer-requests.ts';
 import { type RaftOptions, raftOptions } from '../core/options.ts';
 import { Raft, type RaftInit } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
@@ -125,7 +126,12 @@ export function createComponents<State, Command, Result>(
   const machine = new ReplicatedMachine(store?.definition ?? init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
   const forNewcomers = settings.snapshotsForNewcomers === true && !isLogOnly(init.machine.version);
-  const raft = startCore(init, transport, {
+  const offerRequests: OfferRequests = {
+    asksForOffers: (peer) => peers.asksForOffers(peer),
+    // A server's recovery accepts logs only from devices with write access (P26).
+    isRecoverySource: (peer) => peers.hasLastingStore(peer) && policy.membership.mayVote(peer),
+  };
+  const raft = startCore(init, transport, offerRequests, {
     leavesVote: !isLogOnly(init.machine.version),
     persistsFirst: isLogOnly(init.machine.version),
     ...(forNewcomers && { maxMembershipBytes }),
@@ -363,10 +369,11 @@ function startCore(
     createRaft = newRaft,
   }: Pick<MemberInit<never, never, never>, 'id' | 'persistent' | 'random' | 'trace' | 'createRaft'>,
   links: Deliveries,
+  offerRequests: OfferRequests,
   options: Partial<RaftOptions>,
 ): Raft {
   try {
-    return createRaft({ id, persistent, random, options, links, ...(trace && { trace }) });
+    return createRaft({ id, persistent, random, options, links, offerRequests, ...(trace && { trace }) });
   } catch (cause) {
     if (!(cause instanceof InvariantViolation)) throw cause;
     throw new RaftError('STORAGE_CORRUPT', `the stored state is inconsistent (${cause.message})`, { cause });

@@ -43,12 +43,21 @@ export interface PeerStatus {
   readonly report: MemberReport | null;
 }
 
+/** The opening options that a peer declares when its link is admitted. */
+export interface PeerDeclarations {
+  /** Whether the peer takes no vote (V15). */
+  readonly isGuest?: boolean | undefined;
+  /** Whether the peer asks for commit offers (R28). */
+  readonly asksForOffers?: boolean | undefined;
+}
+
 interface LinkedPeer {
   /** The machine version that the peer announced when the link opened. */
   readonly machineVersion: number;
   /** The peer's minor version of the wire format. */
   readonly minor: number;
   readonly isGuest: boolean;
+  readonly asksForOffers: boolean;
   /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
   /** The period in which that report was sent. */
@@ -117,8 +126,10 @@ export class PeerReports implements LinkedPeers {
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
-  connected(peer: NodeId, machineVersion: number, minor: number = wireMinor, isGuest = false): void {
-    this.#linked.set(peer, { machineVersion, minor, isGuest, lastReport: null });
+  connected(peer: NodeId, machineVersion: number, minor: number = wireMinor, declared: PeerDeclarations = {}): void {
+    const isGuest = declared.isGuest === true;
+    const asksForOffers = declared.asksForOffers === true && supports({ minor }, 'commitOffers');
+    this.#linked.set(peer, { machineVersion, minor, isGuest, asksForOffers, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
   }
@@ -354,6 +365,17 @@ export class PeerReports implements LinkedPeers {
   /** Returns whether `id` has declared itself a guest (V15). False for a disconnected peer. */
   isGuest(id: NodeId): boolean {
     return (id === this.#init.id ? this.#init : this.#linked.get(id))?.isGuest === true;
+  }
+
+  /** Returns whether `id` is connected and asks for commit offers (R28). */
+  asksForOffers(id: NodeId): boolean {
+    return this.#linked.get(id)?.asksForOffers === true;
+  }
+
+  /** Returns whether `id` has reported a store on disk over its current link, and is no guest, who may never return. */
+  hasLastingStore(id: NodeId): boolean {
+    const hasReported = this.#linked.get(id)?.clockBase !== undefined;
+    return hasReported && !this.isInMemory(id) && !this.isGuest(id);
   }
 
   /** Returns whether `id` has no persistent storage. False for a peer that has not sent a report. */

@@ -1,7 +1,7 @@
 /** What each minor version of the wire format has. No other file compares minor versions. */
 
 /** The minor wire version, incremented for new fields and kinds that older code can ignore. Sent in the handshake. */
-export const wireMinor = 9;
+export const wireMinor = 10;
 
 /** The first minor version of the wire format that has each capability. A peer sends its own in the handshake. */
 export const minorWith = {
@@ -54,6 +54,8 @@ export const minorWith = {
   ownTiming: 8,
   /** Sends and knows the `SignOuts` message (V11). */
   signOutNotices: 9,
+  /** Can ask for commit offers, and makes them as the leader (R28). */
+  commitOffers: 10,
 } as const;
 
 export type Capability = keyof typeof minorWith;

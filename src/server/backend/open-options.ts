@@ -13,6 +13,7 @@ const notForBackends = [
   'outbox',
   'autopilot',
   'guest',
+  'earlyCommit',
   'logger',
   'timing',
   'snapshots',

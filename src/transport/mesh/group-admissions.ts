@@ -113,7 +113,7 @@ export class GroupAdmissions {
     const sharing = this.#stateOf(group);
     if (sharing.ours !== 'out') return;
     sharing.ours = 'asked';
-    const { machineVersion = 0, generation = [], isGuest } = entry;
+    const { machineVersion = 0, generation = [], isGuest, asksForOffers } = entry;
     const { session } = this.#authenticated;
     const scope = { session, host: self };
     // Hosts that predate access control cannot decode the proof of who forced a recovery, so omit it.
@@ -123,8 +123,8 @@ export class GroupAdmissions {
     const { member, tab = member } = entry;
     const claimed = claimAdmission(entry.credentials, scope, owner, { member, tab }).then((claim) => {
       const point = entry.watermark?.() ?? null;
-      if (isOpen() && this.#groups.has(group))
-        send({ kind: 'Enter', machineVersion, generation: compatibleGeneration, point, isGuest, ...claim });
+      const declared = { machineVersion, generation: compatibleGeneration, point, isGuest, asksForOffers };
+      if (isOpen() && this.#groups.has(group)) send({ kind: 'Enter', ...declared, ...claim });
     });
     this.#sentRequests.set(group, claimed);
   }
@@ -174,7 +174,7 @@ export class GroupAdmissions {
   async #check(claim: Extract<LinkMessage, { kind: 'Enter' }>, peer: AuthenticatedPeer): Promise<void> {
     const { host, session } = peer;
     const { entry: entryOf, refuse, isOpen, send } = this.#init;
-    const { group, right, member, tab, machineVersion, generation, point, isGuest } = claim;
+    const { group, right, member, tab, machineVersion, generation, point, isGuest, asksForOffers } = claim;
     const entry = entryOf(group);
     if (entry === undefined) {
       refuse(group, 'no-such-group', 'this host does not have the group open');
@@ -244,7 +244,7 @@ export class GroupAdmissions {
       return;
     }
     if (earlier !== null) this.remove(group);
-    this.#stateOf(group).theirs = { member, tab, kind, machineVersion, point, isGuest };
+    this.#stateOf(group).theirs = { member, tab, kind, machineVersion, point, isGuest, asksForOffers };
     send(entered);
     this.requestAdmission(group);
     // The remote host finishes checking our request before it handles our `Entered`, and thus any frame after that.

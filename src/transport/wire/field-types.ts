@@ -28,8 +28,8 @@ import type { MembershipRequest, VoterPolicy } from '../messages.ts';
 import type { RoomOffer } from '../transport.ts';
 
 export interface Form<Value> {
-  /** Appends the fields that encode `value`. If absent, the value itself is written as one field. */
-  readonly write?: (fields: unknown[], value: Value) => void;
+  /** Appends the fields that encode `value`, a property of `message`. If absent, the value is written as one field. */
+  readonly write?: (fields: unknown[], value: Value, message: never) => void;
   /**
    * Reads and validates a value, and throws if it is invalid. Returns undefined for an absent optional property.
    * @param message the properties decoded so far, which may constrain this one
@@ -178,8 +178,32 @@ export const integersAfter = (...flags: readonly false[]): Form<readonly number[
   write: (fields, value) => {
     if (value !== undefined) fields.push(...flags, value);
   },
-  read: (fields) => (fields.remaining > 0 ? fields.list((list) => list.integer()) : undefined),
+  read: (fields) => {
+    const integers = fields.remaining > 0 ? fields.list((list) => list.integer()) : [];
+    return integers.length > 0 ? integers : undefined;
+  },
 });
+
+/**
+ * An optional trailing property that follows other optional ones. Fields are positional, so those that were omitted
+ * after the last written one get a placeholder, which is read as unset.
+ * @param placeholders the placeholder for each of the preceding optional properties, in order
+ */
+export function afterOptional<Value>(
+  placeholders: Readonly<Record<string, unknown>>,
+  form: Form<Value | undefined>,
+): Form<Value | undefined> {
+  const names = Object.keys(placeholders);
+  const values = Object.values(placeholders);
+  return {
+    read: form.read,
+    write: (fields, value, message: Readonly<Record<string, unknown>>) => {
+      if (value === undefined) return;
+      const written = names.findLastIndex((name) => message[name] !== undefined) + 1;
+      fields.push(...values.slice(written), value);
+    },
+  };
+}
 
 /** An optional integer as the last property. Any other value counts as absent, so that later fields can follow. */
 export const lastInteger: Form<number | undefined> = {

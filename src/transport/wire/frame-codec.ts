@@ -67,7 +67,7 @@ class Codec<Message extends { readonly kind: string }> {
     for (const { name, form } of row.properties) {
       const value = (message as Properties)[name];
       if (form.write === undefined) fields.push(value);
-      else form.write(fields, value);
+      else form.write(fields, value, message as never);
     }
     return encode(fields);
   }

@@ -27,6 +27,7 @@ import {
 } from '../messages.ts';
 import { maxSealedLength } from '../signaling/signals.ts';
 import {
+  afterOptional,
   arrayUpTo,
   boolean,
   bytes,
@@ -168,6 +169,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
       needsNoAnswer: trueOrNothing,
       isHeld: trueAfterOmittedFlag,
       omitted: integersAfter(false, false),
+      offered: afterOptional({ needsNoAnswer: false, isHeld: false, omitted: [] }, integerOrNothing),
     },
   },
   AppendEntriesResponse: { number: 6, properties: { ...header, index: integer, conflict: conflictHint } },
@@ -338,6 +340,7 @@ export const linkFrames: FrameFormats<LinkMessage> = {
       tab: textOf(isMemberId),
       point,
       isGuest: trueOrNothing,
+      asksForOffers: afterOptional({ isGuest: false }, trueOrNothing),
     },
   },
   Entered: { number: 5, properties: { group, point } },

@@ -30,6 +30,8 @@ export type LinkMessage =
       readonly point: Point | null;
       /** Set if the sender takes no vote (V15). A report would arrive after the promotion of a second voter. */
       readonly isGuest?: true | undefined;
+      /** Whether the sender asks the leader for commit offers (R28). */
+      readonly asksForOffers?: true | undefined;
     } & AdmissionClaim)
   /**
    * Grants admission, so the receiver may now send frames of the group. `point` is the latest incarnation id and commit
