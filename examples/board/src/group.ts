@@ -15,8 +15,13 @@ const presence = definePresence({
   schema: z.object({ name: z.string().max(maxNameLength), cursor: cursor.nullable() }),
 });
 
-// The outbox keeps changes on disk until they are saved, so that they survive a reload.
-export const options = { machine, presence, outbox: true, ...network };
+export const options = {
+  machine,
+  presence,
+  outbox: true, // changes stay on disk until they are saved, so that they survive a reload
+  earlyCommit: true, // saving takes one round trip instead of two, in small or hosted groups
+  ...network,
+};
 
 export const { GroupProvider, useGroup, usePending, usePresence, useReplicated } = hooksFor(machine, presence);
 
