@@ -87,6 +87,7 @@ export const searchTerms: Readonly<Record<string, readonly string[]>> = {
   'guides/presence': ['presence', 'cursors', 'typing indicator', 'player disconnected'],
   'guides/offline': ['offline', 'reconnect', 'retry', 'optimistic updates', 'timeout'],
   'guides/persistence': ['persistence', 'backup', 'IndexedDB', 'quota', 'data loss', 'refresh page', 'reload'],
+  'guides/tuning': ['one round trip'],
   'guides/multi-tab': ['multiple tabs', 'bfcache'],
   'guides/react': ['React', 'hooks', 'SSR', 'Next.js'],
   'guides/vue-and-svelte': ['Svelte', 'Vue'],
