@@ -5,8 +5,8 @@
  *
  * A connection can die silently, for example when a router restarts, and browsers cannot send WebSocket pings. An idle
  * client therefore probes the server by relaying an empty message to itself, which every server version supports.
- * After a network change, or if the link that it carries stalls, it also dials a spare connection, and keeps whichever
- * of the two responds first.
+ * After a network change or a suspension, or if the link that it carries stalls, it also dials a spare connection, and
+ * keeps whichever of the two responds first.
  */
 import {
   type ClientMessage,
@@ -59,7 +59,7 @@ export type WebSocketFactory = (url: string, protocols?: string[]) => WebSocket;
 
 /** The longest head start that a slow dial gives a probe over the spare connection, in milliseconds. */
 const maxHeadStartMs = 1000;
-/** The shortest interval between two spare connections for a stalled link, in milliseconds. */
+/** The shortest interval between two spare connections for stalled or suspended links, in milliseconds. */
 const spareIntervalMs = 1500;
 /** If a server goes away after a connection has lasted this many milliseconds, that counts as a new failure. */
 const newFailureMs = 1000;
@@ -79,7 +79,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
   shared: SharedSocket | undefined;
   /** Cancels the spare connection, or the delay before it is dialed; null if there is neither. */
   #cancelSpare: (() => void) | null = null;
-  /** The earliest time at which `linkStalled` dials another spare connection. */
+  /** The earliest time at which `linkStalled` or `wokeUp` dials another spare connection. */
   #spareDueAt = 0;
   #state: SignalingState = 'connecting';
   /** Why the last connection failed; undefined while connected, and during the first attempt. */
@@ -238,6 +238,19 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
       // Only a new network restarts a spare connection. Chromium follows `online` with a weaker event.
       if (!this.isConnected || this.#probe()) this.#dialSpareAfter(graceMs);
     }
+  }
+
+  /**
+   * Dials at once, because the page was suspended for so long that the connection has probably died. A living one still
+   * wins the race against the spare. Each link reports the same suspension, so only the first call counts.
+   */
+  wokeUp(): void {
+    const now = this.#clock.now();
+    if (now < this.#spareDueAt) return;
+    this.#spareDueAt = now + spareIntervalMs;
+    // The `resumed` event may have started a dial just now, or scheduled a spare connection for later.
+    if (this.isConnected) this.#dropSpare();
+    if (this.isConnected || this.#socket === null) this.recheck('resumed', 0);
   }
 
   /** Repeats the probe of `recheck` if a message has arrived since. */
