@@ -56,7 +56,7 @@ export interface DialedPeer {
 
 type Purpose =
   | { readonly kind: 'offering'; readonly path: SignalPath }
-  /** No hello has confirmed the recipient yet. See `MeshPeer.offerEarly`. */
+  /** No hello has confirmed the recipient yet. See `MeshPeer.offerEarly` and `EarlyOffers`. */
   | { readonly kind: 'offering-early'; readonly path: SignalPath; readonly run: string }
   | { readonly kind: 'answering' };
 
@@ -101,6 +101,12 @@ export class Dialer {
     this.#start(number, kind, purpose, kind === 'direct' ? `${this.#deps.run}.${number}` : discovery.signalingUrl);
   }
 
+  /** Makes an early WebRTC offer an ordinary one, whose signals follow the host to its latest path. */
+  confirmRecipient(path: SignalPath): void {
+    const { kind, attempt } = this.#state;
+    if (kind === 'offering-early' && attempt.kind === 'webrtc') this.#state = { kind: 'offering', attempt, path };
+  }
+
   /** @param channel the channel that the offer of a direct link names */
   answer(number: number, kind: LinkKind, channel: string | null): void {
     this.#start(number, kind, { kind: 'answering' }, channel);
@@ -122,7 +128,8 @@ export class Dialer {
     let attempt: LinkAttempt;
     if (kind !== 'direct') {
       const init = { ...common, kind, signalingUrl: target, shared: this.#shared, connect, configuration };
-      attempt = new NetworkAttempt({ ...init, isToVoter: () => this.#peer.isVoter }, listener);
+      const isUnconfirmed = (): boolean => this.#peer.run === null;
+      attempt = new NetworkAttempt({ ...init, isToVoter: () => this.#peer.isVoter, isUnconfirmed }, listener);
     } else if (direct && target && run) attempt = direct.attempt(common, target, run, listener);
     else if (locks && target) attempt = new TabAttempt({ ...common, channel: target, locks }, listener);
     else return;

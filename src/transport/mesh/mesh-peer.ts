@@ -202,6 +202,7 @@ export class MeshPeer implements DialedPeer {
     if (this.#run !== run) this.#lastOffered = 0;
     this.#run = run;
     this.paths.add(path);
+    this.#dialer.confirmRecipient(path);
     if (this.#isLinked) this.link?.requestAdmission(path.discovery.group);
     this.offer();
   }
@@ -231,6 +232,20 @@ export class MeshPeer implements DialedPeer {
     if (!isServer || this.#attempt !== null || this.links.length > 0) return;
     this.#capability = 'door';
     this.#dialer.offer(this.#deps.nextAttempt(), 'socket', { kind: 'offering-early', path, run });
+  }
+
+  /** Sends a WebRTC offer right behind our reply to a greeting. See `EarlyOffers`. */
+  offerBehindReply(path: SignalPath, run: string): void {
+    this.#dialer.offer(this.#deps.nextAttempt(), 'webrtc', { kind: 'offering-early', path, run });
+  }
+
+  /**
+   * Whether that offer is worth continuing. It is not while it still waits for its turn, because a new attempt would
+   * not wait behind unconfirmed ones.
+   */
+  get hasEarlyOffer(): boolean {
+    const { kind, attempt } = this.#dialer.state;
+    return kind === 'offering-early' && attempt.isQueued !== true;
   }
 
   /** The best usable signaling path, if any. */

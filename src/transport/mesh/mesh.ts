@@ -29,11 +29,14 @@ import type {
   WebRtcProblems,
 } from '../transport.ts';
 import type { ConnectionDeps } from './dialer.ts';
+import { EarlyOffers } from './early-offers.ts';
 import { discoveriesOf, droppedIn, type JoinedGroup, problemOf, signalingOf } from './joined-group.ts';
 import { LinkLimit } from './link-limit.ts';
 import { MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
 import type { SecureLink, SecureLinkListener } from './secure-link.ts';
+import { isSameConnection } from './signal-paths.ts';
 import { SignalRelay } from './signal-relay.ts';
+import { selectTransport } from './transport-choice.ts';
 
 export interface MeshDeps extends ConnectionDeps {
   /** The key with which this host authenticates its links. */
@@ -85,6 +88,7 @@ export class Mesh implements Connector {
   readonly #tabs: SignalingChannel | null;
   readonly #peerDeps: MeshPeerDeps;
   readonly #signalRelay: SignalRelay;
+  readonly #earlyOffers: EarlyOffers;
   readonly #stopTicking: () => void;
   readonly #nextMessage = messageCounter();
   #attempts = 0;
@@ -115,6 +119,7 @@ export class Mesh implements Connector {
       requestOffer: (path, run) => this.#sendHello(path, run, { answerMe: false, unlinked: true }),
       changed: () => this.#removeUnreachable(),
     };
+    this.#earlyOffers = new EarlyOffers(clock, (host) => new MeshPeer(host, null, this.#peerDeps));
     this.#stopTicking = clock.every(tickMs, () => {
       this.#signalRelay.tick();
       for (const joined of this.#groups.values()) this.#updateLinkLimit(joined);
@@ -305,6 +310,7 @@ export class Mesh implements Connector {
   close(): void {
     this.#stopTicking();
     for (const joined of this.#groups.values()) for (const discovery of discoveriesOf(joined)) discovery.stop();
+    this.#earlyOffers.close();
     // Close the links first, because a signaling connection may have to carry the close message of one.
     for (const peer of [...this.#peers.values()]) peer.close();
     for (const client of this.#signalingClients.values()) client.close();
@@ -426,10 +432,11 @@ export class Mesh implements Connector {
 
   /**
    * Handles a signaling message that has passed the admission gate, if the group has one. An unaddressed hello gets a
-   * reply but changes no state, because the signaling server could be replaying it. A live host replies in turn, and a
-   * message addressed to our current instance id cannot be a replay from an earlier instance.
+   * reply and at most an early offer, but adds no peer, because the signaling server could be replaying it. A live host
+   * replies in turn, and a message addressed to our current instance id cannot be a replay from an earlier instance.
    */
-  #handleSignalingMessage(path: SignalPath, { host, run }: HostRun, message: SignalingMessage, isForUs: boolean): void {
+  #handleSignalingMessage(path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void {
+    const { host, run } = from;
     if (message.kind === 'turned-away') return;
     const isHello = message.kind === 'hello';
     if (isHello && message.answerMe) {
@@ -438,9 +445,12 @@ export class Mesh implements Connector {
         recipientToken: message.pass,
         unlinked: this.#isUnlinked(host),
       });
+      if (!isForUs && this.#mayOfferEarly(path, host, message)) this.#earlyOffers.greeted(path, from);
     }
     if (!isForUs || this.#belongsToAnother(path, host)) return;
-    const peer = this.#peerOf(path, host, isHello && message.way === 'door');
+    const early = this.#earlyOffers.confirm(path, from, !isHello || !message.answerMe);
+    const peer = this.#peerOf(path, host, isHello && message.way === 'door', early);
+    if (peer !== early) early?.close();
     if (peer === null) {
       if (path.kind === 'mesh') this.#signalRelay.greetLater(path);
       return;
@@ -456,6 +466,21 @@ export class Mesh implements Connector {
     peer.signaled(path, message.attempt, message.signal);
   }
 
+  /** Returns whether a greeting comes from a new host to which this one would offer WebRTC once it has responded. */
+  #mayOfferEarly(path: SignalPath, host: HostId, hello: Extract<SignalingMessage, { kind: 'hello' }>): boolean {
+    // An offer contains our IP addresses. With access control, a removed member could get one by replaying a greeting.
+    if (hello.pass !== undefined || this.#peers.has(host)) return false;
+    // Whether two hosts that limit their links need one is known only once both are on the ring (N8).
+    if (hello.limitsLinks && this.#groups.get(path.discovery.group)?.linkLimit.isEnabled === true) return false;
+    const choice = selectTransport(
+      undefined,
+      this.#deps.connect.way ?? 'webrtc',
+      hello.way ?? 'webrtc',
+      this.host < host,
+    );
+    return choice?.kind === 'webrtc' && choice.isOurs;
+  }
+
   #isPublicTopic({ kind, discovery }: SignalPath): boolean {
     return kind === 'server' && discovery === this.#groups.get(discovery.group)?.publicDiscovery;
   }
@@ -466,13 +491,15 @@ export class Mesh implements Connector {
    */
   #belongsToAnother(path: SignalPath, host: HostId): boolean {
     if (path.kind === 'mesh') return false;
-    const { discovery, kind, name } = path;
-    const isTheSame = (known: SignalPath): boolean =>
-      known.kind !== 'mesh' && known.discovery === discovery && known.kind === kind && known.name === name;
+    const isTheSame = (known: SignalPath): boolean => isSameConnection(known, path);
     return [...this.#peers.values()].some((other) => other.id !== host && other.paths.all.some(isTheSame));
   }
 
-  #peerOf(path: SignalPath, host: HostId, isServer: boolean): MeshPeer | null {
+  /**
+   * Returns the peer for `host`, and adds it if it is new. Returns null if there is no room for it.
+   * @param early the peer to add, if the host already has an early offer
+   */
+  #peerOf(path: SignalPath, host: HostId, isServer: boolean, early?: MeshPeer): MeshPeer | null {
     const known = this.#peers.get(host);
     if (known !== undefined) return known;
     const via = path.kind === 'mesh' ? path.via : null;
@@ -488,7 +515,7 @@ export class Mesh implements Connector {
       worst.close();
     }
     if (path.kind !== 'tab' && !isServer) this.#deps.remotePeerFound?.();
-    const peer = new MeshPeer(host, via, this.#peerDeps);
+    const peer = early ?? new MeshPeer(host, via, this.#peerDeps);
     this.#peers.set(host, peer);
     return peer;
   }
@@ -502,6 +529,7 @@ export class Mesh implements Connector {
 
   #removePaths(isLost: (path: SignalPath) => boolean): void {
     for (const peer of this.#peers.values()) peer.removePaths(isLost);
+    this.#earlyOffers.removePaths(isLost);
     this.#removeUnreachable();
   }
 
@@ -565,6 +593,7 @@ export class Mesh implements Connector {
     if (end.reason === 'silent' || end.reason === 'asleep') {
       for (const client of this.#signalingClients.values()) client.probeNow();
     }
+    if (end.reason === 'asleep') for (const client of this.#signalingClients.values()) client.wokeUp();
     if (!link.isAuthenticated) return;
     this.#removePaths((path) => path.kind === 'mesh' && path.via === link.peer);
   }

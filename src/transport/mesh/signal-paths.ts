@@ -38,6 +38,11 @@ export class SignalPaths {
   }
 }
 
+/** Returns whether two paths lead to the same connection of a signaling channel, in the same topic. */
+export function isSameConnection(one: SignalPath, other: SignalPath): boolean {
+  return one.kind !== 'mesh' && other.kind !== 'mesh' && isSameRoute(one, other) && one.name === other.name;
+}
+
 function isSameRoute(one: SignalPath, other: SignalPath): boolean {
   if (one.discovery !== other.discovery || one.kind !== other.kind) return false;
   // Ignore connection names: the signaling server may still list a dead connection, so the newest replaces it.

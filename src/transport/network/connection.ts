@@ -66,6 +66,8 @@ export interface ConnectionListener {
   dequeued?(): void;
   /** Returns whether the remote end says that it votes, which shortens the wait. @internal */
   isToVoter?(): boolean;
+  /** Returns whether the remote end is known only from a greeting, which may be a replay. @internal */
+  isUnconfirmed?(): boolean;
 }
 
 /** The observable state of a connection. */

@@ -33,6 +33,8 @@ export interface NetworkAttemptInit extends AttemptInit {
   readonly shared?: SharedSocket | undefined;
   /** See `ConnectionListener.isToVoter`. */
   readonly isToVoter?: () => boolean;
+  /** See `ConnectionListener.isUnconfirmed`. */
+  readonly isUnconfirmed?: () => boolean;
   readonly connect: Connect;
   readonly configuration: ConnectionConfiguration;
 }
@@ -110,6 +112,7 @@ export class NetworkAttempt implements LinkAttempt {
         this.#startStage(this.#stage);
       },
       isToVoter: () => init.isToVoter?.() === true,
+      isUnconfirmed: () => init.isUnconfirmed?.() === true,
     };
     this.#connection = init.connect(
       init.initiator,
@@ -124,6 +127,10 @@ export class NetworkAttempt implements LinkAttempt {
 
   get stage(): AttemptStage {
     return this.#stage;
+  }
+
+  get isQueued(): boolean {
+    return this.#isQueued;
   }
 
   get awaitsUser(): boolean {

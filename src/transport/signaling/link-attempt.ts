@@ -75,6 +75,8 @@ export interface LinkAttempt {
    * Whether the attempt appears to be waiting for the user to grant local network access. See `AttemptInit.isAsking`.
    */
   readonly awaitsUser?: boolean;
+  /** Whether the connection waits in a `ConnectionPacer`. @internal */
+  readonly isQueued?: boolean;
   /** Handles a signal that the remote host sent for this attempt. */
   signal(signal: ConnectionSignal | TabOffer): void;
   /** Cancels the attempt. Has no effect once the link has opened. */

@@ -21,8 +21,14 @@ interface Turn {
   readonly start: () => void;
 }
 
-/** Voters come first, because a commit needs them. Answers precede offers, because the peer's timeout is running. */
+const isUnconfirmed = ({ listener }: Pick<Turn, 'listener'>): boolean => listener.isUnconfirmed?.() === true;
+
+/**
+ * Voters come first, because a commit needs them. Answers precede offers, because the peer's timeout is running. An
+ * offer for a greeting that may be a replay comes last.
+ */
 function urgencyOf({ initiator, listener }: Turn): number {
+  if (isUnconfirmed({ listener })) return -1;
   return 2 * Number(listener.isToVoter?.() === true) + Number(!initiator);
 }
 
@@ -31,6 +37,8 @@ export class ConnectionPacer {
   readonly #waiting = new Set<Turn>();
   /** The connection that started last, until it has a description or is destroyed. */
   #starting: Turn | null = null;
+  /** Returns whether the connection that started last is still unconfirmed. */
+  #isLastUnconfirmed = (): boolean => false;
   /** The earliest time of the next start, from `Clock.now`. */
   #nextAt = -Infinity;
   #stopTimer: (() => void) | undefined;
@@ -76,14 +84,18 @@ export class ConnectionPacer {
     this.#stopTimer?.();
     // A host's clock stops when it closes, so use that of a host that still waits.
     const [first] = this.#waiting;
+    // A replayed greeting must delay no real peer. At worst, two connections then start together.
+    const mayOvertake = this.#isLastUnconfirmed() && ![...this.#waiting].every(isUnconfirmed);
+    const startAt = mayOvertake ? -Infinity : this.#nextAt;
     // Even a free turn waits for a timer, so that connections that arrive together are sorted first.
-    this.#stopTimer = first?.clock.after(Math.max(0, this.#nextAt - first.clock.now()), () => this.#startNext());
+    this.#stopTimer = first?.clock.after(Math.max(0, startAt - first.clock.now()), () => this.#startNext());
   }
 
   #startNext(): void {
     const turn = [...this.#waiting].reduce((best, other) => (urgencyOf(other) > urgencyOf(best) ? other : best));
     this.#waiting.delete(turn);
     this.#starting = turn;
+    this.#isLastUnconfirmed = () => isUnconfirmed(turn);
     this.#nextAt = turn.clock.now() + maxTurnMs;
     this.#schedule();
     turn.listener.dequeued?.();

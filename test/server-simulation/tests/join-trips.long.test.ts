@@ -39,5 +39,5 @@ test.each<[string, Partial<Visit>, number, number]>([
 test('a page joins over WebRTC in few round trips, whichever side sends the offer', async () => {
   const joins = new Set<number>();
   for (const seed of [1, 2, 3, 4]) joins.add((await measure({ seed, through: 'webrtc' })).join);
-  expect(joins).toEqual(new Set([11, 12.5]));
+  expect(joins).toEqual(new Set([10.5, 11]));
 });

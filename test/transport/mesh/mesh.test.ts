@@ -15,7 +15,11 @@ import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh, type MeshDeps } from '../../../src/transport/mesh/mesh.ts';
 import { noBinding } from '../../../src/transport/link.ts';
 import { SignalingClient } from '../../../src/transport/signaling/signaling-client.ts';
-import { encodeSignalingMessage, type SignalingMessage } from '../../../src/transport/signaling/signals.ts';
+import {
+  decodeSignalingMessage,
+  encodeSignalingMessage,
+  type SignalingMessage,
+} from '../../../src/transport/signaling/signals.ts';
 import type { ConnectionProblem, ExclusionReason, PeerLink, RefusalNotice } from '../../../src/transport/transport.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';
@@ -357,7 +361,14 @@ describe('fake host identities', { timeout: 60_000 }, () => {
     await until(async () => (await a.mesh.diagnose(group)).signaling === 'connected', 'the signaling server');
     const replayer = await speak(signaling.url, await newSigner());
     for (const greeting of greetings) replayer.repeat(greeting);
-    await until(() => replayer.answers.length === greetings.length, 'the answers');
+    // An early offer and its candidates may be among the answers.
+    const replies = async (): Promise<number> => {
+      const seal = new SignalingSeal(await credentialsOf(7), a.signer, 'talker', messageCounter());
+      const answers = await Promise.all(replayer.answers.map((answer) => seal.unseal(answer)));
+      return answers.filter((one) => typeof one !== 'string' && decodeSignalingMessage(one.text)?.kind === 'hello')
+        .length;
+    };
+    await until(async () => (await replies()) === greetings.length, 'the replies');
     expect(await hosts(a)).toEqual([]);
   });
 });
