@@ -26,6 +26,12 @@ const models: Readonly<Record<string, readonly Bounds[]>> = {
     { members: 3, voters: 0b11, entries: 2, terms: 3 },
     { members: 3, voters: 0b11, entries: 3, terms: 2 },
   ],
+  'commit-offers': [
+    { entries: 2, terms: 2, read: 1 },
+    { entries: 2, terms: 4, read: 0 },
+    { entries: 2, terms: 3, read: 1 },
+    { entries: 3, terms: 3, read: 0 },
+  ],
   recovery: [{ entries: 3 }],
 };
 
