@@ -292,6 +292,7 @@ async function continueWithoutAnn(week: Week): Promise<void> {
   await ben.button('Continue, and accept the loss').click();
   saved['To do'] = ['Send a card', ...saved['To do']];
   await allSee(week, ben);
+  await expect(ben.region('Refused cards'), 'the outbox has kept the card').toBeEmpty();
 
   // Ann learns that the board has continued without her last card, which a copy still has.
   await ann.comeBack(week.title);
