@@ -25,11 +25,14 @@ function openPage(servers: IceServers = []) {
   const pacer = new ConnectionPacer();
   const described: Record<string, number> = {};
   const failed: Record<string, number> = {};
-  function attempt(name: string, { initiator = true, votes = false, clock = systemClock } = {}): NetworkAttempt {
+  function attempt(
+    name: string,
+    { initiator = true, votes = false, isUnconfirmed = (): boolean => false, clock = systemClock } = {},
+  ): NetworkAttempt {
     const pace = (create: Connect): Connect => pacer.paced(create, clock);
     const connect = withServers(nativeConnection, servers, new WebRtcHealth(), { pace });
     const made = new NetworkAttempt(
-      { number: 1, initiator, clock, timeouts, connect, configuration: {}, isToVoter: () => votes },
+      { number: 1, initiator, clock, timeouts, connect, configuration: {}, isToVoter: () => votes, isUnconfirmed },
       {
         signal: () => (described[name] = clock.now()),
         failed: () => (failed[name] = clock.now()),
@@ -50,6 +53,27 @@ test('starts connections to voters first, then answers, then offers', async () =
   attempt('voter', { votes: true });
   await vi.runAllTimersAsync();
   expect(described).toEqual({ voter: 0, answer: 100, offer: 200, laterOffer: 300 });
+});
+
+test('starts unconfirmed offers last, and lets any other connection overtake them', async () => {
+  const { attempt, described } = openPage();
+  for (const name of ['replay', 'laterReplay']) attempt(name, { isUnconfirmed: () => true });
+  await vi.advanceTimersByTimeAsync(10);
+  attempt('offer');
+  attempt('laterOffer');
+  await vi.runAllTimersAsync();
+  expect(described).toEqual({ replay: 0, offer: 10, laterOffer: 110, laterReplay: 210 });
+});
+
+test('an early offer that has been confirmed is not overtaken', async () => {
+  const { attempt, described } = openPage();
+  let isUnconfirmed = true;
+  attempt('early', { isUnconfirmed: () => isUnconfirmed });
+  await vi.advanceTimersByTimeAsync(10);
+  isUnconfirmed = false;
+  attempt('offer');
+  await vi.runAllTimersAsync();
+  expect(described).toEqual({ early: 0, offer: 100 });
 });
 
 test('spaces connections that have waited for one response of iceServers', async () => {
