@@ -463,6 +463,33 @@ test('after a network change, the connection that responds first is kept', () =>
   expect(areOpen()).toEqual([false, false, false, false]);
 });
 
+test.each(['answers', 'has died'])('after a suspension, one spare races a connection that %s', (what) => {
+  const { clock, client, hear, welcome, open: areOpen } = scripted();
+  welcome();
+  client.recheck('resumed', 1000);
+  for (let link = 0; link < 3; link++) {
+    client.wokeUp();
+    clock.pass(0);
+  }
+  expect(areOpen()).toEqual([true, true]);
+  if (what === 'answers') hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
+  else welcome();
+  expect(areOpen()).toEqual([what === 'answers', what !== 'answers']);
+  client.close();
+});
+
+test('after a suspension, a client without a connection dials once', () => {
+  for (const isResumed of [false, true]) {
+    const { clock, client, sockets, cut, fail } = scripted();
+    fail(8);
+    cut();
+    if (isResumed) client.recheck('resumed', 1000);
+    client.wokeUp();
+    clock.pass(0);
+    expect(sockets).toHaveLength(10);
+  }
+});
+
 test('a spare connection takes over only after the probe has had one and a half times the dial time', () => {
   const { clock, client, hear, welcome, open: areOpen } = scripted();
   const overtake = (): void => {
