@@ -2,7 +2,7 @@
 import type { NodeId } from './types.ts';
 
 export interface OfferRequests {
-  /** Returns whether `peer` has asked for commit offers on its current link. */
+  /** Returns whether `peer` has asked for commit offers on its current link, and the driver allows them now. */
   asksForOffers(peer: NodeId): boolean;
   /** Returns whether a server's recovery could expect `peer` to return, and would accept its stored log (W9). */
   isRecoverySource(peer: NodeId): boolean;

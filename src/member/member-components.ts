@@ -127,7 +127,8 @@ export function createComponents<State, Command, Result>(
   const groupClock = new GroupClock(clock, machine);
   const forNewcomers = settings.snapshotsForNewcomers === true && !isLogOnly(init.machine.version);
   const offerRequests: OfferRequests = {
-    asksForOffers: (peer) => peers.asksForOffers(peer),
+    // The leader enforces only the permissions that it has applied, so it must commit a change of them first (P16).
+    asksForOffers: (peer) => peers.asksForOffers(peer) && !policy.membership.hasUnappliedOperation,
     // A server's recovery accepts logs only from devices with write access (P26).
     isRecoverySource: (peer) => peers.hasLastingStore(peer) && policy.membership.mayVote(peer),
   };

@@ -110,6 +110,8 @@ export interface MembershipPolicy {
   mayManage(id: NodeId): boolean;
   /** Whether a voter has lost its access. The leader appends no commands until that voter is demoted (P16). */
   readonly hasRemovedVoter: boolean;
+  /** Whether the leader's log has an unapplied entry that may change permissions. Only a leader may ask. */
+  readonly hasUnappliedOperation: boolean;
   /**
    * Proposes the next membership change that the policy requires. Returns whether a change was proposed.
    * @param sampleMembers returns the leader's facts about each member; null unless this member is the leader
@@ -134,7 +136,13 @@ export const unsignedCommands: CommandSigning = {
 const attached: AttachedPolicy = {
   revision: 0,
   signing: unsignedCommands,
-  membership: { mayVote: () => true, mayManage: () => true, hasRemovedVoter: false, reconcile: () => false },
+  membership: {
+    mayVote: () => true,
+    mayManage: () => true,
+    hasRemovedVoter: false,
+    hasUnappliedOperation: false,
+    reconcile: () => false,
+  },
   links: openLinkPolicy,
 };
 

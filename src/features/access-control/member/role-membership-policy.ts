@@ -10,12 +10,13 @@ import { hostOf } from '../../../ids.ts';
 import type { AccessTable } from '../table/access-table.ts';
 import type { MemberFacts } from '../../../member/membership/member-facts.ts';
 import type { MembershipPolicy } from '../../../member/member-policy.ts';
+import { type LeaderLog, UnappliedOperations } from './unapplied-operations.ts';
 
 /** The reason that is traced with each change. The simulator recognizes these changes by it. */
 export const accessChangeReason = 'a user was removed or changed role';
 
 interface RoleMembershipPolicyInit {
-  readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
+  readonly raft: LeaderLog & Pick<Raft, 'configuration' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly table: AccessTable;
 }
 
@@ -23,11 +24,13 @@ type SampleMembers = () => readonly MemberFacts[] | null;
 
 export class RoleMembershipPolicy implements MembershipPolicy {
   readonly #init: RoleMembershipPolicyInit;
+  readonly #unapplied: UnappliedOperations;
   /** The applied index at which the leader noticed that a voter must be demoted or removed; null if none must. */
   #dueAt: Index | null = null;
 
   constructor(init: RoleMembershipPolicyInit) {
     this.#init = init;
+    this.#unapplied = new UnappliedOperations(init.raft);
   }
 
   mayVote(id: NodeId): boolean {
@@ -50,6 +53,10 @@ export class RoleMembershipPolicy implements MembershipPolicy {
   get hasRemovedVoter(): boolean {
     const { raft, table } = this.#init;
     return votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)));
+  }
+
+  get hasUnappliedOperation(): boolean {
+    return this.#unapplied.exist;
   }
 
   /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
