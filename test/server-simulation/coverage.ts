@@ -31,7 +31,12 @@ const seedsForRangeCoverage = 40;
 /** Outcomes that every run without a violation has. */
 const inEveryRun = ['write acknowledged', 'read', 'reunion'];
 
+const withEarlyCommits = ['page with earlyCommit', 'page without earlyCommit', 'early result of a voter'];
+/** Only a server makes offers to learners (W9). */
+const withEarlyCommitsOnServer = [...withEarlyCommits, 'early result of a learner'];
+
 const inEveryBatch = [
+  ...withEarlyCommitsOnServer,
   ...steps.map(({ name }) => name),
   'newcomer served by the server alone',
   'write not-done',
@@ -61,6 +66,7 @@ const inEveryBatch = [
 ];
 
 const inEveryBackendBatch = [
+  ...withEarlyCommitsOnServer,
   ...stepsWithBackend.filter((step) => !steps.includes(step)).map(({ name }) => name),
   'name claimed',
   'name released',
@@ -78,6 +84,7 @@ const inEveryBackendBatch = [
 ];
 
 const inEveryAccountBatch = [
+  ...withEarlyCommitsOnServer,
   ...accountSteps.map(({ name }) => name),
   'account removed',
   'command on a bound link',
@@ -90,6 +97,7 @@ const inEveryAccountBatch = [
 ];
 
 const inEveryClusterBatch = [
+  ...withEarlyCommitsOnServer,
   ...clusterSteps.map(({ name }) => name),
   'call forwarded',
   'signaling socket forwarded',
@@ -102,9 +110,11 @@ const inEveryClusterBatch = [
   'sign-in',
 ];
 
-const inEveryHibernationBatch = ['name hibernated', 'name woken by a page', 'write seen after hibernation'];
+const inEveryNodeHibernationBatch = [...withEarlyCommits, 'write seen after hibernation'];
+const inEveryHibernationBatch = [...inEveryNodeHibernationBatch, 'name hibernated', 'name woken by a page'];
 
 const inEveryMixedBatch = [
+  ...withEarlyCommitsOnServer,
   ...disasterSteps.map(({ name }) => name),
   'volume rolled back',
   'database rolled back',
@@ -119,6 +129,7 @@ const inEveryMixedBatch = [
 ];
 
 const inEveryPeopleBatch = [
+  ...withEarlyCommits,
   ...habits.map(({ name }) => name),
   'visit as a guest',
   'resting leader crashes',
@@ -133,6 +144,7 @@ const inEveryPeopleBatch = [
 ];
 
 const inEveryAdoptionBatch = [
+  ...withEarlyCommits,
   'hosted after a brief visit',
   'page open during the deployment',
   'status asks for a voter',
@@ -183,7 +195,7 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
     ...(count(0, firstAccountSeed) >= seedsForCoverage ? inEveryBatch : []),
     ...(count(0, firstAccountSeed) >= seedsForRareOutcomes ? rareOutcomes : []),
     ...(count(firstHibernationSeed, firstNodeHibernationSeed) >= 14 ? inEveryHibernationBatch : []),
-    ...(count(firstNodeHibernationSeed, firstMixedSeed) >= 14 ? ['write seen after hibernation'] : []),
+    ...(count(firstNodeHibernationSeed, firstMixedSeed) >= 14 ? inEveryNodeHibernationBatch : []),
     ...(count(firstMixedSeed, firstPeopleSeed) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
     ...(count(firstPeopleSeed, firstAdoptionSeed) >= seedsForCoverage ? inEveryPeopleBatch : []),
     ...(count(firstAdoptionSeed, Infinity) >= seedsForBackendCoverage ? inEveryAdoptionBatch : []),

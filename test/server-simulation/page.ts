@@ -9,6 +9,7 @@ import { openByAccount } from '../../src/features/server-client/account-room.ts'
 import type { LogEntry } from '../../src/member/member-status.ts';
 import { type Build, idOf, idsIn, machineOf, type Proposal, proposalOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
+import type { EarlyCommitMix } from './early-commit-mix.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';
 import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
@@ -26,6 +27,7 @@ export interface PageContext {
   readonly scheduler: Scheduler;
   readonly report: Report;
   readonly dice: Dice;
+  readonly earlyCommits: EarlyCommitMix;
   readonly server: SimServer;
   readonly pages: ReadonlySet<Page>;
   reload(page: Page): void;
@@ -70,6 +72,7 @@ export class Page {
   readonly process: SimProcess;
   readonly build: Build;
   readonly loadedAt: number;
+  readonly #earlyCommit: boolean;
   readonly #stage: PageContext;
   readonly #visitor: Visitor;
   readonly #tab: Tab;
@@ -113,6 +116,7 @@ export class Page {
     if (link !== null) site.rights.present(browser.name, link, scheduler.now, scheduler.date);
     const code = `v${build.version}${build.fault === null ? '' : ` with a ${build.fault}`}`;
     report.tell(`${this.name} loads ${site.name} ${code}${link === null ? '' : ` by ${link.name} (${link.role})`}`);
+    this.#earlyCommit = stage.earlyCommits.draw(this.name);
     this.process.later(() => {
       this.#open(link)
         .then((group) => this.#identify(group))
@@ -133,6 +137,7 @@ export class Page {
       minDurableCopies: plan.minDurableCopies,
       compression: plan.compression,
       timing: this.browser.timing,
+      earlyCommit: this.#earlyCommit,
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },
       waiting: ({ reason }: { readonly reason: string }) => void (this.waitsFor = reason),
     };
@@ -398,7 +403,7 @@ export class Page {
 
   /** Resolves with the write once it is acknowledged. */
   write(file = ''): Promise<Write | RaftError | null> {
-    const { scheduler, report } = this.#stage;
+    const { scheduler, report, server, earlyCommits } = this.#stage;
     const { site } = this;
     return this.call(async (group) => {
       const write = site.ledger.propose(this.browser.name, scheduler.now);
@@ -407,6 +412,8 @@ export class Page {
         const proposed = group.propose(proposalOf(site.plan, this.build.version, write.id, file, this.#account));
         if (site.plan.hasOutbox) this.#expectDelivery(write, group);
         await proposed.catch(() => proposed.settled);
+        const servers = server.groups.map(({ control }) => control.replica().member);
+        earlyCommits.noteResult(group.control.replica().member, proposed.index, servers);
       } catch (error) {
         if (!(error instanceof RaftError)) throw error;
         write.outcome = error.outcome;

@@ -2,6 +2,7 @@
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { Build } from './application.ts';
 import { Browser } from './browser.ts';
+import { EarlyCommitMix } from './early-commit-mix.ts';
 import { focuses, type FocusName, focusOf, withFocus } from './focus.ts';
 import type { Link } from './model/rights.ts';
 import { Page, type PageContext } from './page.ts';
@@ -72,12 +73,14 @@ export class Stage implements PageContext {
   /** How `authorize` fails at the moment; null while it works. */
   authorizeOutage: 'not now' | 'timeout' | null = null;
   readonly outageDice: Dice;
+  readonly earlyCommits: EarlyCommitMix;
   #browsersMade = 0;
   readonly #webRtc: SimWebRtc;
 
   constructor(seed: number) {
     this.dice = new Dice(seed, 1);
     this.outageDice = new Dice(seed, 30);
+    this.earlyCommits = new EarlyCommitMix(seed, this.report);
     this.focus = focusOf(seed);
     this.plan = withPossibleCreators(planOf(seed, drawPlan(this.dice), this.focus));
     const network = new Network(this.scheduler, new Dice(seed, 2));

@@ -7,6 +7,7 @@ import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import { EarlyCommitMix } from '../early-commit-mix.ts';
 import { Device } from '../people/device.ts';
 import { guardedMachine, openMachine } from '../people/party.ts';
 import { type ListGroup, Person } from '../people/person.ts';
@@ -17,7 +18,7 @@ import { SimWebRtc } from '../world/webrtc.ts';
 import { Deployment } from './deployment.ts';
 
 /** How a page opens its group. */
-export type Entrance = (host: Host) => Promise<ListGroup>;
+export type Entrance = (host: Host, earlyCommit?: boolean) => Promise<ListGroup>;
 
 const policies: readonly AutopilotOption[] = [true, { minVoters: 3 }, { minVoters: 5 }];
 const writeTimeoutMs = 30_000;
@@ -35,6 +36,7 @@ export class Household {
   /** The link from before the deployment; null until the group exists. */
   invite: string | null = null;
   readonly #webRtc: SimWebRtc;
+  readonly #earlyCommits: EarlyCommitMix;
   readonly #acknowledged: { readonly group: GroupId; readonly command: string }[] = [];
   #writes = 0;
 
@@ -42,6 +44,7 @@ export class Household {
   constructor(seed: number) {
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.dice = new Dice(seed, 1);
+    this.#earlyCommits = new EarlyCommitMix(seed, this.report);
     this.autopilot = policies[seed % policies.length] ?? true;
     this.hasAccessControl = seed % 2 === 1;
     this.isRoom = seed % 4 >= 2;
@@ -57,19 +60,19 @@ export class Household {
     return this.hasAccessControl ? guardedMachine : openMachine;
   }
 
-  readonly byLink: Entrance = (host) => {
-    const options = { ...this.deployment.option, autopilot: this.autopilot };
+  readonly byLink: Entrance = (host, earlyCommit) => {
+    const options = { ...this.deployment.option, autopilot: this.autopilot, earlyCommit };
     if (this.invite === null) return host.create(this.#machine, serverUrl, options);
     return host.join(this.#machine, this.invite, options);
   };
 
   byName(id?: GroupId): Entrance {
     const room = { machine: this.#machine, name: 'kitchen', autopilot: this.autopilot, ...(id && { id }) };
-    return (host) => {
+    return (host, earlyCommit) => {
       const cancel = this.scheduler.director.after(60_000, () =>
         this.report.fail('liveness', 'the room does not open'),
       );
-      return enterRoom({ ...room, ...this.deployment.option }, (action) => action(host)).finally(cancel);
+      return enterRoom({ ...room, ...this.deployment.option, earlyCommit }, (action) => action(host)).finally(cancel);
     };
   }
 
@@ -83,8 +86,8 @@ export class Household {
   async openTab(device: Device, enter: Entrance): Promise<Person> {
     const { scheduler, report, isRoom } = this;
     const { name } = device;
-    const openGroup: Entrance = async (host) => {
-      const group = await enter(host);
+    const openGroup = async (host: Host): Promise<ListGroup> => {
+      const group = await enter(host, this.#earlyCommits.draw(name));
       group.presence.set({ name });
       this.#tellChanges(name, group);
       return group;
@@ -110,7 +113,10 @@ export class Household {
   async tryWrite(person: Person): Promise<boolean> {
     const command = `write ${++this.#writes}`;
     const result = await person.call(async (group) => {
-      await group.propose(command, { timeoutMs: writeTimeoutMs });
+      const proposed = group.propose(command, { timeoutMs: writeTimeoutMs });
+      await proposed;
+      const members = this.members.flatMap(({ member }) => member ?? []);
+      this.#earlyCommits.noteResult(group.control.replica().member, proposed.index, members);
       this.#acknowledged.push({ group: group.id, command });
       this.report.count('write acknowledged');
       this.report.tell(`${person.name}: ${command} is acknowledged`);

@@ -8,6 +8,7 @@ import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import { EarlyCommitMix } from '../early-commit-mix.ts';
 import { PlainSignaling } from '../plain-signaling.ts';
 import { Report } from '../report.ts';
 import { Network } from '../world/pipes.ts';
@@ -54,6 +55,7 @@ export class Party implements PersonContext {
   readonly acknowledged: string[] = [];
   readonly signOuts: SignOuts = new SignOuts(this);
   readonly #webRtc: SimWebRtc;
+  readonly #earlyCommits: EarlyCommitMix;
   readonly #phoneShare: number;
   #group: { readonly id: GroupId; readonly invite: string } | null = null;
   #writes = 0;
@@ -61,6 +63,7 @@ export class Party implements PersonContext {
   constructor(seed: number) {
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.dice = new Dice(seed, 1);
+    this.#earlyCommits = new EarlyCommitMix(seed, this.report);
     this.autopilot = policies[seed % policies.length] ?? true;
     this.hasAccessControl = this.dice.chance(0.25);
     this.#phoneShare = this.dice.pick([0, 0.7, 0.7, 1]);
@@ -91,9 +94,10 @@ export class Party implements PersonContext {
     return 2 * 1.5 * (first + second);
   }
 
-  async openGroup(host: Host, { isGuest }: Traits): Promise<ListGroup> {
+  async openGroup(host: Host, { name, traits }: Person): Promise<ListGroup> {
     const machine = this.hasAccessControl ? guardedMachine : openMachine;
-    const options = { autopilot: this.autopilot, ...(isGuest && { guest: true }) };
+    const earlyCommit = this.#earlyCommits.draw(name);
+    const options = { autopilot: this.autopilot, earlyCommit, ...(traits.isGuest && { guest: true }) };
     if (this.#group !== null) return host.join(machine, this.#group.invite, options);
     const group = await host.create(machine, this.signaling.address, options);
     this.#group = { id: group.id, invite: group.invite };
@@ -121,7 +125,12 @@ export class Party implements PersonContext {
     // `commandsOn` finds commands by their angle brackets.
     const command = `<write ${++this.#writes}>`;
     this.report.tell(`${person.name} proposes ${command}`);
-    const result = await person.call((group) => group.propose(command, { timeoutMs }));
+    const result = await person.call(async (group) => {
+      const proposed = group.propose(command, { timeoutMs });
+      await proposed;
+      const members = this.people.flatMap(({ member }) => member ?? []);
+      this.#earlyCommits.noteResult(group.control.replica().member, proposed.index, members);
+    });
     if (result instanceof RaftError) {
       this.report.count(`write ${result.outcome}`);
       return false;

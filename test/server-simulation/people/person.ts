@@ -35,7 +35,7 @@ export interface PersonContext {
   readonly report: Report;
   /** Whether a second group can have the room's name. */
   readonly mayHaveDuplicates?: boolean;
-  openGroup(host: Host, traits: Traits): Promise<ListGroup>;
+  openGroup(host: Host, person: Person): Promise<ListGroup>;
 }
 
 /** Longer than any run. */
@@ -121,7 +121,7 @@ export class Person {
     const tab = new Tab(this.device);
     this.#tab = tab;
     this.#tell('opens the page');
-    const group = await tab.run(async () => this.#party.openGroup(await tab.openHost(), this.traits));
+    const group = await tab.run(async () => this.#party.openGroup(await tab.openHost(), this));
     this.group = group;
     this.id = group.memberId;
     for (const event of ['stopped', 'halted', 'conflict'] as const) {
