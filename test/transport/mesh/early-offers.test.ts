@@ -186,7 +186,10 @@ describe('an early offer is replaced at once', { timeout: 60_000 }, () => {
     const socket = await dial(run);
     await socket.respond(newcomer);
     await until(() => socket.offers() === 1, 'the new offer');
-    expect(host.connections).toMatchObject([{ isDestroyed: true }, { isDestroyed: false }]);
+    // The next greeting frees the expired slots, which must not affect the new attempt.
+    host.skippedMs = 60_000;
+    await replay(larger.slice(0, 1));
+    expect(host.connections.map(({ isDestroyed }) => isDestroyed)).toEqual([true, false, false]);
     expect((await host.mesh.diagnose(group)).peers).toMatchObject([{ failures: 0 }]);
   });
 
