@@ -1,7 +1,7 @@
 /** A test cluster in real tabs: the members' pages, and the servers and browsers that they need. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrowserContext, CDPSession, Frame, Page } from 'playwright';
-import { invalid, object } from '../../src/arguments.ts';
+import { flag, invalid, object } from '../../src/arguments.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { HostId } from '../../src/ids.ts';
 import {
@@ -27,6 +27,7 @@ import {
   isLocalhost,
   type JoinOptions,
   onSubdomain,
+  ownPageWarnings,
   type PageAddress,
 } from './options.ts';
 import { configureContext, configurePage, emulatePhone, resolveUrlsAgainst } from './project-options.ts';
@@ -102,14 +103,17 @@ export class TabCluster<State, Command, Result> extends Cluster<
   ): Promise<TabCluster<State, Command, Result>> {
     if (options.group !== undefined) validateSelector(options.group, 'group');
     object(voterOptionValidators)({ voterPolicy: options.voterPolicy, phones: options.phones });
+    if (options.earlyCommit !== undefined) flag(options.earlyCommit, 'earlyCommit');
     const server = readServerOption(options.server);
     const servesPage = server !== null && ('command' in server || server.files !== undefined);
     if (options.server === 'external' && options.url === undefined) {
       throw invalid("{ server: 'external' } needs the `url` of a page that uses that server");
     }
+    const isBuiltIn = options.url === undefined && !servesPage;
+    if (!isBuiltIn) for (const warning of ownPageWarnings(options)) surroundings.warn?.(warning);
     const [signaling, pages, hook] = await Promise.all([
       SignalingUnderTest.start(),
-      options.url === undefined && !servesPage ? servePage() : null,
+      isBuiltIn ? servePage() : null,
       readScript('hook'),
     ]);
     return new TabCluster(options, surroundings, {

@@ -47,6 +47,8 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly machine?: MachineDefinition<State, Command, Result>;
   /** Whether the built-in page uses an outbox, so that pending commands survive a reload. Default: false. */
   readonly outbox?: boolean;
+  /** Whether the built-in page opens its group with `earlyCommit: true`. Default: false. */
+  readonly earlyCommit?: boolean;
   /** The number of log entries after which the built-in page takes a snapshot. */
   readonly snapshotEntries?: number;
   /** The timeout of every wait and call, in milliseconds. Default: half of the test's timeout. */
@@ -92,13 +94,28 @@ export interface ClusterSurroundings {
   readonly pageOpened?: (page: Page) => void;
 }
 
+/** The options that only the built-in page reads, and what an application's page passes instead. */
+const builtInPageOptions = { outbox: 'outbox', earlyCommit: 'earlyCommit', snapshotEntries: 'snapshots' } as const;
+
+/** Returns a warning for each given option that cannot apply to an application's own page. */
+export function ownPageWarnings(
+  options: Pick<ClusterOptions<never, never, never>, keyof typeof builtInPageOptions>,
+): string[] {
+  return Object.entries(builtInPageOptions)
+    .filter(([name]) => options[name as keyof typeof builtInPageOptions] !== undefined)
+    .map(
+      ([name, own]) =>
+        `the option \`${name}\` applies only to the built-in page: pass \`${own}\` where your page opens its group`,
+    );
+}
+
 /**
  * Returns the URL of the application, before it is moved to a member's origin.
  * @param builtIn the URL of the built-in page, used if the test sets no `url`
  * @throws RaftError INVALID_ARGUMENT if the URL is relative and there is no `baseUrl`
  */
 export function applicationUrl(
-  { url, outbox = false, snapshotEntries, voterPolicy }: ClusterOptions<never, never, never>,
+  { url, outbox = false, earlyCommit = false, snapshotEntries, voterPolicy }: ClusterOptions<never, never, never>,
   builtIn: string,
   baseUrl: string | undefined,
   to: PageAddress,
@@ -112,6 +129,7 @@ export function applicationUrl(
     if (to.server !== undefined) address.searchParams.set('server', to.server);
     if (voterPolicy !== undefined) address.searchParams.set('autopilot', JSON.stringify(voterPolicy));
     if (outbox) address.searchParams.set('outbox', '');
+    if (earlyCommit) address.searchParams.set('earlyCommit', '');
     if (snapshotEntries !== undefined) address.searchParams.set('snapshotEntries', String(snapshotEntries));
   }
   return address;

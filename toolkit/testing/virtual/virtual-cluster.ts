@@ -189,6 +189,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   readonly #users: string[];
   #invite: string | null = null;
   readonly #areGuests: boolean[] = [];
+  /** By the index of the member. Overrides the cluster's `earlyCommit`. */
+  readonly #earlyCommits: boolean[] = [];
   readonly #browsers: VirtualBrowser[] = [];
 
   constructor(options: VirtualClusterOptions<State, Command, Result>, identities: SeededIdentities) {
@@ -262,8 +264,9 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   #configure(index: number, options: VirtualMemberOptions): void {
-    const { machine, user, guest } = readMemberOptions(options, this.#server !== null);
+    const { machine, user, guest, earlyCommit } = readMemberOptions(options, this.#server !== null);
     if (guest !== undefined) this.#areGuests[index] = guest;
+    if (earlyCommit !== undefined) this.#earlyCommits[index] = earlyCommit;
     if (machine !== undefined) this.#machines[index] = machine;
     if (user !== undefined) this.#users[Math.floor(index / this.#tabs)] = user;
   }
@@ -272,7 +275,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   async #enter(host: Host, index: number, name: string): Promise<Group<State, Command, Result>> {
     const machine = (this.#machines[index] ?? this.#options.machine) as MachineDefinition<State, Command, Result>;
     const guest = this.#areGuests[index];
-    const options = { ...openingOptions.pick(this.#options), guest, autopilot: this.#autopilot };
+    const earlyCommit = this.#earlyCommits[index] ?? this.#options.earlyCommit;
+    const options = { ...openingOptions.pick(this.#options), guest, earlyCommit, autopilot: this.#autopilot };
     if (this.#room !== null) {
       const token = (): string => (this.#users[Math.floor(index / this.#tabs)] ??= name);
       const call = { ...options, ...this.#room, machine, token };

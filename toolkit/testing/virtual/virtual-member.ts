@@ -36,13 +36,20 @@ export interface VirtualMemberOptions {
   readonly user?: string | undefined;
   /** Whether the page opens the group with `guest: true`, and so gets no vote. */
   readonly guest?: boolean | undefined;
+  /** Whether the page opens the group with `earlyCommit: true`. Default: the cluster's option. */
+  readonly earlyCommit?: boolean | undefined;
 }
 
 export const validateUser: Validator = text(4096);
-const validateOptions = object<VirtualMemberOptions>({ machine: validateMachine, user: validateUser, guest: flag });
+const validateOptions = object<VirtualMemberOptions>({
+  machine: validateMachine,
+  user: validateUser,
+  guest: flag,
+  earlyCommit: flag,
+});
 
 export function readMemberOptions(given: VirtualMemberOptions, hasServer: boolean): VirtualMemberOptions {
-  const supported = ['machine', 'guest', ...(hasServer ? ['user'] : [])];
+  const supported = ['machine', 'guest', 'earlyCommit', ...(hasServer ? ['user'] : [])];
   return validateOptions(supportedOptions(given, (name) => supported.includes(name)));
 }
 
