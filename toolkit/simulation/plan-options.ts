@@ -1,5 +1,6 @@
 import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { FaultKind } from './faults/fault-kinds.ts';
+import type { OfferPlan } from './offer-plan.ts';
 
 export interface PlanOptions {
   /** The initial number of members. Default: 2, 3, 5 or 7, chosen by the seed. */
@@ -15,6 +16,8 @@ export interface PlanOptions {
   readonly minimumDurability?: boolean | undefined;
   /** Whether the members have different heartbeat intervals and election timeouts. Default: false. */
   readonly mixedTiming?: boolean | undefined;
+  /** Which members ask for commit offers, as from `drawOffers`. Default: none. */
+  readonly offers?: OfferPlan | undefined;
   /** Member options that replace the drawn ones. Those in `raft` are replaced individually. */
   readonly options?: Partial<MemberOptions> | undefined;
 }

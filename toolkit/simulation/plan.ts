@@ -18,6 +18,7 @@ import type { NetworkOptions } from './cluster/network.ts';
 import type { DiskOptions } from './cluster/sim-group.ts';
 import { allFaultKinds, type FaultKind, faultKinds, isAccessControlFault } from './faults/fault-kinds.ts';
 import { withMixedTiming } from './mixed-timing.ts';
+import type { OfferPlan } from './offer-plan.ts';
 import type { PresenceChange } from './user-habits.ts';
 import type { PlanOptions } from './plan-options.ts';
 
@@ -69,6 +70,8 @@ export interface Plan {
   readonly minimumDurability?: boolean;
   /** The `timing` option of each process, in rotation; null for the defaults. Only plans with mixed timing have it. */
   readonly timings?: readonly (TimingOptions | null)[];
+  /** Which members ask for commit offers. Default: none. */
+  readonly offers?: OfferPlan | undefined;
 }
 
 const planStream = 0;
@@ -96,6 +99,7 @@ const pairMs = 60_000;
 const pairGap = 9;
 
 export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
+  if (given.offers !== undefined) return { ...drawPlan(seed, { ...given, offers: undefined }), offers: given.offers };
   if (given.options !== undefined) return withOptions(drawPlan(seed, { ...given, options: undefined }), given.options);
   if (given.minimumDurability === true) {
     return { ...drawPlan(seed, { ...given, minimumDurability: false }), minimumDurability: true };

@@ -6,7 +6,7 @@ import type { TraceEvent } from '../../src/core/trace.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { Availability } from './checkers/availability.ts';
-import type { ProbeCounts } from './checkers/probes.ts';
+import type { EarlyCommitCounts, ProbeCounts } from './checkers/probes.ts';
 import { ResendChecker } from './checkers/resend-checker.ts';
 import { checkSlowRelays } from './checkers/slow-relays.ts';
 import { checkSlowTransfer } from './checkers/slow-transfer.ts';
@@ -86,6 +86,8 @@ export interface RunReport {
   readonly membershipChanges: number;
   /** Coverage counters: how often each situation of interest occurred. */
   readonly probes: ProbeCounts;
+  /** Coverage counters of a run with commit offers. @internal */
+  readonly earlyCommits?: EarlyCommitCounts;
   readonly messages: number;
   readonly operations: number;
   readonly acknowledged: number;
@@ -208,7 +210,7 @@ function passWith(changes: NonNullable<Plan['presenceChanges']>, group: AnyGroup
 }
 
 function report(
-  { seed }: Plan,
+  { seed, offers }: Plan,
   group: AnyGroup,
   operator: Operator,
   faults: Faults,
@@ -229,6 +231,7 @@ function report(
     crashes: processes.reduce((sum, { crashes }) => sum + crashes, 0),
     membershipChanges: operator.membershipChanges,
     probes: watcher.probes,
+    ...(offers && { earlyCommits: watcher.invariants.earlyCommits.counts }),
     messages: group.network.sent,
     operations: clients?.operations ?? 0,
     acknowledged,

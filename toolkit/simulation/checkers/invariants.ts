@@ -13,6 +13,7 @@ import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { DiskView } from '../../world/sim-disk.ts';
 import { exclusionFault, quorumsMeet } from './configuration-checker.ts';
+import { EarlyCommitChecker } from './early-commits.ts';
 import type { Fail } from './violation.ts';
 
 interface KnownEntry {
@@ -36,19 +37,21 @@ export class Invariants {
   readonly #entries: KnownEntry[][] = [];
   /** The term of the committed entry at each log index. */
   readonly #committed: Term[] = [0];
-  /** For each log index, the term of the leader that committed it. */
+  /** For each log index, the term in which it was committed. */
   readonly #committedIn: Term[] = [0];
   readonly #configurations: Map<Index, Configuration> = new Map();
   #newestConfiguration: Configuration | null = null;
   /** The versions of all configurations that were ever applied, in ascending order. */
   readonly #versions: Index[] = [];
   leaderChanges = 0;
+  readonly earlyCommits: EarlyCommitChecker;
   /** The ids of all past and present members. An id is never reused (M10). */
   readonly everMembers: Set<NodeId> = new Set();
 
   constructor(fail: Fail, diskOf: (id: NodeId) => DiskView | null) {
     this.#fail = fail;
     this.#diskOf = diskOf;
+    this.earlyCommits = new EarlyCommitChecker(fail, diskOf);
   }
 
   /** The last index that is known to be committed. */
@@ -81,7 +84,7 @@ export class Invariants {
     if (newest !== null && isOnlyVoter(newest, id)) this.#record(raft, raft.commit, raft.term);
   }
 
-  /** Records that the leader of `term` has committed the entries up to `commit`. */
+  /** Records that the entries up to `commit` were committed in `term`. */
   #record(raft: Raft, commit: Index, term: Term): void {
     for (let index = this.committed + 1; index <= commit; index++) {
       this.#committed.push(raft.entryAt(index)?.term ?? 0);
@@ -166,7 +169,8 @@ export class Invariants {
     leading.last = last;
   }
 
-  #committedTo({ id, raft }: MemberRun, { role, state }: TraceEvent): void {
+  #committedTo(run: MemberRun, { role, state }: TraceEvent): void {
+    const { id, raft } = run;
     const { commit } = state;
     const term = raft.entryAt(commit)?.term;
     if (role === 'leader' && commit > this.committed) {
@@ -176,11 +180,21 @@ export class Invariants {
       if (term !== state.term) this.#fail('S4', `${id} commits entry ${commit} of term ${String(term)} by counting`);
       this.#checkDurable(raft, id, commit, term);
     }
+    if (role === 'follower' && commit > this.committed) this.#committedEarly(run, commit, state.term);
     if (commit > this.committed) {
       this.#fail('S3', `${id} considers entry ${commit} committed, but no leader has committed it`);
     }
     if (term !== undefined && term !== this.#committed[commit]) {
       this.#fail('S3', `${id} considers entry ${commit} of term ${term} committed, but a different entry was`);
+    }
+  }
+
+  /** Records a follower's commit on an offer, which then binds later leaders and reads like any other commit. */
+  #committedEarly(follower: MemberRun, index: Index, term: Term): void {
+    const leader = this.#leading.get(term);
+    const configurations = this.#versions.flatMap((version) => this.#configurations.get(version) ?? []);
+    if (this.earlyCommits.accepts({ follower, term, leader, index, configurations })) {
+      this.#record(follower.raft, index, term);
     }
   }
 

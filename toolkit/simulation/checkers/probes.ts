@@ -26,3 +26,13 @@ export const allProbes: readonly Probe[] = Object.keys(probes) as Probe[];
 
 /** How often each probe was hit in a run. Probes that were never hit are omitted. */
 export type ProbeCounts = Map<Probe, number>;
+
+/**
+ * The probes of runs with commit offers: a follower commits first with a quorum (R28), or a learner with only a server
+ * (W9). They are not in `probes`, which is public and lists what `simulate` can reach.
+ */
+export const earlyCommitProbes = ['early-commit', 'early-commit-by-learner'] as const;
+
+export type EarlyCommitProbe = (typeof earlyCommitProbes)[number];
+
+export type EarlyCommitCounts = Record<EarlyCommitProbe, number>;

@@ -10,7 +10,7 @@ import type { Fail } from './violation.ts';
 
 export class ReadsChecker {
   readonly #fail: Fail;
-  /** The last index that any leader has committed. */
+  /** The last index that any member has committed, including a follower on an offer. */
   readonly #committed: () => Index;
   /** The number of reads started so far. */
   begun = 0;

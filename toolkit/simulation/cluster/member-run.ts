@@ -25,6 +25,8 @@ export interface MemberProcessView {
   readonly bytesBeingRead: number;
   /** The members that this process believes it is connected to. */
   readonly linked: Pick<ReadonlySet<NodeId>, 'has'>;
+  /** Whether the member has the core options of a server, which relies on no vote in advance. */
+  readonly isServer: boolean;
 }
 
 export class MemberRun {
@@ -39,6 +41,11 @@ export class MemberRun {
   leading: { readonly term: Term; last: Index } | null = null;
   /** For each pending read, by its context: the group's commit index when the read started. */
   readonly reads: Map<number, Index> = new Map();
+  /**
+   * The peers that have asked this instance for commit offers, and whether they did so only as guests. A peer is never
+   * deleted, because the simulated network can deliver an offer after its recipient has restarted with other options.
+   */
+  readonly askingPeers: Map<NodeId, 'guest' | 'lasting'> = new Map();
   /** The members that granted a pre-vote in this member's most recent PreVote round. */
   preVotes: Set<NodeId> = new Set();
   /** While the member is the leader: the value of its `Raft.ticks` at each peer's last response. */

@@ -18,8 +18,10 @@ import type { AccessTable } from '../../../src/features/access-control/table/acc
 import type { IdleTime } from '../../../src/storage/database.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
 import type { LinkProgress } from '../../../src/transport/transport.ts';
+import { minorWith } from '../../../src/transport/wire-minors.ts';
 import type { Watcher } from '../checkers/watcher.ts';
 import type { MessageChange, Mutant } from '../mutants/mutant.ts';
+import { noOffers, type OfferChoices } from '../offer-plan.ts';
 import type { EventQueue } from '../../world/event-queue.ts';
 import type { ApplicationDatabase } from './application-database.ts';
 import type { Station } from './delivery.ts';
@@ -51,6 +53,8 @@ export interface ProcessInit<State, Command, Result> {
   readonly asInThePaper: boolean;
   /** The minor wire version that each member assumes for its peers. Default: the current one. */
   readonly peerMinor?: number | undefined;
+  /** Draws whether the member asks for commit offers. Called at each start. */
+  readonly chooseOffers: () => OfferChoices;
   /** Whether the member's internal safety assertions are disabled. See `unguarded.ts`. */
   readonly isUnguarded: boolean;
   /** See `Plan.readyDelayMs`. */
@@ -75,6 +79,9 @@ export interface CrashOptions {
   /** Whether the disk also loses its relaxed writes. Default: false. */
   readonly isPowerCut?: boolean;
 }
+
+/** The core options of a log-only member. */
+const serverOptions = { leavesVote: false, persistsFirst: true };
 
 type Life = 'down' | 'loading' | 'up';
 
@@ -102,6 +109,7 @@ export class SimProcess<State, Command, Result> implements Station {
   /** The member's command session at the last check; null if it had none. */
   #session: SessionId | null = null;
   #watched: MemberRun | null = null;
+  #offers: OfferChoices = noOffers;
   /** The last instance's time since the last command. A real host stores at most this much (C18). */
   #idleTime: IdleTime | null = null;
   readonly #lastEffects: LastEffects = new LastEffects();
@@ -144,6 +152,10 @@ export class SimProcess<State, Command, Result> implements Station {
   get #here(): MemberRun {
     if (this.#watched === null) throw new Error(`${this.name} is not running`);
     return this.#watched;
+  }
+
+  get isServer(): boolean {
+    return this.#offers.isServer || this.#init.options.raft?.leavesVote === false;
   }
 
   get clock(): ProcessClock {
@@ -249,6 +261,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#life = 'up';
     const clock = this.#clock;
     const cores: Raft[] = [];
+    this.#offers = this.#init.chooseOffers();
     this.sessions = mutant?.createSessions?.(sessionLimits) ?? new Sessions(sessionLimits);
     if (machine.hasPeople !== undefined) this.table = watcher.authors.newTable(() => this.#here, mutant?.accessRules);
     // P3: half of the browsers verify signatures leniently, to model differences between engines.
@@ -268,7 +281,7 @@ export class SimProcess<State, Command, Result> implements Station {
       page: () => this.page,
       random: seededRandom(...nextSeed()),
       machine: watcher.observed(machine, () => this.#here),
-      options,
+      options: this.#offers.isServer ? { ...options, raft: { ...options.raft, ...serverOptions } } : options,
       keepsCommands,
       ...(mutant?.decideVoters && { decideVoters: mutant.decideVoters }),
       sessions: this.sessions,
@@ -416,8 +429,18 @@ export class SimProcess<State, Command, Result> implements Station {
         this.#init.network.slowLinks?.watcher?.abandoned(this.id, id);
         this.#member?.peerDisconnected(id);
       }
-      this.#member?.peerConnected(id, to.code.version, this.#init.peerMinor);
+      this.#admit(id, to.code.version, to.#offers);
     });
+  }
+
+  /** Tells the member of a new link, and of what the peer declares on it. */
+  #admit(id: NodeId, machineVersion: number, peer: OfferChoices): void {
+    const { isGuest, isOlder } = peer;
+    const asksForOffers = peer.asksForOffers && !this.#offers.isOlder;
+    const asking = this.#watched?.askingPeers;
+    if (asksForOffers && !isOlder && asking?.get(id) !== 'lasting') asking?.set(id, isGuest ? 'guest' : 'lasting');
+    const minor = isOlder ? minorWith.commitOffers - 1 : this.#init.peerMinor;
+    this.#member?.peerConnected(id, machineVersion, minor, { asksForOffers, isGuest });
   }
 
   disconnected(from: Station, hasLeft: boolean): void {

@@ -18,6 +18,7 @@ import type { SimulationLimits } from '../checkers/bounds-checker.ts';
 import { type Violation, ViolationError } from '../checkers/violation.ts';
 import { Watcher } from '../checkers/watcher.ts';
 import type { MessageChange, Mutant } from '../mutants/mutant.ts';
+import { noOffers, OfferChooser, type OfferPlan } from '../offer-plan.ts';
 import { EventQueue } from '../../world/event-queue.ts';
 import { ApplicationDatabase } from './application-database.ts';
 import type { FlightWatcher } from './delivery.ts';
@@ -48,6 +49,8 @@ export interface SimGroupInit<State, Command, Result> {
   readonly asInThePaper?: boolean | undefined;
   /** The minor wire version that each member assumes for its peers. Default: the current one. */
   readonly peerMinor?: number | undefined;
+  /** Which members ask for commit offers. Default: none. */
+  readonly offers?: OfferPlan | undefined;
   /** The initial disk contents of the initial members. Default: empty disks. */
   readonly disks?: readonly Pick<PersistentState, 'hardState' | 'entries'>[];
   /** Whether the run continues after a violation, with the members' own safety assertions disabled. */
@@ -99,6 +102,7 @@ export class SimGroup<State, Command, Result> {
   readonly #diskRandom: Random;
   readonly #slow: Map<string, SlowDisk> = new Map();
   readonly #changesMessage: MessageChange | null;
+  readonly #offers: OfferChooser | undefined;
   #runs = 0;
   #violation: ViolationError | null = null;
   steps = 0;
@@ -116,6 +120,7 @@ export class SimGroup<State, Command, Result> {
       sessions: init.sessions ?? defaultSessionLimits,
     };
     this.#changesMessage = init.mutant?.receives?.() ?? null;
+    this.#offers = init.offers && new OfferChooser(init.seed, init.offers, (init.options.autopilot ?? null) === null);
     this.#diskRandom = seededRandom(init.seed, streams.disk);
     this.network = new SimNetwork(this.queue, seededRandom(init.seed, streams.network), init.network, init.flights);
     this.watcher = new Watcher({
@@ -205,6 +210,7 @@ export class SimGroup<State, Command, Result> {
       keepsCommands,
       asInThePaper,
       peerMinor: this.#init.peerMinor,
+      chooseOffers: () => this.#offers?.next(this.founders.indexOf(id)) ?? noOffers,
       isUnguarded: goesOn,
       readyDelayMs: this.#init.readyDelayMs ?? 0,
       sessionLimits: this.limits.sessions,

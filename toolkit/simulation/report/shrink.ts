@@ -146,6 +146,7 @@ class Shrinker {
     if (this.#plan.learners > 0) this.#try({ ...this.#plan, learners: 0 });
     if (this.#plan.sessions !== undefined) this.#try(withoutSessions(this.#plan));
     if (this.#plan.isHidden === true) this.#try({ ...this.#plan, isHidden: false });
+    if (this.#plan.offers !== undefined) this.#try({ ...this.#plan, offers: undefined });
     if (this.#plan.keys > 1) this.#try({ ...this.#plan, keys: 1 });
     this.#calmNetwork();
     if (this.#plan.thinkMs < 1_000) this.#try({ ...this.#plan, thinkMs: 2 * this.#plan.thinkMs });

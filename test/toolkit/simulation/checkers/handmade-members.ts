@@ -23,6 +23,7 @@ const nothingAtHome: MemberProcessView = {
   isKeepingSnapshot: false,
   bytesBeingRead: 0,
   linked: new Set(),
+  isServer: false,
 };
 
 export interface Picture {
