@@ -2,11 +2,12 @@
  * The jobs of the simulator's workers: run one seed, or search for a seed that catches one mutant. Jobs and results are
  * plain data.
  */
-import type { Probe } from '../../toolkit/simulation/checkers/probes.ts';
+import type { EarlyCommitProbe, Probe } from '../../toolkit/simulation/checkers/probes.ts';
 import type { FaultKind } from '../../toolkit/simulation/faults/fault-kinds.ts';
 import { mutantNamed, playedFor } from '../../toolkit/simulation/mutants/all.ts';
 import { drawDay } from '../../toolkit/simulation/day.ts';
 import type { Mutant } from '../../toolkit/simulation/mutants/mutant.ts';
+import { drawOffers } from '../../toolkit/simulation/offer-plan.ts';
 import type { PlanOptions } from '../../toolkit/simulation/plan-options.ts';
 import { drawPlan, type Plan } from '../../toolkit/simulation/plan.ts';
 import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
@@ -23,6 +24,8 @@ export interface RunJob {
   readonly slowLinks?: boolean | undefined;
   /** Whether the members have different `timing` options. Default: false. */
   readonly mixedTiming?: boolean | undefined;
+  /** Whether no member asks for commit offers. Default: false, the seed decides which members ask. */
+  readonly withoutOffers?: boolean | undefined;
 }
 
 export interface MutantJob {
@@ -34,15 +37,16 @@ export interface MutantJob {
 
 export type Job = RunJob | MutantJob;
 
-export interface RunResult extends Omit<RegisterReport, 'history' | 'faults' | 'probes'> {
+export interface RunResult extends Omit<RegisterReport, 'history' | 'faults' | 'probes' | 'earlyCommits'> {
   readonly kind: 'run';
   readonly members: number | null;
   readonly hours: number | null;
   readonly slowLinks?: boolean | undefined;
   readonly mixedTiming?: boolean | undefined;
+  readonly withoutOffers?: boolean | undefined;
   /** How often each kind of fault hit each role. */
   readonly faults: Readonly<Partial<Record<FaultKind, Readonly<Record<string, number>>>>>;
-  readonly probes: Readonly<Partial<Record<Probe, number>>>;
+  readonly probes: Readonly<Partial<Record<Probe | EarlyCommitProbe, number>>>;
 }
 
 export interface MutantResult {
@@ -68,16 +72,17 @@ export const runOptionsOf = (mutant: Mutant | null): RunOptions =>
 
 /** @param needed the options under which a mutant shows, which take precedence */
 export function planOf(
-  { seed, members, hours, slowLinks, mixedTiming }: Omit<RunJob, 'kind'>,
+  { seed, members, hours, slowLinks, mixedTiming, withoutOffers }: Omit<RunJob, 'kind'>,
   needed: PlanOptions = {},
 ): Plan {
-  if (hours !== null) return drawDay(seed, { hours });
-  return drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming, ...needed });
+  const offers = withoutOffers === true ? undefined : drawOffers(seed);
+  if (hours !== null) return { ...drawDay(seed, { hours }), offers };
+  return drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming, offers, ...needed });
 }
 
 export function resultOf(
-  { history: _history, faults, probes, ...report }: RegisterReport,
-  { members, hours, slowLinks, mixedTiming }: Pick<RunJob, 'members' | 'hours' | 'slowLinks' | 'mixedTiming'>,
+  { history: _history, faults, probes, earlyCommits, ...report }: RegisterReport,
+  { members, hours, slowLinks, mixedTiming, withoutOffers }: Omit<RunJob, 'kind' | 'seed'>,
 ): RunResult {
   const counts = Object.fromEntries([...faults].map(([kind, roles]) => [kind, Object.fromEntries(roles)]));
   return {
@@ -87,8 +92,9 @@ export function resultOf(
     hours,
     ...(slowLinks === true && { slowLinks }),
     ...(mixedTiming === true && { mixedTiming }),
+    ...(withoutOffers === true && { withoutOffers }),
     faults: counts,
-    probes: Object.fromEntries(probes),
+    probes: Object.fromEntries([...probes, ...Object.entries(earlyCommits ?? {}).filter(([, count]) => count > 0)]),
   };
 }
 

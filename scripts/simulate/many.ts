@@ -14,6 +14,7 @@ export interface ManyOptions {
   readonly hours: number | null;
   readonly slowLinks: boolean;
   readonly mixedTiming: boolean;
+  readonly withoutOffers: boolean;
   /** Null for one thread per core. */
   readonly workers: number | null;
   readonly asJson: boolean;
@@ -27,7 +28,7 @@ const weeks = 3;
 
 /** Returns whether all runs were correct. */
 export async function runMany(options: ManyOptions): Promise<boolean> {
-  const { seeds, from, members, hours, slowLinks, mixedTiming, workers, asJson, out } = options;
+  const { seeds, from, members, hours, slowLinks, mixedTiming, withoutOffers, workers, asJson, out } = options;
   const first = from ?? drawSeed();
   const runs = Array.from({ length: seeds }, (_, i): RunJob => ({
     kind: 'run',
@@ -36,6 +37,7 @@ export async function runMany(options: ManyOptions): Promise<boolean> {
     hours,
     slowLinks,
     mixedTiming,
+    withoutOffers,
   }));
   const isOfAll = members === null && hours === null && !slowLinks && !mixedTiming;
   const withHosts = runs.filter((_, i) => isOfAll && i % seedsForWeeks === seedsForWeeks - 1).map(({ seed }) => seed);

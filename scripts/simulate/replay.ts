@@ -17,6 +17,7 @@ export interface ReplayOptions {
   readonly hours: number | null;
   readonly slowLinks: boolean;
   readonly mixedTiming: boolean;
+  readonly withoutOffers: boolean;
   readonly mutant: string | null;
   readonly shrink: boolean;
   readonly trace: string | null;
@@ -28,7 +29,8 @@ export interface ReplayOptions {
 export function replay({ mutant: name, shrink, trace, history, asJson, ...run }: ReplayOptions): boolean {
   const { seed } = run;
   const mutant = name === null ? null : mutantNamed(name);
-  const plan = planOf(run, mutant === null ? {} : playedFor(mutant));
+  // As in the search for a mutant's seed, members ask for offers only if the mutant needs that.
+  const plan = mutant === null ? planOf(run) : planOf({ ...run, withoutOffers: true }, playedFor(mutant));
   const options = runOptionsOf(mutant);
   const file = trace === null ? null : new TraceFile(trace);
   const start = performance.now();
@@ -55,8 +57,8 @@ export function replay({ mutant: name, shrink, trace, history, asJson, ...run }:
     console.log(`seed ${seed}: hash ${hash}`);
     console.log(`${steps} events, ${(simulatedMs / 1000).toFixed(1)} s simulated in ${(wallMs / 1000).toFixed(1)} s`);
     console.log(`${leaderChanges} leaders, ${commits} commits, ${operations} operations, ${acknowledged} acknowledged`);
-    const { options: given, timings, network, disk, members: count, clients, keys } = plan;
-    console.log(JSON.stringify({ members: count, clients, keys, options: given, timings, network, disk }));
+    const { options: given, timings, offers, network, disk, members: count, clients, keys } = plan;
+    console.log(JSON.stringify({ members: count, clients, keys, options: given, timings, offers, network, disk }));
     if (report.isVacuous) console.log('VACUOUS: too little happened to test anything');
     if (told !== null) console.log(`\n${told.story.join('\n')}`);
     if (told !== null && shrink) {

@@ -1,8 +1,17 @@
 /** Adds up the results of many runs, and prints them. */
-import { allProbes, type Probe } from '../../toolkit/simulation/checkers/probes.ts';
+import {
+  allProbes as commonProbes,
+  type EarlyCommitProbe,
+  earlyCommitProbes,
+  type Probe as CommonProbe,
+} from '../../toolkit/simulation/checkers/probes.ts';
 import { allFaultKinds, type FaultKind, faultRoles, rolesOf } from '../../toolkit/simulation/faults/fault-kinds.ts';
 import type { RunResult as WeeksResult } from '../../test/server-simulation/report.ts';
 import type { RunResult } from './jobs.ts';
+
+type Probe = CommonProbe | EarlyCommitProbe;
+
+const allProbes: readonly Probe[] = [...commonProbes, ...earlyCommitProbes];
 
 /** The faults that block messages between members. */
 const partitions: readonly FaultKind[] = [
@@ -40,9 +49,10 @@ interface Failure {
   readonly again: string;
 }
 
-function commandOf({ seed, members, hours, slowLinks, mixedTiming }: RunResult): string {
+function commandOf({ seed, members, hours, slowLinks, mixedTiming, withoutOffers }: RunResult): string {
   const options = [members === null ? '' : ` --members ${members}`, hours === null ? '' : ` --hours ${hours}`];
   if (mixedTiming === true) options.push(' --mixed-timing');
+  if (withoutOffers === true) options.push(' --without-offers');
   return `npm run simulate -- --seed ${seed}${options.join('')}${slowLinks === true ? ' --slow-links' : ''}`;
 }
 
@@ -55,6 +65,8 @@ export class Totals {
   seeds = 0;
   /** Counts only the runs that are not simulated days. */
   #withFaults = 0;
+  /** The probes that the batch must reach. */
+  #required: readonly Probe[] = allProbes;
   #simulatedMs = 0;
   readonly #probes = new Map<Probe, { times: number; runs: number }>();
   #fired = 0;
@@ -65,6 +77,8 @@ export class Totals {
     const { seed, hours, violation } = result;
     this.seeds++;
     if (hours === null) this.#withFaults++;
+    // A group of a given size may never have two or three voters, which offers need.
+    if (result.withoutOffers === true || result.members !== null) this.#required = commonProbes;
     for (const name of sums) this.#sums[name] += result[name];
     this.#simulatedMs += result.simulatedMs;
     for (const [probe, count] of Object.entries(result.probes) as [Probe, number][]) {
@@ -111,7 +125,7 @@ export class Totals {
   get unfired(): readonly (FaultKind | Probe)[] {
     if (this.#withFaults < seedsForCoverage) return [];
     const kinds = allFaultKinds.filter((kind) => !this.#faults.has(kind));
-    return [...kinds, ...allProbes.filter((probe) => !this.#probes.has(probe))];
+    return [...kinds, ...this.#required.filter((probe) => !this.#probes.has(probe))];
   }
 
   /** Whether all runs were correct, and together a valid test. */

@@ -1,7 +1,7 @@
 /** docs/internals/simulation.md names every fault, simulated or not, every situation, and every invariant. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { allProbes } from '../../../toolkit/simulation/checkers/probes.ts';
+import { allProbes, earlyCommitProbes } from '../../../toolkit/simulation/checkers/probes.ts';
 import { allFaultKinds, faultsElsewhere } from '../../../toolkit/simulation/faults/fault-kinds.ts';
 
 const page = readFileSync(new URL('../../../docs/internals/simulation.md', import.meta.url), 'utf8');
@@ -16,7 +16,7 @@ describe('docs/internals/simulation.md', () => {
   });
 
   it('names every coverage probe', () => {
-    for (const probe of allProbes) expect(page).toContain(`\`${probe}\``);
+    for (const probe of [...allProbes, ...earlyCommitProbes]) expect(page).toContain(`\`${probe}\``);
   });
 
   it('names every invariant', () => {
