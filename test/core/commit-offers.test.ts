@@ -1,11 +1,21 @@
 /** Commit offers (R28), the reads that cover them (Q10), and a server's second copy on a learner (W9). */
 import { describe, expect, test } from 'vitest';
 import type { OfferRequests } from '../../src/core/offer-requests.ts';
-import { maxOfferedBytes } from '../../src/core/offer-rules.ts';
+import { maxOfferedBytes, type OfferRules, standardOfferRules as standard } from '../../src/core/offer-rules.ts';
 import type { Message } from '../../src/core/types.ts';
 import { Cluster, type ClusterInit, ledBy, node, ofKind, sent } from './cluster.ts';
 
 const options = { heartbeatTicks: 1, electionTicks: 10 };
+
+type Broken = Partial<OfferRules>;
+
+/** Tests a condition that the simulator has no mutant for: the scenario must pass, and fail once it is broken. */
+function testCondition(title: string, broken: Broken, scenario: (rules: Broken) => void): void {
+  test(title, () => {
+    scenario({});
+    expect(() => scenario(broken)).toThrow(expect.objectContaining({ name: 'AssertionError' }));
+  });
+}
 
 const requests = (asking: string, sources = asking): OfferRequests => ({
   asksForOffers: (peer) => asking.includes(peer),
@@ -13,8 +23,8 @@ const requests = (asking: string, sources = asking): OfferRequests => ({
 });
 
 /** Returns a cluster that `a` leads. By default it has three voters, of which all ask for offers. */
-function group(init: ClusterInit = {}, offerRequests = requests('abcde')): Cluster {
-  const cluster = ledBy('a', { options, offers: { offerRequests }, ...init });
+function group(init: ClusterInit = {}, offerRequests = requests('abcde'), offerRules: Broken = {}): Cluster {
+  const cluster = ledBy('a', { options, offers: { offerRequests, offerRules }, ...init });
   cluster.settle();
   return cluster;
 }
@@ -91,8 +101,18 @@ describe('a commit offer', () => {
     expect(b.status.commit).toBe(commit);
   });
 
-  test('R28 counts only as far as its append proves that the logs match', () => {
-    const cluster = new Cluster({ disks: { b: { log: '1:x 1:stale', term: 2 } } });
+  const coversUnsent: Broken = { offeredIndex: ({ durable }) => durable };
+  testCondition('R28 covers only the entries that the member has been sent', coversUnsent, (rules) => {
+    const cluster = group({ options: { ...options, persistsFirst: true, maxMessageBytes: 1 } }, requests('b'), rules);
+    cluster.propose('a', 'x');
+    propose(cluster, 'y');
+    const { lastIndex } = cluster.member('a').status;
+    expect(cluster.take(isOffer)).toMatchObject([{ offered: lastIndex - 1 }, { offered: lastIndex }]);
+  });
+
+  const trustsOffer: Broken = { acceptedOffer: ({ offered }) => offered };
+  testCondition('R28 counts only as far as its append proves that the logs match', trustsOffer, (offerRules) => {
+    const cluster = new Cluster({ disks: { b: { log: '1:x 1:stale', term: 2 } }, offers: { offerRules } });
     cluster.deliver(sent('a>b', 'AppendEntries', 2, { prevIndex: 1, prevTerm: 1, commit: 1, offered: 2 }));
     expect(cluster.member('b').commands).toEqual(['x']);
   });
@@ -119,12 +139,17 @@ describe('a commit offer', () => {
     expect(offeredTo(cluster)).toEqual(['b']);
   });
 
-  test('R28 is not made before the leader has committed in its term', () => {
-    const disks = { a: { log: '1:x', term: 1 } };
-    const cluster = new Cluster({ options, disks, offers: { offerRequests: requests('abc') } });
+  const ignoresTerm: Broken = { mayOffer: (of) => standard.mayOffer({ ...of, knowsCommit: true }) };
+  testCondition('R28 is not made before the leader has committed in its term', ignoresTerm, (offerRules) => {
+    // The old entries are applied, so that none can be a pending change, and the followers get them one at a time.
+    const cluster = new Cluster({
+      options: { ...options, maxMessageBytes: 1 },
+      disks: { a: { log: '1:x 1:y', term: 1, commit: 2 } },
+      offers: { offerRequests: requests('abc'), offerRules },
+    });
     cluster.campaign('a');
     const [first] = cluster.trace.filter(
-      (event) => event.name === 'Commit' || ('message' in event && isOffer(event.message)),
+      (event) => (event.name === 'Commit' && event.node === 'a') || ('message' in event && isOffer(event.message)),
     );
     expect(first).toMatchObject({ name: 'Commit', node: 'a' });
   });
@@ -142,8 +167,9 @@ describe('a commit offer', () => {
     expect(offeredTo(cluster)).toEqual(['b', 'c']);
   });
 
-  test('R28 is not made behind a large transfer, for which reads would wait', () => {
-    const cluster = group();
+  const ignoresBacklog: Broken = { mayOffer: (of) => standard.mayOffer({ ...of, backlogBytes: 0 }) };
+  testCondition('R28 is not made behind a large transfer, for which reads would wait', ignoresBacklog, (rules) => {
+    const cluster = group({}, requests('abc'), rules);
     propose(cluster, 'x'.repeat(maxOfferedBytes + 1));
     expect(offeredTo(cluster)).toEqual([]);
     // The entry commits through `b`, and is still in flight to `c`.
@@ -181,8 +207,8 @@ describe('a commit offer', () => {
 
 describe('a read beside an offer', () => {
   /** Lets `b` commit an entry whose acknowledgement is delayed, and lets `c` confirm a read that starts afterwards. */
-  function readAfterEarlyCommit(reader: string): { cluster: Cluster; acknowledgements: Message[] } {
-    const cluster = group();
+  function readAfterEarlyCommit(reader: string, rules: Broken = {}): { cluster: Cluster; acknowledgements: Message[] } {
+    const cluster = group({}, requests('abc'), rules);
     propose(cluster);
     deliverTo(cluster, 'b');
     const acknowledgements = cluster.take(({ from }) => from === 'b');
@@ -204,8 +230,9 @@ describe('a read beside an offer', () => {
     expect(cluster.member(reader).reads).toMatchObject([{ index: cluster.member('b').status.commit }]);
   });
 
-  test('Q10 fails if the leader steps down, because the next log may never reach the offered index', () => {
-    const { cluster } = readAfterEarlyCommit('a');
+  const releasesAny: Broken = { mayReleaseRead: () => true };
+  testCondition('Q10 fails if the leader steps down: the next log may never reach its index', releasesAny, (rules) => {
+    const { cluster } = readAfterEarlyCommit('a', rules);
     const a = cluster.member('a');
     cluster.deliver(sent('c>a', 'Heartbeat', a.status.term + 1));
     expect(a.failedReads).toHaveLength(1);
@@ -217,8 +244,12 @@ describe('a server with one other voter', () => {
   const server = { leavesVote: false, persistsFirst: true };
 
   /** `a` is the server, `b` votes, and `c` is a learner. */
-  const served = (offerRequests = requests('c'), init: ClusterInit = {}): Cluster =>
-    group({ configuration: { voters: ['a', 'b'], learners: ['c'] }, optionsOf: { a: server }, ...init }, offerRequests);
+  const served = (offerRequests = requests('c'), init: ClusterInit = {}, rules: Broken = {}): Cluster =>
+    group(
+      { configuration: { voters: ['a', 'b'], learners: ['c'] }, optionsOf: { a: server }, ...init },
+      offerRequests,
+      rules,
+    );
 
   /** Returns the commands of the leader and the learner, after a command that the other voter has not received. */
   function withoutVoter(cluster: Cluster): string[][] {
@@ -260,15 +291,17 @@ describe('a server with one other voter', () => {
     expect(withoutVoter(cluster)).toEqual([[], []]);
   });
 
-  test('W9 does not count a learner while a membership change is unapplied', () => {
-    const cluster = served();
+  const ignoresChange: Broken = { countsLearner: (of) => standard.countsLearner({ ...of, hasUnappliedChange: false }) };
+  testCondition('W9 does not count a learner while a membership change is unapplied', ignoresChange, (rules) => {
+    const cluster = served(requests('c'), {}, rules);
     cluster.isolate('b');
     cluster.change('a', 'voter c');
     expect(withoutVoter(cluster)).toEqual([[], []]);
   });
 
-  test('W9 grants no vote in advance while an offer is open', () => {
-    const cluster = served();
+  const votesAnyway: Broken = { mayVoteInAdvance: () => true };
+  testCondition('W9 grants no vote in advance while an offer is open', votesAnyway, (rules) => {
+    const cluster = served(requests('c'), {}, rules);
     const a = cluster.member('a');
     propose(cluster);
     deliverTo(cluster, 'c');

@@ -9,6 +9,7 @@ import type { Mutant } from './mutant.ts';
 import { mutantsOfCores } from './core-mutants.ts';
 import { mutantsOfMessages } from './message-mutants.ts';
 import { mutantsOfAccessControl } from './access-control-mutants.ts';
+import { mutantsOfOffers } from './offer-mutants.ts';
 import { mutantsOfPolicies } from './policy-mutants.ts';
 import { mutantsOfRules } from './rule-mutants.ts';
 import { mutantsOfSessions } from './session-mutants.ts';
@@ -22,6 +23,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfSessions,
   ...mutantsOfPolicies,
   ...mutantsOfAccessControl,
+  ...mutantsOfOffers,
 ];
 
 /** Returns the plan options that a mutant needs: those that it declares, and access control if it changes that. */
