@@ -86,7 +86,8 @@ export interface MessageStyle {
 
 const quiet = new Set(['Report', 'FetchRefused', 'CopySnapshot', 'SnapshotCopy']);
 
-function appendText({ prevIndex, needsNoAnswer }: MessageRecord, count: number): string {
+function appendText({ prevIndex, needsNoAnswer, offered }: MessageRecord, count: number): string {
+  if (needsNoAnswer === true && typeof offered === 'number') return `offers to commit entry ${offered} once stored`;
   if (needsNoAnswer === true) return 'announces a new commit index';
   if (typeof prevIndex !== 'number') return 'AppendEntries';
   if (count === 0) return `checks whether the logs match at entry ${prevIndex}`;

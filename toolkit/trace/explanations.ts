@@ -1,6 +1,6 @@
 /** Explains a replica's decision in one sentence: the rule that it evaluated, the operands, and the rule's source. */
 import type { Decision, RuleName, Rules } from '../../src/core/safety-rules.ts';
-import type { Index, Term } from '../../src/core/types.ts';
+import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import type { EventRecord, TraceRecord } from './records.ts';
 
 /** A human-readable explanation of a replica's decision. */
@@ -338,6 +338,35 @@ export function explain({ rule, operands, verdict }: Decision): Explanation {
 
 type DecisionRecord = Extract<EventRecord, { readonly name: 'Decision' }>;
 
+/**
+ * Explains a follower's commit index if the append that it handles has a commit offer (R28), with which it commits more
+ * than the paper's rule allows. Returns null for any other decision.
+ * @param place the position of `record` in `records`
+ */
+function explainOffer(records: readonly TraceRecord[], place: number, record: DecisionRecord): Explanation | null {
+  if (record.decision.rule !== 'followerCommit') return null;
+  const offered = offerBefore(records, place, record.node);
+  if (offered === null) return null;
+  const { leaderCommit, verified } = record.decision.operands as Operands<'followerCommit'>;
+  return {
+    source: 'docs/internals/rules.md, R28',
+    sentence:
+      `The leader’s commit index is ${leaderCommit}, but it has stored up to ${offered} and needs only my copy, so I ` +
+      `commit up to ${Math.min(offered, verified)} as soon as I have stored that.`,
+  };
+}
+
+/** Returns the offer in the last append that `node` received before `place`; null if it had none. */
+function offerBefore(records: readonly TraceRecord[], place: number, node: NodeId): Index | null {
+  for (let earlier = place - 1; earlier >= 0; earlier--) {
+    const record = records[earlier];
+    if (record?.name !== 'ReceiveAppendEntries' || record.node !== node) continue;
+    const offered = 'msg' in record ? record.msg.offered : undefined;
+    return typeof offered === 'number' ? offered : null;
+  }
+  return null;
+}
+
 /** The explanation of a decision, with the time at which the decision was made. */
 export interface ExplainedDecision extends Explanation {
   readonly at: number;
@@ -357,7 +386,7 @@ export function newestDecisions(
   for (let place = records.length - 1; place >= 0 && explained.length < count; place--) {
     const record = records[place];
     if (record?.name !== 'Decision' || !isNews(record)) continue;
-    const explanation = explain(record.decision);
+    const explanation = explainOffer(records, place, record) ?? explain(record.decision);
     if (explained.at(-1)?.sentence !== explanation.sentence) explained.push({ ...explanation, at: record.at });
   }
   return explained;

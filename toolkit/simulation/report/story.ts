@@ -13,6 +13,10 @@ export class Story {
   #now = 0;
   /** The most recent line if it reports commits, so that further commits by the same leader can extend it. */
   #commits: { readonly node: string; readonly from: number; readonly line: Line } | null = null;
+  /** The line about followers that commit before their leader (R28), until anything else happens. */
+  #earlyCommits: Line | null = null;
+  #committed = 0;
+  #offered = 0;
   #configuration = -1;
 
   readonly narrator = (at: number, text: string): void => {
@@ -29,6 +33,7 @@ export class Story {
     const line = { at: this.#now, text, isFault };
     this.#lines.push(line);
     this.#commits = null;
+    this.#earlyCommits = null;
     return line;
   }
 
@@ -41,8 +46,13 @@ export class Story {
       case 'BecomeLeader':
         this.#add(`${node} leads term ${state.term}, with a log up to ${event.last} and commit ${state.commit}`);
         break;
+      case 'ReceiveAppendEntries':
+        if ('offered' in event.message) this.#offered = Math.max(this.#offered, event.message.offered ?? 0);
+        break;
       case 'Commit':
         if (event.role === 'leader') this.#commit(node, state.commit);
+        else if (state.commit > this.#committed && state.commit <= this.#offered) this.#commitEarly(node, state.commit);
+        this.#committed = Math.max(this.#committed, state.commit);
         break;
       case 'ApplyConfChange': {
         const { version, voters, outgoing, learners } = event.configuration;
@@ -70,6 +80,16 @@ export class Story {
     } else {
       const line = this.#add(`${node} commits ${index}`);
       this.#commits = { node, from: index, line };
+    }
+  }
+
+  #commitEarly(node: string, index: number): void {
+    if (this.#earlyCommits === null) {
+      // Leaves the leader's line open, or the two would alternate.
+      this.#earlyCommits = { at: this.#now, text: `${node} commits ${index} before its leader`, isFault: false };
+      this.#lines.push(this.#earlyCommits);
+    } else {
+      this.#earlyCommits.text = `followers commit before their leader, most recently ${node} up to ${index}`;
     }
   }
 
