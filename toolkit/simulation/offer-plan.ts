@@ -41,7 +41,7 @@ export class OfferChooser {
   readonly #allowsGuests: boolean;
   #starts = 0;
 
-  /** @param allowsGuests false with an autopilot, whose checkers expect that every member can become a voter */
+  /** @param allowsGuests whether the run can heal without giving a newcomer a vote, which a guest never takes */
   constructor(seed: number, plan: OfferPlan, allowsGuests: boolean) {
     this.#seed = seed;
     this.#plan = plan;

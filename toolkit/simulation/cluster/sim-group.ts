@@ -120,7 +120,9 @@ export class SimGroup<State, Command, Result> {
       sessions: init.sessions ?? defaultSessionLimits,
     };
     this.#changesMessage = init.mutant?.receives?.() ?? null;
-    this.#offers = init.offers && new OfferChooser(init.seed, init.offers, (init.options.autopilot ?? null) === null);
+    // The autopilot and access control choose voters themselves, and pass over guests.
+    const allowsGuests = (init.options.autopilot ?? null) === null && !this.hasPeople;
+    this.#offers = init.offers && new OfferChooser(init.seed, init.offers, allowsGuests);
     this.#diskRandom = seededRandom(init.seed, streams.disk);
     this.network = new SimNetwork(this.queue, seededRandom(init.seed, streams.network), init.network, init.flights);
     this.watcher = new Watcher({
