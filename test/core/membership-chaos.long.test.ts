@@ -11,7 +11,7 @@ import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Configuration, Entry, Index, NodeId } from '../../src/core/types.ts';
 import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, type Member, node, shape } from './cluster.ts';
-import { demand, SafetyChecker, withBrokenRule } from './safety.ts';
+import { allAsk, demand, SafetyChecker, withBrokenRule } from './safety.ts';
 
 /** Checks the configuration invariants after every step. */
 class ConfigurationChecker {
@@ -131,12 +131,13 @@ function demandProgress(cluster: Cluster, check: () => void): void {
   }
 }
 
-function run(seed: number, rules: Rules = standardRules): Exam {
+function run(seed: number, rules: Rules = standardRules, offers = {}): Exam {
   const random = seededRandom(seed);
   const chance = (percent: number): boolean => random.below(100) < percent;
   const cluster = new Cluster({
     seed,
     rules,
+    offers,
     options: { maxInflightMessages: 4, maxMessageBytes: 600, electionTicks: 6, preVote: seed % 4 > 0 },
   });
   const safety = new SafetyChecker(cluster);
@@ -223,6 +224,10 @@ test('the random schedules produced enough membership changes, transfers and lea
   expect(total('jointChanges')).toBeGreaterThan(seeds.length * 2);
   expect(total('handOvers')).toBeGreaterThan(seeds.length);
   expect(total('leadersRemoved')).toBeGreaterThan(seeds.length / 4);
+});
+
+test.each(seeds.slice(0, 10))('R28 membership changes stay safe with commit offers on random schedule %i', (seed) => {
+  expect(run(seed, standardRules, allAsk).changes).toBeGreaterThan(0);
 });
 
 const pinned = new PinnedSeeds(import.meta.url);

@@ -9,7 +9,7 @@ import { type Random, seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, ledBy, type Member, node } from './cluster.ts';
-import { SafetyChecker, withBrokenRule } from './safety.ts';
+import { allAsk, SafetyChecker, withBrokenRule } from './safety.ts';
 
 interface Exam {
   /** The total number of committed entries. */
@@ -36,7 +36,7 @@ function changeVoters(cluster: Cluster, leader: string, random: Random): void {
   raft.proposeMembership(steps);
 }
 
-function run(seed: number, rules: Rules = standardRules): Exam {
+function run(seed: number, rules: Rules = standardRules, offers = {}): Exam {
   const random = seededRandom(seed);
   const chance = (perMille: number): boolean => random.below(1000) < perMille;
   const cluster = new Cluster({
@@ -46,6 +46,7 @@ function run(seed: number, rules: Rules = standardRules): Exam {
     configuration: { voters: ['a', 'b'], learners: ['c'] },
     options: { electionTicks: 4, heartbeatTicks: 1, preVote: seed % 4 > 0 },
     optionsOf: seed % 4 === 2 ? process : {},
+    offers,
   });
   const safety = new SafetyChecker(cluster);
   // In every third schedule, drivers often pass in further events before they call `ready`.
@@ -124,6 +125,12 @@ test('W1 W4 W6 groups of two stay safe on random schedules', () => {
   expect(total('wonAlone')).toBeGreaterThan(seeds.length / 3);
 });
 
+test('R28 W9 groups of two stay safe on random schedules with commit offers', () => {
+  // Every second of these has a server.
+  const exams = seeds.map((seed) => named(2 * seed, (even) => run(even, standardRules, allAsk)));
+  expect(exams.reduce((sum, { commits }) => sum + commits, 0)).toBeGreaterThan(10 * seeds.length);
+});
+
 const pinned = new PinnedSeeds(import.meta.url);
 
 test.each<[string, Partial<Rules>]>([
@@ -156,12 +163,25 @@ const moments: readonly Moment[] = [
  * Runs a scenario in which `a` changes the voters, or is partitioned from `b` for a while. Just as that takes effect,
  * `a` shuts down or crashes and then restarts, or it transfers leadership.
  */
-function leaveDuringChange(seed: number, [, members, voters, change]: Moment, rules: Rules = standardRules): void {
+function leaveDuringChange(
+  seed: number,
+  [, members, voters, change]: Moment,
+  rules: Rules = standardRules,
+  offers = {},
+): void {
   const random = seededRandom(seed);
   const learners = members.filter((name) => !voters.includes(name));
   const options = { electionTicks: 3, heartbeatTicks: 1, preVote: false };
   const optionsOf = seed % 2 === 0 ? process : {};
-  const cluster = new Cluster({ seed, members, configuration: { voters, learners }, options, optionsOf, rules });
+  const cluster = new Cluster({
+    seed,
+    members,
+    configuration: { voters, learners },
+    options,
+    optionsOf,
+    rules,
+    offers,
+  });
   const safety = new SafetyChecker(cluster);
   const first = cluster.member('a');
   const step = (member: Member): void => {
@@ -254,6 +274,10 @@ test.each(moments)(
     for (let seed = first; seed < first + 60; seed++) named(seed, () => leaveDuringChange(seed, moment));
   },
 );
+
+test.each(moments)('R28 W9 no early commit is lost when the leader departs just as the %s', (...moment) => {
+  for (const seed of seeds) named(seed, () => leaveDuringChange(seed, moment, standardRules, allAsk));
+});
 
 const unsafe = /different entries|another entry|conflicts with a committed entry|two leaders|lacks/;
 

@@ -5,7 +5,7 @@ import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Message } from '../../src/core/types.ts';
 import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, led, node, ofKind, sent } from './cluster.ts';
-import { withBrokenRule } from './safety.ts';
+import { allAsk, withBrokenRule } from './safety.ts';
 import { cases } from '../cases.ts';
 
 const from = (name: string) => (message: Message) => message.from === node(name);
@@ -416,7 +416,7 @@ describe('a read on a replica that is not the leader', () => {
 });
 
 /** Runs one random schedule and returns the number of reads served. Throws on a stale read. */
-function readAtRandom(seed: number, rules: Rules = standardRules): number {
+function readAtRandom(seed: number, rules: Rules = standardRules, offers = {}): number {
   const random = seededRandom(seed, 99);
   const chance = (percent: number): boolean => random.below(100) < percent;
   const names = ['a', 'b', 'c', 'd', 'e'].slice(0, 3 + 2 * random.below(2));
@@ -424,6 +424,7 @@ function readAtRandom(seed: number, rules: Rules = standardRules): number {
     members: names,
     seed,
     rules,
+    offers,
     options: { electionTicks: 5, preVote: chance(50) },
     isSilent: true,
   });
@@ -480,6 +481,10 @@ describe('on random schedules', () => {
 
   test.each(seeds)('Q2 Q3 every read sees all entries committed before it began (seed %i)', (seed) => {
     served += readAtRandom(seed);
+  });
+
+  test.each(seeds.slice(0, seeds.length / 2))('Q10 every read also sees the early commits (seed %i)', (seed) => {
+    expect(readAtRandom(seed, standardRules, allAsk)).toBeGreaterThan(0);
   });
 
   test('Q2 enough reads were served for the check to be meaningful', () => {

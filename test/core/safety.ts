@@ -2,10 +2,16 @@
  * Checks the safety properties of figure 3 of the Raft paper across a cluster. Tests run the checks after every step,
  * and most steps change no log, so only the logs that changed are compared again.
  */
+import type { RaftInit } from '../../src/core/raft.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { Entry, NodeId, Term } from '../../src/core/types.ts';
 import { failureOf, firstSeeds, type MutantRuns } from '../pinned-seeds.ts';
 import type { Cluster, Member } from './cluster.ts';
+
+/** The `offers` of a cluster in which every member asks for commit offers, and every learner can be a second copy. */
+export const allAsk: Pick<RaftInit, 'offerRequests'> = {
+  offerRequests: { asksForOffers: () => true, isRecoverySource: () => true },
+};
 
 export function demand(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
