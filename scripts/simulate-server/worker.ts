@@ -18,6 +18,7 @@ import { presenceScenarios } from '../../test/server-simulation/scenarios/presen
 import type { RunResult } from '../../test/server-simulation/report.ts';
 import { runSeed, runYear } from '../../test/server-simulation/run.ts';
 import { scenarios } from '../../test/server-simulation/scenarios/scenarios.ts';
+import { secondCopyScenarios } from '../../test/server-simulation/scenarios/second-copy-scenarios.ts';
 import { splitScenarios } from '../../test/server-simulation/scenarios/split-scenarios.ts';
 import { upgradeScenarios } from '../../test/server-simulation/scenarios/upgrade-scenarios.ts';
 import type { YearPlan } from '../../test/server-simulation/year/year.ts';
@@ -41,6 +42,7 @@ const allScenarios = {
   ...outboxScenarios,
   ...overloadScenarios,
   ...presenceScenarios,
+  ...secondCopyScenarios,
   ...splitScenarios,
   ...upgradeScenarios,
 };

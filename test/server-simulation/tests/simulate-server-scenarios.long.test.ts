@@ -16,6 +16,7 @@ import { outboxScenarios } from '../scenarios/outbox-scenarios.ts';
 import { overloadScenarios } from '../scenarios/overload-scenarios.ts';
 import { presenceScenarios } from '../scenarios/presence-scenarios.ts';
 import { scenarios } from '../scenarios/scenarios.ts';
+import { secondCopyScenarios } from '../scenarios/second-copy-scenarios.ts';
 import { splitScenarios } from '../scenarios/split-scenarios.ts';
 import { upgradeScenarios } from '../scenarios/upgrade-scenarios.ts';
 import { cases } from '../../cases.ts';
@@ -35,6 +36,14 @@ async function expectNoViolation(scenario: string, seeds: readonly number[]): Pr
 
 test.each(Object.keys(scenarios))('a rolled-back data directory loses no write silently if %s', slow, (scenario) =>
   expectNoViolation(scenario, [1, 2, 3, 4, 5, 6, 7, 8]),
+);
+
+// These seeds have accounts, access control, and neither. Without any backup, an account cannot sign in again.
+test.each(Object.keys(secondCopyScenarios))(
+  'W9 a server keeps or reports a write with one other copy if %s',
+  slow,
+  (scenario) =>
+    expectNoViolation(scenario, /is lost.*returns (second|after)/.test(scenario) ? [17, 72] : [4_100_000_001, 17, 72]),
 );
 
 test.each(Object.keys({ ...networkScenarios, ...accessScenarios }))('%s', slow, (scenario) =>
