@@ -1,4 +1,4 @@
-/** `npm run bench -- wan [CASE]`: measures Chromium behind NATs on the WAN rig, beside Yjs or a plain HTTPS request. */
+/** `npm run bench -- wan [CASE]`: measures Chromium behind NATs on the WAN rig, beside Yjs or a plain server. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Figure, middleOf, progress } from '../../scripts/shared/figures.ts';
 import type { Connection } from '../../scripts/shared/wan/group-page.ts';
@@ -13,6 +13,7 @@ import {
 } from '../../scripts/shared/wan/scenarios.ts';
 import { stunServers } from '../../scripts/shared/wan/servers.ts';
 import type { Measure } from '../measure.ts';
+import { commandLatencies } from './command-latency.ts';
 import { roundTripsToState } from './round-trips.ts';
 
 interface Setup {
@@ -31,6 +32,14 @@ async function serverTrips({ rig, server, rounds, report }: Setup): Promise<void
 
 async function webrtcTrips({ rig, webrtc, rounds, report }: Setup): Promise<void> {
   report({ name: 'wan.first-state.webrtc', ...(await roundTripsToState(rig, webrtc, 'y-webrtc', rounds)) });
+}
+
+async function commandLatency({ rig, server, webrtc, rounds, report }: Setup): Promise<void> {
+  for (const [path, connection] of Object.entries({ webrtc, server })) {
+    for await (const figure of commandLatencies(rig, connection, rounds)) {
+      report({ ...figure, name: `wan.command.${path}.${figure.name}` });
+    }
+  }
 }
 
 async function networkSwitch({ rig, server, rounds, report }: Setup): Promise<void> {
@@ -81,6 +90,10 @@ async function slowCommand({ rig, server, report }: Setup): Promise<void> {
 export const wanCases: Readonly<Record<string, readonly [about: string, run: (setup: Setup) => Promise<void>]>> = {
   'server-trips': ['round trips to the first state through a server; floor: y-websocket', serverTrips],
   'webrtc-trips': ['the same over WebRTC; floor: y-webrtc', webrtcTrips],
+  'command-latency': [
+    "a follower's result with and without earlyCommit; floor: a plain WebSocket server",
+    commandLatency,
+  ],
   'network-switch': ['from Wi-Fi to mobile data, until the next commit; floor: four round trips', networkSwitch],
   'large-join': ['joining 5 MB at 2 Mbit/s with 1 % loss; floor: an HTTPS download', largeJoin],
   'slow-command': ['a command of 200 kB at 128 kbit/s; floor: an HTTPS upload', slowCommand],

@@ -1,12 +1,14 @@
 /**
  * The HTTPS server of the WAN rig, run as a process: `web-server.ts DIRECTORY PORT`. `/NAME.js` is a script of the
  * directory, and `/NAME` a page that loads it. `/bytes?count=N` reads the request's body and responds with N bytes.
+ * A WebSocket gets each of its messages back at once.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
+import { WebSocketServer } from 'ws';
 
 const [directory = '', port = ''] = process.argv.slice(2);
 const tls = { key: readFileSync(join(directory, 'key.pem')), cert: readFileSync(join(directory, 'cert.pem')) };
@@ -28,5 +30,8 @@ const server = createServer({ ...tls, keepAliveTimeout: 60_000 }, (request, resp
       () => response.writeHead(404).end(),
     );
   }
+});
+new WebSocketServer({ server }).on('connection', (socket) => {
+  socket.on('message', (message) => socket.send(message)).on('error', () => socket.terminate());
 });
 server.listen(Number(port), () => console.log('listening'));
