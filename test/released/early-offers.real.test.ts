@@ -1,4 +1,4 @@
-/** Hosts of today and of each release with `flotilla/node` connect over WebRTC, whichever greets and whichever offers. */
+/** Current and released hosts in Node connect over WebRTC, whichever greets and whichever offers. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';

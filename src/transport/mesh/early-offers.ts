@@ -3,7 +3,7 @@
  *
  * A greeting can be a replay, so its sender stays here, outside the mesh's peers, until a message addressed to this
  * instance proves that it is alive. Until then it appears in no status, counts toward no limit of the mesh, and gets no
- * second attempt. Each offer takes one of a few slots. That proof frees the slot; otherwise it stays taken for a minute.
+ * second attempt. Each offer takes one of a few slots. That proof frees it; otherwise it stays taken for a minute.
  * A host that finds no slot loses only the head start: it gets its offer when it responds.
  */
 import type { Clock } from '../../clock.ts';
