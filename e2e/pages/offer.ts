@@ -8,7 +8,8 @@ export type Flotilla = typeof flotilla;
 export type Options = flotilla.OpenOptions<readonly string[], string | Uint8Array, number>;
 
 /** Options that are passed to a test page as JSON in its query string. */
-export interface PageOptions extends flotilla.TabOptions, Pick<Options, 'autopilot'> {
+export interface PageOptions
+  extends flotilla.TabOptions, Pick<Options, 'autopilot' | 'earlyCommit' | 'guest' | 'timing'> {
   /** The version of the machine to run. Default: 1. */
   readonly version?: 1 | 2;
 }
