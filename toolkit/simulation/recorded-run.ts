@@ -20,8 +20,8 @@ export interface RecordedRun {
 export const minSteps = 5_000;
 
 /**
- * Executes the same run as `npm run simulate -- --seed S --without-offers`, and returns its trace without the `Decision`
- * records.
+ * Executes the same run as `npm run simulate -- --seed S --without-offers`, and returns its trace without the
+ * `Decision` records.
  * @param broken the name of a mutant, as in `ClusterSetup`
  * @throws RaftError INVALID_ARGUMENT
  */
