@@ -7,7 +7,7 @@
 import type { Page } from 'playwright';
 import { progress, quantile } from '../scripts/shared/figures.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
-import { withBrowsers } from './browsers.ts';
+import { onLoopback, withBrowsers } from './browsers.ts';
 import type { Measure } from './measure.ts';
 import type { CommitBench, GroupKind } from './pages/commit.ts';
 
@@ -53,7 +53,7 @@ export const commit: Measure = async (report, rounds = 10) => {
   const times = { leader: [] as number[], follower: [] as number[], bare: [] as number[], roundTrip: [] as number[] };
   const rates = { leader: [] as number[], follower: [] as number[], bare: [] as number[] };
   const perSecond = (ms: number): number => (burst / ms) * 1000;
-  await withBrowsers({ name: 'commit', count: 3 }, async (openTab, browsers) => {
+  await withBrowsers({ name: 'commit', count: 3, more: onLoopback }, async (openTab, browsers) => {
     const group = await gather(await Promise.all(browsers.map(openTab)), signaling.url);
     await connectBare(group);
     const { leader, followers } = group;
@@ -92,7 +92,7 @@ export const authors: Measure = async (report, rounds = 10) => {
   const signaling = await createSignalingServer({ port: 0 });
   const times = { signed: [] as number[], plain: [] as number[] };
   const rates = { signed: [] as number[], plain: [] as number[] };
-  await withBrowsers({ name: 'commit', count: 3 }, async (openTab, browsers) => {
+  await withBrowsers({ name: 'commit', count: 3, more: onLoopback }, async (openTab, browsers) => {
     const pages = await Promise.all(browsers.map(openTab));
     const groups = { signed: await gather(pages, signaling.url, 'signed'), plain: await gather(pages, signaling.url) };
     for (let round = 1; round <= rounds; round++) {
