@@ -1,5 +1,6 @@
 /** The part of a member's frame that connects it to the page around it. */
 import { forgetGroup, type Group, type TabOptions, type TimingOptions } from 'flotilla';
+import { iceServers } from '../shared/ice-servers.ts';
 import { explainFailure } from '../shared/start-problem.ts';
 import type { FrameHandle, FrameMessage } from './frame-cluster.ts';
 import { countedTerms, timing } from './timing.ts';
@@ -10,8 +11,7 @@ const signaling = query.get('signaling');
 const tabOptions: TabOptions = {
   // Usually, all tabs and frames of a browser are one member.
   member: 'tab',
-  // On one computer and in a local network, members connect without STUN or TURN servers.
-  iceServers: [],
+  iceServers,
   tabLinks: query.get('links') !== 'webrtc',
   requestPersistence: false,
 };

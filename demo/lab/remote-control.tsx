@@ -1,6 +1,7 @@
 /** Lets a phone press the keys of this page: shows the address to open there. */
 import { type ReactElement, useEffect, useRef, useState } from 'react';
 import { Button, Dialog, Heading, Modal } from 'react-aria-components';
+import { iceServers } from '../shared/ice-servers.ts';
 import { LinkCode } from '../shared/link-code.tsx';
 import { linkForOthers, signalingHere } from '../shared/signaling.ts';
 
@@ -8,7 +9,7 @@ import { linkForOthers, signalingHere } from '../shared/signaling.ts';
 async function openRemote(press: (key: string) => void): Promise<string> {
   // Most visitors need no group here.
   const [{ createGroup }, { remote }] = await Promise.all([import('flotilla'), import('../remote/machine.ts')]);
-  const group = await createGroup({ machine: remote, ...signalingHere(), iceServers: [], storage: 'memory' });
+  const group = await createGroup({ machine: remote, ...signalingHere(), iceServers, storage: 'memory' });
   let known = group.state.count;
   group.on('state', ({ count, key }) => {
     if (count > known) press(key);

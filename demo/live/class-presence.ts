@@ -12,6 +12,7 @@ import {
 } from 'flotilla';
 import type { MemberPicture } from 'flotilla/devtools';
 import { z } from 'zod';
+import { iceServers } from '../shared/ice-servers.ts';
 import { countedTerms } from '../cluster/timing.ts';
 import { type Command, type Table, table } from './machine.ts';
 
@@ -131,8 +132,7 @@ export const classOptions: typeof countedTerms & {
  */
 export const tabOptions: TabOptions = {
   member: 'tab',
-  // On loopback and in a local network, members connect without STUN or TURN servers.
-  iceServers: [],
+  iceServers,
 };
 
 /**

@@ -3,6 +3,7 @@ import { type Cause, joinGroup, RaftError } from 'flotilla';
 import { useOpenGroup } from 'flotilla/react';
 import { type ReactElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
+import { iceServers } from '../shared/ice-servers.ts';
 import { inviteAt } from '../shared/signaling.ts';
 import { canStore, hasWebRtc, needsWebRtc } from '../shared/start-problem.ts';
 import { remote } from './machine.ts';
@@ -51,7 +52,7 @@ function waitingFor(cause: Cause | undefined): string {
 
 function Remote(): ReactElement {
   const storage = canStore() ? 'indexeddb' : 'memory';
-  const opened = useOpenGroup(joinGroup, { machine: remote, invite: inviteAt(location.hash), iceServers: [], storage });
+  const opened = useOpenGroup(joinGroup, { machine: remote, invite: inviteAt(location.hash), iceServers, storage });
   if (opened.status !== 'open') {
     const hasFailed = opened.status === 'failed';
     return (

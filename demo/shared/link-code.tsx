@@ -1,6 +1,7 @@
 /** A link for other devices, as a QR code and as text. If they could not use it, the reason replaces the code. */
 import { QRCodeSVG } from 'qrcode.react';
 import { type ReactElement, type ReactNode, useEffect, useState } from 'react';
+import { hasIceServers } from './ice-servers.ts';
 import { acceptsConnections } from './signaling-probe.ts';
 import { inviteAt, linkForOthers, shortLink, signalingHere, signalingOf, whyNotForOthers } from './signaling.ts';
 import { hasWebRtc, webRtcBlocked } from './start-problem.ts';
@@ -51,7 +52,7 @@ export function LinkCode(props: LinkCodeProps): ReactElement {
     return (
       <>
         <QRCodeSVG value={address} size={size} marginSize={3} title={title} />
-        {isClass && <p>Scan the code with a phone. All devices must be on the same network.</p>}
+        {isClass && <p>Scan the code with a phone.{!hasIceServers && ' All devices must be on the same network.'}</p>}
         {short !== null && (
           <p>
             Or type <strong>{short}</strong>

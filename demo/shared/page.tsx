@@ -20,6 +20,7 @@ import { GroupProvider, type OpeningProgress, useConnection, useGroup, useOpenGr
 import { type ReactElement, type ReactNode, StrictMode, useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { ConfirmJoin } from './confirm-join.tsx';
+import { iceServers } from './ice-servers.ts';
 import { here, type Here } from './online-users.tsx';
 import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList, OwnGroups } from './own-groups.tsx';
@@ -55,7 +56,7 @@ async function enter<State, Command, Result>(
   more: { readonly id?: GroupId } & Partial<OpeningProgress>,
 ): Promise<OpenedGroup<State, Command, Result>> {
   // Commands proposed offline are sent later, even after a reload.
-  const options = { machine, presence: here, iceServers: [], outbox: true };
+  const options = { machine, presence: here, iceServers, outbox: true };
   const { hash } = location;
   const open = (): Promise<OpenedGroup<State, Command, Result>> => {
     if (room !== null) return openRoom({ ...options, ...signalingHere(), name: room, ...more });

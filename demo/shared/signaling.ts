@@ -1,12 +1,13 @@
 /** Determines the signaling server of the demo pages, and builds links that work on other devices. */
 
 /**
- * From `npm start` a path, since its signaling server has the port of the pages. A workflow passes a variable that is
- * not set as an empty string.
+ * From `npm start` and `npm run deploy` a path, since their signaling server has the origin of the pages. A workflow
+ * passes a variable that is not set as an empty string.
  */
 const configured =
   import.meta.env.VITE_SIGNALING === '' ? undefined : (import.meta.env.VITE_SIGNALING as string | undefined);
-const isOfStart = configured?.startsWith('/') === true;
+const isAtOwnOrigin = configured?.startsWith('/') === true;
+const isOfStart = import.meta.env.MODE === 'start';
 
 const isThisComputer = (hostname: string): boolean => /^(.*\.)?localhost$|^127\.|^\[::1\]$/.test(hostname);
 
@@ -37,7 +38,8 @@ export function signalingOf(invite: string): string | null {
  * @param page the page for which the invite is meant
  */
 export function inviteAt(invite: string, page: string = location.href): string {
-  if (configured === undefined || !isOfStart || new URLSearchParams(location.search).has('signaling')) return invite;
+  if (configured === undefined || !isAtOwnOrigin || new URLSearchParams(location.search).has('signaling'))
+    return invite;
   return withSignaling(invite, configured, page);
 }
 
