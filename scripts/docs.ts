@@ -1,22 +1,32 @@
 /** `npm run docs`: builds the site, with the demo pages and the documentation. */
-import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { build as buildDemo } from 'vite';
 import { build } from 'vitepress';
 import { writePages } from './docs/pages.ts';
 import { makePortable } from './docs/portable.ts';
 import { writeReference } from './docs/reference.ts';
-import { commandLine } from './shared/command-line.ts';
+import { commandLine, flagOption } from './shared/command-line.ts';
 import { at } from './shared/pages.ts';
 import { pathsBelow } from './shared/paths-below.ts';
 
-const help = `Usage: npm run docs
+const help = `Usage: npm run docs -- [--worker]
 
 Builds the site into dist/site, for any folder of any web server: the pages of demo/, and in docs/ the documentation.
-Fails when a link leads to nothing. docs/teaching.md lists the environment variables for a published site.`;
+Fails when a link leads to nothing. docs/teaching.md lists the environment variables for a published site.
 
-commandLine(help, {});
+  --worker  build it for the Worker of npm run deploy instead, into dist/deploy/site`;
 
-const site = 'dist/site';
+const { worker: isForWorker } = commandLine(help, { worker: flagOption });
+
+// The two builds share no folder, so that the pages in dist/site never depend on a Worker.
+const folder = isForWorker ? 'dist/deploy' : 'dist';
+const site = `${folder}/site`;
+const markdown = `${folder}/docs`;
+process.env.SITE_BUILD_FOLDER = folder;
+if (isForWorker) {
+  process.env.VITE_SIGNALING = '/signaling';
+  process.env.VITE_ICE_SERVERS = '/ice-servers';
+}
 
 /** VitePress checks that linked pages exist, but not their anchors, nor targets outside `docs/`. */
 function findDeadLinks(): string[] {
@@ -38,14 +48,19 @@ function findDeadLinks(): string[] {
   });
 }
 
-rmSync('dist/docs', { recursive: true, force: true });
-writePages('dist/docs');
-await writeReference('dist/docs');
+rmSync(markdown, { recursive: true, force: true });
+writePages(markdown);
+await writeReference(markdown);
 await buildDemo({ configFile: at('vite.config.ts'), logLevel: 'warn', build: { outDir: at(site) } });
-await build('docs');
-makePortable(`${site}/docs`);
+await build('docs', {
+  // By default it is beside the configuration, where two builds at once would collide.
+  onAfterConfigResolve: (config) => void (config.tempDir = at(`${folder}/docs-temp`)),
+});
+makePortable(`${site}/docs`, isForWorker ? '/docs/' : null);
+// Cloudflare serves the nearest 404 page. That of the documentation works only in its own folder.
+if (isForWorker) copyFileSync(at('scripts/deploy/404.html'), `${site}/404.html`);
 const dead = findDeadLinks();
-console.log(`The site is in ${site}: any web server can hand it out.`);
+console.log(`The site is in ${site}${isForWorker ? '' : ': any web server can hand it out'}.`);
 if (dead.length > 0) {
   process.exitCode = 1;
   console.error(`These links lead to nothing:\n  ${dead.join('\n  ')}`);

@@ -9,7 +9,9 @@ import { accessibleTheme } from './accessibility.ts';
 import { search } from './search.ts';
 import { pathsBelow } from '../../scripts/shared/paths-below.ts';
 
-const pages = new URL('../../dist/docs/', import.meta.url);
+/** `scripts/docs.ts` chooses the folder, relative to the repository. */
+const buildFolder = process.env.SITE_BUILD_FOLDER ?? 'dist';
+const pages = new URL(`../../${buildFolder}/docs/`, import.meta.url);
 
 /** A chapter of the sidebar. Each page has the name that its first heading gives it. */
 const chapter = (text: string, names: readonly string[]): DefaultTheme.SidebarItem => ({
@@ -97,9 +99,9 @@ const repositoryLinks = repository === null ? [] : [{ text: 'Source on GitHub', 
 const config: UserConfig<DefaultTheme.Config> = defineConfig({
   title: 'Flotilla',
   description: 'Raft consensus for browsers and the edge, over WebRTC and IndexedDB',
-  srcDir: '../dist/docs',
-  outDir: '../dist/site/docs',
-  cacheDir: '../dist/docs-cache',
+  srcDir: `../${buildFolder}/docs`,
+  outDir: `../${buildFolder}/site/docs`,
+  cacheDir: `../${buildFolder}/docs-cache`,
   base: portableBase,
   markdown: {
     theme: { light: 'github-light-high-contrast', dark: 'github-dark-high-contrast' },

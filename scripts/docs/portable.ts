@@ -8,7 +8,10 @@ import { pathsBelow } from '../shared/paths-below.ts';
 
 export const portableBase = '/@docs@/';
 
-export function makePortable(folder: string): void {
+/**
+ * @param knownBase the base path, if the host is known. The 404 page needs it, because it is served at any depth.
+ */
+export function makePortable(folder: string, knownBase: string | null): void {
   const names = pathsBelow(folder);
   const change = (ending: string, edit: (text: string, name: string) => string): void => {
     for (const name of names.filter((each) => each.endsWith(ending))) {
@@ -21,7 +24,8 @@ export function makePortable(folder: string): void {
       : code.replaceAll(/(["'`])\/@docs@\/(.*?)\1/g, '(docsBase+$1$2$1)'),
   );
   change('.html', (page, name) => {
-    const up = '../'.repeat(name.split('/').length - 1) || './';
+    const relativeBase = '../'.repeat(name.split('/').length - 1) || './';
+    const up = name === '404.html' ? (knownBase ?? relativeBase) : relativeBase;
     const [head = '', body = ''] = page
       .replaceAll(/\\"\/@docs@\/(.*?)\\"/g, '\\""+docsBase+"$1\\"') // in the data of the site, a text in double quotes
       .replaceAll(portableBase, up)

@@ -1,0 +1,50 @@
+/** `npm run deploy`: publishes the demo and the documentation on Cloudflare, with the signaling Worker. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { commandLine, flagOption, textOption, usageError } from './shared/command-line.ts';
+import { at } from './shared/pages.ts';
+
+const help = `Usage: npm run deploy -- [--name NAME] [--dry-run]
+
+Builds the demo and the documentation, and publishes them with a signaling server at https://NAME.YOU.workers.dev.
+It needs a Cloudflare account, and Node 22.19 or newer.
+
+  --name NAME  the site's name: lowercase letters, digits and dashes (default flotilla).
+               It replaces a Worker of that name in your account
+  --dry-run    only write the site and the Worker to dist/deploy. This needs no account, and works on Node 20`;
+
+const { name, 'dry-run': isDryRun } = commandLine(help, { name: textOption('flotilla'), 'dry-run': flagOption });
+
+// npm keeps an option that comes before `--`, and a dry run would then be a real deployment.
+for (const option of ['name', 'dry-run']) {
+  if (process.env[`npm_config_${option.replace('-', '_')}`] === undefined) continue;
+  usageError(`npm took --${option} for its own option. Put -- before it: npm run deploy -- --${option}`);
+}
+// The name becomes a part of a host name. Cloudflare would refuse it only after the build.
+if (!/^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(name)) {
+  usageError('--name takes up to 63 lowercase letters, digits and dashes, without a dash at either end');
+}
+
+const config = {
+  name,
+  main: '../../scripts/deploy/worker.ts',
+  compatibility_date: '2026-04-01',
+  compatibility_flags: ['nodejs_compat'],
+  // As Wrangler's step, the slow build starts only after the version of Node has been checked.
+  build: { command: 'npm run docs -- --worker' },
+  assets: { directory: 'site', not_found_handling: '404-page' },
+  durable_objects: { bindings: [{ name: 'SIGNALING', class_name: 'SignalingObject' }] },
+  migrations: [{ tag: 'v1', new_sqlite_classes: ['SignalingObject'] }],
+};
+
+// Wrangler writes its own files beside its configuration.
+const folder = at('dist/deploy');
+mkdirSync(folder, { recursive: true });
+writeFileSync(join(folder, 'wrangler.json'), `${JSON.stringify(config, null, 2)}\n`);
+
+// The starter's script downloads the Wrangler that suits this Node.
+const command = [at('examples/board/deploy.js'), ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
+const { status, error } = spawnSync(process.execPath, command, { cwd: folder, stdio: 'inherit' });
+if (error) throw error;
+process.exit(status ?? 1);
