@@ -46,7 +46,9 @@ function Window<Member>({ cluster, collector, frame, member }: WindowProps<Membe
     >
       <header>
         <strong>{name}</strong>
-        <span className="role">{isDown ? 'Closed' : isReady ? standing(member) : 'Starting…'}</span>
+        <span className={isLeader ? 'role crowned' : 'role'}>
+          {isDown ? 'Closed' : isReady ? standing(member) : 'Starting…'}
+        </span>
         <span className="faults">
           <button
             disabled={!isReady}

@@ -59,7 +59,9 @@ function Sea({ cluster, challenge, frame, entries }: SeaProps): ReactElement {
     >
       <header>
         <h2>{name}</h2>
-        <span className="role">{isDown ? 'Closed' : member === null ? 'Starting…' : standing(member)}</span>
+        <span className={!isDown && member?.role === 'leader' ? 'role crowned' : 'role'}>
+          {isDown ? 'Closed' : member === null ? 'Starting…' : standing(member)}
+        </span>
         <span className="term">{member && `term ${member.term}`}</span>
         <button
           aria-label={`${verb} ${name}`}

@@ -47,7 +47,7 @@ export function MemberPage({ member }: { readonly member: ClassMember }): ReactE
 
 /** The title of the browser tab shows whether its member leads. */
 function useTitle({ member, phase }: GroupStatus): void {
-  const mark = { leader: '★', candidate: '◔', 'pre-candidate': '◔', follower: '·' }[member.role];
+  const mark = { leader: '👑', candidate: '◔', 'pre-candidate': '◔', follower: '·' }[member.role];
   useEffect(() => {
     document.title = phase === 'running' ? `${mark} Flotilla live` : 'Flotilla live';
   }, [mark, phase]);

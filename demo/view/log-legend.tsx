@@ -14,7 +14,7 @@ function marksOf(notation: Notation): readonly Mark[] {
     ['entry open conflict', '', 'conflict', 'conflicts'],
     ['compacted', '', 'in snapshot', 'snapshots'],
     ['sign', '·', 'no-op', 'no-ops'],
-    ['sign', '★', 'leader', 'roles'],
+    ['crowned', '', 'leader', 'roles'],
     ['match', '', 'matchIndex', 'progress'],
     ['next', '', 'nextIndex', 'progress'],
   ];

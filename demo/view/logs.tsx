@@ -10,6 +10,7 @@ import {
 import { type CSSProperties, memo, type NamedExoticComponent, type ReactElement, useContext } from 'react';
 import { entryText, letterOf, shortNameOf } from './names.ts';
 import { colourClass, NotationContext } from './notation.ts';
+import { ControlsContext } from './offered-controls.ts';
 import type { Selection } from './ring.tsx';
 import { leaderOf } from './timeline.ts';
 
@@ -42,6 +43,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   onSelect,
 }: LogsProps): ReactElement {
   const notation = useContext(NotationContext);
+  const canFollow = useContext(ControlsContext).has('rest');
   const members = [...picture.members.values()];
   const last = Math.max(1, ...members.map(({ log }) => lastOf(log) + (hasSpareColumn ? 1 : 0)));
   const first = Math.max(1, last - shownEntries + 1);
@@ -73,15 +75,19 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
             </th>
             {indexes.map((index) => (
               <th key={index} scope="col" className={chosen === index ? 'chosen' : undefined}>
-                <button
-                  type="button"
-                  title="Follow this entry"
-                  onClick={() => {
-                    onSelect({ kind: 'entry', index, term: (reference && termIn(reference, index)) ?? 0 });
-                  }}
-                >
-                  {index}
-                </button>
+                {canFollow ? (
+                  <button
+                    type="button"
+                    title="Follow this entry"
+                    onClick={() => {
+                      onSelect({ kind: 'entry', index, term: (reference && termIn(reference, index)) ?? 0 });
+                    }}
+                  >
+                    {index}
+                  </button>
+                ) : (
+                  <span className="index">{index}</span>
+                )}
               </th>
             ))}
             {hasStates && (
@@ -100,7 +106,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 aria-label={shortNameOf(member.id) === letterOf(member.id) ? undefined : letterOf(member.id)}
                 className={
                   member.role === 'leader' && member.condition === 'running' && notation.has('roles')
-                    ? 'leads'
+                    ? 'crowned'
                     : undefined
                 }
               >
