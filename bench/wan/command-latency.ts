@@ -59,7 +59,8 @@ async function openPages(rig: WanRig, options: LatencyOptions): Promise<readonly
     invite = await withTimeout('Opening a group', opening);
     pages.push(page);
   }
-  for (const page of pages) await settledPart(page);
+  // The joining page is first, because its status has the cause if the browsers cannot connect.
+  for (const page of pages.toReversed()) await settledPart(page);
   return pages;
 }
 
