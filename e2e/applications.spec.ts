@@ -61,7 +61,7 @@ test('the Examples page leads to each application, which marks Examples in the t
 }) => {
   const page = await openTab(`${demo}examples/`);
   const bar = page.getByRole('navigation', { name: 'Flotilla' });
-  await expect(bar.getByRole('link')).toHaveText(['Flotilla', 'Docs', 'Visualizer', 'Live', 'Examples']);
+  await expect(bar.getByRole('link')).toHaveText(['Flotilla', 'Docs', 'Learn', 'Visualizer', 'Live', 'Examples']);
   expect(await accessibilityViolations(page)).toEqual([]);
   for (const name of ['Board', 'Booking', 'Chat']) {
     await page.getByRole('link', { name, exact: true }).click();

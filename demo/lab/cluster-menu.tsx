@@ -1,21 +1,10 @@
 /** The menu for the whole cluster: lessons, the trace checker, a new cluster, partitions, and the link to this run. */
 import type { ClusterSetup } from 'flotilla/simulation';
-import { type ReactElement, useContext, useRef, useState } from 'react';
-import {
-  Button,
-  Dialog,
-  DialogTrigger,
-  Header,
-  Menu,
-  MenuItem,
-  MenuSection,
-  MenuTrigger,
-  Popover,
-} from 'react-aria-components';
-import type { Lesson } from '../lessons/lesson.ts';
+import { type ReactElement, type ReactNode, useContext, useRef, useState } from 'react';
+import { Button, Dialog, DialogTrigger, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
 import type { Task } from '../tasks/task.ts';
 import { TaskMenu } from '../tasks/task-menu.tsx';
-import { NotationContext } from '../view/notation.ts';
+import { ControlsContext } from '../view/offered-controls.ts';
 import type { Selection } from '../view/ring.tsx';
 import { addressOf } from './address.ts';
 import { CopyLink } from './copy-link.tsx';
@@ -29,8 +18,8 @@ import { useFrame } from './use-frame.ts';
 
 export interface ClusterMenuProps {
   readonly player: Player;
-  readonly lessonGroups: readonly { readonly title: string; readonly lessons: readonly Lesson[] }[];
-  readonly onLesson: (lesson: Lesson) => void;
+  /** The first menu: that of the lessons, or of the tasks while one is open. */
+  readonly children: ReactNode;
   readonly onTask: (task: Task) => void;
   /** A trace has replaced the cluster. */
   readonly onTrace: () => void;
@@ -44,75 +33,55 @@ export interface ClusterMenuProps {
 }
 
 export function ClusterMenu(props: ClusterMenuProps): ReactElement {
-  const { player, lessonGroups, onLesson, onTask, onTrace, selection, isTaught, onHelp, onProblem, onKey } = props;
-  const hasTools = useContext(NotationContext).has('cluster-tools');
+  const { player, children, onTask, onTrace, selection, isTaught, onHelp, onProblem, onKey } = props;
+  const controls = useContext(ControlsContext);
+  const hasAll = controls.has('rest');
   const file = useRef<HTMLInputElement>(null);
   const [isRemoteShown, setIsRemoteShown] = useState(false);
   return (
     <div className="cluster-menu" role="toolbar" aria-label="Cluster">
-      <MenuTrigger>
-        <Button className="primary">Lessons</Button>
-        <Popover className="popover">
-          <Menu
-            className="menu"
-            onAction={(key) => {
-              const lesson = lessonGroups.flatMap(({ lessons }) => lessons).find(({ id }) => id === key);
-              if (lesson !== undefined) onLesson(lesson);
-            }}
-          >
-            {lessonGroups.map((group) => (
-              <MenuSection key={group.title}>
-                <Header className="menu-heading">{group.title}</Header>
-                {group.lessons.map(({ id, title, about }) => (
-                  <MenuItem key={id} id={id} className="menu-item" textValue={title}>
-                    <strong>{title}</strong> <small>{about}</small>
-                  </MenuItem>
-                ))}
-              </MenuSection>
-            ))}
-            <MenuItem className="menu-item" href="../lecture/">
-              <strong>Lecture</strong>{' '}
-              <small>Raft in 45 minutes, with clicker support and tasks for students’ phones</small>
-            </MenuItem>
-          </Menu>
-        </Popover>
-      </MenuTrigger>
-      <TaskMenu onTask={onTask} />
-      <TraceCheck player={player} onProblem={onProblem} onOpen={onTrace} input={file} />
-      {hasTools && (
+      {children}
+      {hasAll && <TaskMenu onTask={onTask} />}
+      {/* Always mounted, since it also opens the files that are dropped on the page. */}
+      <div hidden={!hasAll}>
+        <TraceCheck player={player} onProblem={onProblem} onOpen={onTrace} input={file} />
+      </div>
+      {hasAll && (
+        <DialogTrigger>
+          <Button>Cluster</Button>
+          <Popover className="popover">
+            <ClusterChoice player={player} />
+          </Popover>
+        </DialogTrigger>
+      )}
+      {controls.has('partition') && <PartitionMenu player={player} />}
+      {controls.has('rules') && <RuleBreaker player={player} />}
+      {hasAll && (
         <>
-          <DialogTrigger>
-            <Button>Cluster</Button>
+          <Share player={player} selection={selection} isTaught={isTaught} />
+          <MenuTrigger>
+            <Button className="last">More</Button>
             <Popover className="popover">
-              <ClusterChoice player={player} />
+              <Menu className="menu">
+                <MenuItem className="menu-item" onAction={() => file.current?.click()}>
+                  Open a trace
+                </MenuItem>
+                <MenuItem
+                  className="menu-item"
+                  onAction={() => {
+                    setIsRemoteShown(true);
+                  }}
+                >
+                  Remote control
+                </MenuItem>
+              </Menu>
             </Popover>
-          </DialogTrigger>
-          <PartitionMenu player={player} />
-          <RuleBreaker player={player} />
+          </MenuTrigger>
+          <Button aria-label="How to read this page" onPress={onHelp}>
+            ?
+          </Button>
         </>
       )}
-      <Share player={player} selection={selection} isTaught={isTaught} />
-      <MenuTrigger>
-        <Button className="last">More</Button>
-        <Popover className="popover">
-          <Menu className="menu">
-            <MenuItem className="menu-item" onAction={() => file.current?.click()}>
-              Open a trace
-            </MenuItem>
-            <MenuItem
-              className="menu-item"
-              onAction={() => {
-                setIsRemoteShown(true);
-              }}
-            >
-              Remote control
-            </MenuItem>
-          </Menu>
-        </Popover>
-      </MenuTrigger>
-      <Button aria-label="How to read this page" onPress={onHelp}>
-        ?
-      </Button>
       <RemoteControl press={onKey} isShown={isRemoteShown} onShow={setIsRemoteShown} />
     </div>
   );

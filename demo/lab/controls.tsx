@@ -12,6 +12,7 @@ import {
   SliderTrack,
 } from 'react-aria-components';
 import { NotationContext } from '../view/notation.ts';
+import { ControlsContext } from '../view/offered-controls.ts';
 import { type Player, speeds } from './player.ts';
 import { useFrame } from './use-frame.ts';
 
@@ -28,60 +29,73 @@ interface TimeControlsProps {
 export function TimeControls({ player, isPresenting, present }: TimeControlsProps): ReactElement {
   const isPlaying = useFrame(player, (frame) => frame.isPlaying);
   const speed = useFrame(player, (frame) => frame.speed);
+  const controls = useContext(ControlsContext);
+  const hasPause = controls.has('pause');
+  const hasTimeline = controls.has('timeline');
   return (
     <div className="time-controls" role="group" aria-label="Time">
-      <Button
-        aria-label="Step back"
-        className="icon"
-        onPress={() => {
-          player.stepBack();
-        }}
-      >
-        <svg viewBox="0 0 24 24" aria-hidden="true">
-          <path d="M6 5v14M19 5L9 12l10 7z" />
-        </svg>
-      </Button>
-      <Button
-        aria-label={isPlaying ? 'Pause' : 'Play'}
-        className="icon primary"
-        onPress={() => {
-          if (isPlaying) player.pause();
-          else player.play();
-        }}
-      >
-        <svg viewBox="0 0 24 24" aria-hidden="true">
-          <path d={isPlaying ? 'M7 5h4v14H7zM14 5h4v14h-4z' : 'M7 4l13 8-13 8z'} />
-        </svg>
-      </Button>
-      <Button aria-label="Step forward" className="icon" onPress={() => void player.stepForward()}>
-        <svg viewBox="0 0 24 24" aria-hidden="true">
-          <path d="M18 5v14M5 5l10 7-10 7z" />
-        </svg>
-      </Button>
-      <label className="speed">
-        <span className="for-readers">Speed</span>
-        <select
-          value={speed}
-          onChange={(event) => {
-            player.setSpeed(Number(event.target.value));
+      {hasTimeline && (
+        <Button
+          aria-label="Step back"
+          className="icon"
+          onPress={() => {
+            player.stepBack();
           }}
         >
-          {speeds.map((one) => (
-            <option key={one} value={one}>{`${one}×`}</option>
-          ))}
-        </select>
-      </label>
-      <Scrubber player={player} />
+          <svg viewBox="0 0 24 24" aria-hidden="true">
+            <path d="M6 5v14M19 5L9 12l10 7z" />
+          </svg>
+        </Button>
+      )}
+      {hasPause && (
+        <Button
+          aria-label={isPlaying ? 'Pause' : 'Play'}
+          className="icon primary"
+          onPress={() => {
+            if (isPlaying) player.pause();
+            else player.play();
+          }}
+        >
+          <svg viewBox="0 0 24 24" aria-hidden="true">
+            <path d={isPlaying ? 'M7 5h4v14H7zM14 5h4v14h-4z' : 'M7 4l13 8-13 8z'} />
+          </svg>
+        </Button>
+      )}
+      {hasTimeline && (
+        <>
+          <Button aria-label="Step forward" className="icon" onPress={() => void player.stepForward()}>
+            <svg viewBox="0 0 24 24" aria-hidden="true">
+              <path d="M18 5v14M5 5l10 7-10 7z" />
+            </svg>
+          </Button>
+          <label className="speed">
+            <span className="for-readers">Speed</span>
+            <select
+              value={speed}
+              onChange={(event) => {
+                player.setSpeed(Number(event.target.value));
+              }}
+            >
+              {speeds.map((one) => (
+                <option key={one} value={one}>{`${one}×`}</option>
+              ))}
+            </select>
+          </label>
+          <Scrubber player={player} />
+        </>
+      )}
       <Verdict player={player} />
-      <Clock player={player} />
-      <Steps player={player} />
-      <Button aria-label={isPresenting ? 'Exit presentation' : 'Present'} className="icon present" onPress={present}>
-        <svg viewBox="0 0 24 24" aria-hidden="true" className="lines">
-          <path
-            d={isPresenting ? 'M9 4v5H4M15 4v5h5M9 20v-5H4M15 20v-5h5' : 'M4 9V4h5M20 9V4h-5M4 15v5h5M20 15v5h-5'}
-          />
-        </svg>
-      </Button>
+      {hasPause && <Clock player={player} />}
+      {hasTimeline && <Steps player={player} />}
+      {(controls.has('rest') || isPresenting) && (
+        <Button aria-label={isPresenting ? 'Exit presentation' : 'Present'} className="icon present" onPress={present}>
+          <svg viewBox="0 0 24 24" aria-hidden="true" className="lines">
+            <path
+              d={isPresenting ? 'M9 4v5H4M15 4v5h5M9 20v-5H4M15 20v-5h5' : 'M4 9V4h5M20 9V4h-5M4 15v5h5M20 15v5h-5'}
+            />
+          </svg>
+        </Button>
+      )}
     </div>
   );
 }

@@ -1,6 +1,7 @@
 /** The help panel: a legend and the keyboard shortcuts. */
 import type { ReactElement } from 'react';
 import { Button, Dialog, Heading, Modal } from 'react-aria-components';
+import { preCandidateMeaning } from '../view/names.ts';
 import { shortcuts } from './shortcuts.ts';
 
 const signs: readonly (readonly [sign: string, meaning: string])[] = [
@@ -32,6 +33,7 @@ export function Help({ isOpen, onClose }: { readonly isOpen: boolean; readonly o
           timer. The outline encloses the members that store the newest entry or vote for the same candidate. Click a
           member, message, link or log entry for details.
         </p>
+        <p>The leader is gold and wears a crown. {preCandidateMeaning}</p>
         <div className="columns">
           <dl className="keys">
             {signs.map(([sign, meaning]) => (

@@ -1,20 +1,25 @@
 /** The lab: a whole cluster in one page, on virtual time, to watch and to break. */
 import { lazy, type ReactElement, Suspense, useCallback, useEffect, useMemo, useState } from 'react';
-import { lessonGroups, lessons } from '../lessons/all.ts';
+import { course, neighboursOf } from '../lessons/all.ts';
+import { LessonMenu } from '../lessons/lesson-menu.tsx';
 import { LessonPanel } from '../lessons/lesson-panel.tsx';
 import type { Lesson } from '../lessons/lesson.ts';
 import { figure2 } from '../lessons/paper-figures.ts';
 import type { Task } from '../tasks/task.ts';
+import { TaskMenu } from '../tasks/task-menu.tsx';
 import { TaskPanel } from '../tasks/task-panel.tsx';
 import { LogLegend } from '../view/log-legend.tsx';
 import { Logs } from '../view/logs.tsx';
 import { fullNotation, NotationContext } from '../view/notation.ts';
+import { allControls, type Control, ControlsContext } from '../view/offered-controls.ts';
 import type { Selection } from '../view/ring.tsx';
 import { Timeline } from '../view/timeline.ts';
 import { readSelection } from './address.ts';
 import { isControlled, notify } from './parent-page.ts';
 import { ClusterMenu } from './cluster-menu.tsx';
 import { TimeControls } from './controls.tsx';
+import { EverythingSwitch } from './everything-switch.tsx';
+import { finishedLessons } from './finished.ts';
 import { Help } from './help.tsx';
 import { LinkPanel } from './link-panel.tsx';
 import { MemberDetails, MemberPanel } from './member-panel.tsx';
@@ -44,6 +49,25 @@ export interface LabProps {
   readonly isKiosk: boolean;
 }
 
+function controlsOf(lesson: Lesson | null, task: Task | null): ReadonlySet<Control> {
+  if (lesson !== null) return new Set(lesson.controls);
+  return task?.controls === undefined ? allControls : new Set(['pause', ...task.controls]);
+}
+
+/** The end of the course. The page reloads at a new fragment, and then shows the checker. */
+const checker = {
+  title: 'Check your own Raft',
+  open: (): void => {
+    location.hash = '#check';
+  },
+};
+
+/** "Learn" and "Visualizer" in the static header are the same page, so the open lesson decides which is current. */
+function markInHeader(isLearning: boolean): void {
+  for (const link of document.querySelectorAll<HTMLAnchorElement>('.masthead a[href*="lab/"]'))
+    link.ariaCurrent = (link.hash === '#learn') === isLearning ? 'page' : null;
+}
+
 export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const player = thePlayer();
   const [problem, setProblem] = useState<string | null>(null);
@@ -51,8 +75,21 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const [lesson, setLesson] = useState<Lesson | null>(null);
   const [firstStep, setFirstStep] = useState(0);
   const [lessonNotation, setLessonNotation] = useState(fullNotation);
-  const notation = lesson === null ? fullNotation : lessonNotation;
   const [task, setTask] = useState<Task | null>(null);
+  const [showsAll, setShowsAll] = useState(false);
+  const notation = useMemo(() => {
+    if (lesson === null) return fullNotation;
+    return showsAll ? new Set([...lessonNotation, ...fullNotation]) : lessonNotation;
+  }, [lesson, lessonNotation, showsAll]);
+  const controls = useMemo(() => (showsAll ? allControls : controlsOf(lesson, task)), [lesson, task, showsAll]);
+  const [finished, setFinished] = useState(finishedLessons.read);
+  const finish = useCallback(({ id }: Lesson) => {
+    finishedLessons.add(id);
+    setFinished((before) => new Set([...before, id]));
+  }, []);
+  useEffect(() => {
+    markInHeader(lesson !== null);
+  }, [lesson]);
   const [span, setSpan] = useState(usualSpanMs);
   const [isPresenting, present] = usePresenting();
   const [isHelping, setIsHelping] = useState(false);
@@ -116,8 +153,9 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const flight = useFrame(player, ({ time }) =>
     selection?.kind === 'message' ? recording.flights(time).find(({ id }) => id === selection.id) : undefined,
   );
-  const next = lesson === null ? undefined : lessons[lessons.indexOf(lesson) + 1];
-  const previous = lesson === null ? undefined : lessons[lessons.indexOf(lesson) - 1];
+  const { previous, next } = lesson === null ? {} : neighboursOf(lesson);
+  const afterLast = lesson === course.at(-1) ? checker : null;
+  const following = next === undefined ? afterLast : { title: next.title, open: () => begin(next) };
   const backOut = (): void => {
     if (isControlled) notify({ over: 'back' });
     else if (previous !== undefined) begin(previous, previous.steps.length);
@@ -126,13 +164,12 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   if (member !== undefined && !hasChosenMember) setHasChosenMember(true);
   const isHinted = !hasChosenMember && selection === null && lesson === null && recordedMs === null && !isKiosk;
   const isTaught = lesson !== null || task !== null;
+  const everythingSwitch = <EverythingSwitch isOn={showsAll} onChange={setShowsAll} />;
   const workbench = (
     <div className="workbench">
       {!isEmbedded && (
         <ClusterMenu
           player={player}
-          lessonGroups={lessonGroups}
-          onLesson={begin}
           onTask={beginTask}
           onTrace={() => {
             setLesson(null);
@@ -146,9 +183,15 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
           onKey={(key) => {
             press(key, context);
           }}
-        />
+        >
+          {task === null || controls.has('rest') ? (
+            <LessonMenu lesson={lesson} finished={finished} onLesson={begin} />
+          ) : (
+            <TaskMenu onTask={beginTask} />
+          )}
+        </ClusterMenu>
       )}
-      {isEmbedded && task !== null && (
+      {isEmbedded && task !== null && controls.has('partition') && (
         <div className="cluster-menu for-task" role="toolbar" aria-label="Cluster">
           <PartitionMenu player={player} />
         </div>
@@ -183,10 +226,8 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
             firstStep={firstStep}
             onStep={keepStep}
             onNotation={setLessonNotation}
-            next={isEmbedded ? null : (next ?? null)}
-            onNext={() => {
-              if (next !== undefined) begin(next);
-            }}
+            onFinish={finish}
+            next={isEmbedded ? null : following}
             onPrevious={isControlled || (!isEmbedded && previous !== undefined) ? backOut : null}
             onEnd={
               isEmbedded
@@ -196,7 +237,9 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
                     history.replaceState(null, '', location.pathname + location.search);
                   }
             }
-          />
+          >
+            {everythingSwitch}
+          </LessonPanel>
         )}
         {lesson?.id === figure2.id && (
           <Suspense>
@@ -213,7 +256,9 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
               setTask(null);
               history.replaceState(null, '', location.pathname + location.search);
             }}
-          />
+          >
+            {everythingSwitch}
+          </TaskPanel>
         )}
       </aside>
       <div className="under">
@@ -228,7 +273,9 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
           </MemberPanel>
         )}
         {flight !== undefined && <MessagePanel player={player} flight={flight} />}
-        {selection?.kind === 'link' && <LinkPanel player={player} between={selection.between} />}
+        {selection?.kind === 'link' && controls.has('links') && (
+          <LinkPanel player={player} between={selection.between} />
+        )}
         {notation.has('space-time') && (
           <section className="time-view" aria-label="Space-time diagram">
             <SpaceTimeView
@@ -251,7 +298,11 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
       />
     </div>
   );
-  return <NotationContext value={notation}>{workbench}</NotationContext>;
+  return (
+    <NotationContext value={notation}>
+      <ControlsContext value={controls}>{workbench}</ControlsContext>
+    </NotationContext>
+  );
 }
 
 interface LogsProps {

@@ -1,6 +1,8 @@
 /** The entry of the lab. */
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
+import { lessonToResume } from '../lessons/all.ts';
+import { finishedLessons } from './finished.ts';
 import { Lab } from './lab.tsx';
 import { isSandboxed } from './start-worker.ts';
 import { keepOffline } from '../shared/keep-offline.ts';
@@ -18,6 +20,9 @@ addEventListener('hashchange', ({ newURL }) => {
   history.replaceState(null, '', newURL);
   location.reload();
 });
+
+// "Learn" in the header continues the course.
+if (location.hash === '#learn') history.replaceState(null, '', `#lesson=${lessonToResume(finishedLessons.read()).id}`);
 
 const root = document.querySelector('#root');
 if (root === null) throw new Error('the page has no root');

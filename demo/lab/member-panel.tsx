@@ -1,9 +1,19 @@
 /** The detail panel of a member: its state, the available actions, and explanations of its decisions. */
 import { lastOf, type LinkRecord, type MemberPicture, newestDecisions, type NodeId } from 'flotilla/devtools';
 import type { ClusterAction } from 'flotilla/simulation';
-import { memo, type ReactElement, type ReactNode, type SyntheticEvent, useEffect, useRef, useState } from 'react';
+import {
+  memo,
+  type ReactElement,
+  type ReactNode,
+  type SyntheticEvent,
+  useContext,
+  useEffect,
+  useRef,
+  useState,
+} from 'react';
 import { Button } from 'react-aria-components';
-import { letterOf, standing, withLetters } from '../view/names.ts';
+import { letterOf, preCandidateMeaning, standing, withLetters } from '../view/names.ts';
+import { type Control, ControlsContext } from '../view/offered-controls.ts';
 import { whyNotCommitted } from '../view/timeline.ts';
 import type { Frame, Player } from './player.ts';
 import { useFrame } from './use-frame.ts';
@@ -13,6 +23,13 @@ type ScriptedAction = readonly [
   kind: Extract<ClusterAction, { readonly member: unknown }>['kind'],
   title: string,
 ];
+
+/** The actions that a task can offer by themselves. */
+const controlFor: Partial<Record<ScriptedAction[1], Control>> = {
+  crash: 'crash',
+  start: 'crash',
+  'time-out': 'time-out',
+};
 
 /** What decides about what can be done to a member. */
 interface MemberActionsProps {
@@ -68,6 +85,7 @@ interface MemberProps {
 /** What can be done to a member. */
 export function MemberPanel({ player, id, children }: MemberProps & { readonly children?: ReactNode }): ReactNode {
   const member = useFrame(player, ({ picture }) => picture.members.get(id));
+  const canWrite = useContext(ControlsContext).has('write');
   const panel = useRef<HTMLElement>(null);
   // On a phone the buttons are below the ring. `scrollIntoView` would move the slides around a frame as well.
   useEffect(() => {
@@ -85,7 +103,7 @@ export function MemberPanel({ player, id, children }: MemberProps & { readonly c
         <h2>
           {name} <small>{standing(member)}</small>
         </h2>
-        {condition === 'running' && <Client player={player} id={id} />}
+        {condition === 'running' && canWrite && <Client player={player} id={id} />}
       </header>
       <MemberActions
         player={player}
@@ -120,6 +138,7 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
         <Fact name="Applied" value={applied} />
         {appliedState !== undefined && <Fact name="State" value={appliedState || 'empty'} />}
       </dl>
+      {role === 'pre-candidate' && member.condition === 'running' && <p className="why">{preCandidateMeaning}</p>}
       {waiting !== null && <p className="why">{waiting}</p>}
       <Decisions player={player} id={id} />
     </section>
@@ -128,10 +147,12 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
 
 const MemberActions = memo(function MemberActions(props: MemberActionsProps): ReactElement {
   const { player, id } = props;
+  const controls = useContext(ControlsContext);
+  const offered = actionsFor(props).filter(([, kind]) => controls.has(controlFor[kind] ?? 'rest'));
   return (
     <div className="button-row">
-      <CutOff player={player} id={id} />
-      {actionsFor(props).map(([label, kind, title]) => (
+      {controls.has('isolate') && <CutOff player={player} id={id} />}
+      {offered.map(([label, kind, title]) => (
         <span key={kind} title={title}>
           <Button onPress={() => void player.act({ kind, member: id } as ClusterAction)}>{label}</Button>
         </span>
@@ -181,6 +202,7 @@ function CutOff({ player, id }: MemberProps): ReactElement {
 /** A client that writes and reads through this member. */
 const Client = memo(function Client({ player, id }: { readonly player: Player; readonly id: NodeId }): ReactElement {
   const written = useFrame(player, ({ run }) => run.actions.filter(([, { kind }]) => kind === 'write').length);
+  const canRead = useContext(ControlsContext).has('rest');
   const [typed, setTyped] = useState<number | null>(null);
   // Each write has a value of its own, whichever member takes it.
   const value = typed ?? written + 1;
@@ -204,7 +226,7 @@ const Client = memo(function Client({ player, id }: { readonly player: Player; r
       <Button type="submit" className="primary">
         Write
       </Button>
-      <Button onPress={() => void player.act({ kind: 'read', member: id, key: 'x' })}>Read</Button>
+      {canRead && <Button onPress={() => void player.act({ kind: 'read', member: id, key: 'x' })}>Read</Button>}
     </form>
   );
 });

@@ -1,8 +1,9 @@
 /** The detail panel of a message in flight: its fields, and the faults that can be applied to it. */
 import type { FlightRecord } from 'flotilla/devtools';
-import type { ReactElement } from 'react';
+import { type ReactElement, useContext } from 'react';
 import { Button } from 'react-aria-components';
 import { letterOf, styleOf } from '../view/names.ts';
+import { ControlsContext } from '../view/offered-controls.ts';
 import { describeRpc } from '../view/rpc-fields.ts';
 import type { Player } from './player.ts';
 
@@ -15,6 +16,7 @@ export function MessagePanel({
 }): ReactElement {
   const { source, fields } = describeRpc(msg);
   const summary = styleOf(msg)?.text ?? msg.kind;
+  const hasFaults = useContext(ControlsContext).has('rest');
   return (
     <section className="panel message" aria-label="Message">
       <h2>
@@ -30,11 +32,13 @@ export function MessagePanel({
         ))}
       </dl>
       <p className="quiet">{source}.</p>
-      <div className="button-row">
-        <Button onPress={() => void player.act({ kind: 'drop', flight: id })}>Drop</Button>
-        <Button onPress={() => void player.act({ kind: 'repeat', flight: id })}>Duplicate</Button>
-        <Button onPress={() => void player.act({ kind: 'delay', flight: id, ms: 1000 })}>Delay by 1 s</Button>
-      </div>
+      {hasFaults && (
+        <div className="button-row">
+          <Button onPress={() => void player.act({ kind: 'drop', flight: id })}>Drop</Button>
+          <Button onPress={() => void player.act({ kind: 'repeat', flight: id })}>Duplicate</Button>
+          <Button onPress={() => void player.act({ kind: 'delay', flight: id, ms: 1000 })}>Delay by 1 s</Button>
+        </div>
+      )}
     </section>
   );
 }

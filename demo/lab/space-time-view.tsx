@@ -1,6 +1,7 @@
 /** The lab's space-time diagram, with its display options. */
-import { type ReactElement, useState } from 'react';
+import { type ReactElement, useContext, useState } from 'react';
 import { Button, ToggleButton } from 'react-aria-components';
+import { ControlsContext } from '../view/offered-controls.ts';
 import type { Selection } from '../view/ring.tsx';
 import { SpaceTime } from '../view/space-time.tsx';
 import type { Timeline } from '../view/timeline.ts';
@@ -18,6 +19,7 @@ interface SpaceTimeViewProps {
 
 export function SpaceTimeView({ player, timeline, selection, span, zoom, seek }: SpaceTimeViewProps): ReactElement {
   const [hidesHeartbeats, setHidesHeartbeats] = useState(false);
+  const hasOptions = useContext(ControlsContext).has('timeline');
   const time = useFrame(player, (frame) => frame.time);
   return (
     <>
@@ -30,27 +32,29 @@ export function SpaceTimeView({ player, timeline, selection, span, zoom, seek }:
         selection={selection}
         onSeek={seek}
       />
-      <div className="time-options">
-        <Button
-          aria-label="Zoom in"
-          onPress={() => {
-            zoom(0.5);
-          }}
-        >
-          +
-        </Button>
-        <Button
-          aria-label="Zoom out"
-          onPress={() => {
-            zoom(2);
-          }}
-        >
-          −
-        </Button>
-        <ToggleButton aria-label="Hide heartbeats" isSelected={hidesHeartbeats} onChange={setHidesHeartbeats}>
-          ♥
-        </ToggleButton>
-      </div>
+      {hasOptions && (
+        <div className="time-options">
+          <Button
+            aria-label="Zoom in"
+            onPress={() => {
+              zoom(0.5);
+            }}
+          >
+            +
+          </Button>
+          <Button
+            aria-label="Zoom out"
+            onPress={() => {
+              zoom(2);
+            }}
+          >
+            −
+          </Button>
+          <ToggleButton aria-label="Hide heartbeats" isSelected={hidesHeartbeats} onChange={setHidesHeartbeats}>
+            ♥
+          </ToggleButton>
+        </div>
+      )}
     </>
   );
 }

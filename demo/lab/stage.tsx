@@ -5,6 +5,7 @@ import { Button } from 'react-aria-components';
 import { requestsAt } from '../view/client-requests.ts';
 import { withLetters } from '../view/names.ts';
 import { NotationContext } from '../view/notation.ts';
+import { ControlsContext } from '../view/offered-controls.ts';
 import { Ring, type Selection } from '../view/ring.tsx';
 import { brokenRules } from './broken-rules.ts';
 import type { Player } from './player.ts';
@@ -24,6 +25,7 @@ interface StageProps {
 export function Stage({ player, selection, onSelect, problem }: StageProps): ReactElement {
   const frame = useFrame(player, (shown) => shown);
   const hasClients = useContext(NotationContext).has('clients');
+  const canReplay = useContext(ControlsContext).has('rules');
   const onLink = useCallback(
     (one: NodeId, other: NodeId) => {
       onSelect({ kind: 'link', between: [one, other] });
@@ -49,16 +51,18 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
       {run.setup.broken !== null && frame.recorded === null && (
         <p className="broken-rule">
           Broken rule: {broken?.description ?? run.setup.broken}{' '}
-          <Button
-            onPress={() => {
-              void player.open({ ...run, setup: { ...run.setup, broken: null } }, time).then(() => {
-                player.seek(0);
-                player.play();
-              });
-            }}
-          >
-            Replay with the rule intact
-          </Button>
+          {canReplay && (
+            <Button
+              onPress={() => {
+                void player.open({ ...run, setup: { ...run.setup, broken: null } }, time).then(() => {
+                  player.seek(0);
+                  player.play();
+                });
+              }}
+            >
+              Replay with the rule intact
+            </Button>
+          )}
         </p>
       )}
       {harm !== null && harm.at <= time + 1 ? (

@@ -185,7 +185,10 @@ export const replication: Lesson = {
         question: 'What happens to x = 3?',
         answers: ['It is lost', 'The client has to retry it', 'The leader replicates it to the follower'],
         right: 2,
-        because: 'Three members now have the entry. The leader commits it and responds to the client.',
+        because:
+          'Each AppendEntries names the index and term of the entry before the new ones. A follower that lacks ' +
+          'that entry rejects the message, and the leader tries an earlier one. This is the consistency check ' +
+          '(§5.3). Three members now have the entry. The leader commits it and responds to the client.',
       },
       actions: [{ kind: 'start', member: 'gone' }],
       until: 'receives success',
@@ -242,7 +245,8 @@ export const partition: Lesson = {
         right: 0,
         because:
           'The old leader sees term 2 and steps down. Followers delete entries that conflict with the leader’s ' +
-          'log (§5.3). The write was never acknowledged, so no guarantee is violated.',
+          'log (§5.3). The write was never acknowledged, so no guarantee is violated. Logs that agree on the ' +
+          'term at some index also agree on everything up to it. This rule is called Log Matching.',
       },
       actions: [{ kind: 'heal-all' }],
       until: 4000,
@@ -275,7 +279,8 @@ export const restriction: Lesson = {
         right: 1,
         because:
           'The other member denies its vote, starts its own election and wins. The log whose last entry has the ' +
-          'higher term is more up to date. If the terms are equal, the longer log is (§5.4.1).',
+          'higher term is more up to date. If the terms are equal, the longer log is (§5.4.1). So every new ' +
+          'leader already has all committed entries. This rule is called Leader Completeness.',
       },
       actions: [{ kind: 'crash', member: 'leader' }, { kind: 'heal-all' }, { kind: 'time-out', member: 'behind' }],
       until: 'becomes leader',
@@ -289,6 +294,7 @@ export const disks: Lesson = {
   about: 'What must a member persist before it responds?',
   setup: three,
   source: 'Raft paper, figure 2',
+  controls: ['pause', 'rules'],
   assumes: [...basicNotation, 'states', 'clients'],
   steps: [
     written,
@@ -308,7 +314,6 @@ export const disks: Lesson = {
         because:
           'A member that loses its vote could vote twice in one term (figure 2). To see it, choose “Break a rule”, ' +
           'then “A member forgets its vote in a crash”.',
-        introduces: ['cluster-tools'],
       },
       actions: [
         { kind: 'crash', member: 'follower', after: 600 },

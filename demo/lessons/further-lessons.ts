@@ -18,7 +18,7 @@ export const preVote: Lesson = {
       say:
         'One follower is isolated, and its election timer expires repeatedly. Flotilla adds Pre-Vote to the ' +
         'paper: before a member increments its term, it checks that a majority would vote for it (the messages ' +
-        'marked “?”).',
+        'marked “?”). While it asks, it is a pre-candidate: it has not voted for itself yet.',
       ask: {
         question: 'What happens to the follower’s term?',
         answers: ['It stays the same', 'It increases each time', 'It resets to 0'],

@@ -1,9 +1,18 @@
 /** Shows a lesson: says what to look at, asks what will happen, and plays it. */
-import { type ReactElement, useEffect, useLayoutEffect, useState, useSyncExternalStore } from 'react';
+import {
+  type ReactElement,
+  type ReactNode,
+  useContext,
+  useEffect,
+  useLayoutEffect,
+  useState,
+  useSyncExternalStore,
+} from 'react';
 import { Button } from 'react-aria-components';
 import type { Player } from '../lab/player.ts';
 import { controlBy } from '../lab/step-control.ts';
-import { fullNotation, type Notation } from '../view/notation.ts';
+import type { Notation } from '../view/notation.ts';
+import { ControlsContext } from '../view/offered-controls.ts';
 import { type Lesson, notationAt, type Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 
@@ -17,11 +26,14 @@ interface LessonPanelProps {
   readonly onNotation: (notation: Notation) => void;
   /** Null in a frame: the page around it says what comes next. */
   readonly onEnd: (() => void) | null;
-  /** The lesson after this one; null after the last, and in a frame. */
-  readonly next: Lesson | null;
-  readonly onNext: () => void;
+  /** The student has played the last step. */
+  readonly onFinish: (lesson: Lesson) => void;
+  /** What follows this lesson; null after the last topic, and in a frame. */
+  readonly next: { readonly title: string; readonly open: () => void } | null;
   /** Goes back from the start of this lesson to the previous one; null if there is none. */
   readonly onPrevious: (() => void) | null;
+  /** Shown after the buttons. */
+  readonly children: ReactNode;
 }
 
 /** A command stays in one line. */
@@ -30,7 +42,8 @@ const whole = (text: string): string => text.replaceAll(' = ', '\u00A0=\u00A0');
 const forward = { introduced: 'Show me', playing: 'Skip to the end', shown: 'Continue' } as const;
 
 export function LessonPanel(props: LessonPanelProps): ReactElement | null {
-  const { lesson, player, firstStep, onStep, onNotation, onEnd, next, onNext, onPrevious } = props;
+  const { lesson, player, firstStep, onStep, onNotation, onEnd, onFinish, next, onPrevious, children } = props;
+  const hasAllControls = useContext(ControlsContext).has('rest');
   const [lessonPlayer] = useState(() => new LessonPlayer(lesson, player, firstStep));
   const { place, answers } = useSyncExternalStore(lessonPlayer.subscribe, () => lessonPlayer.state);
   useEffect(() => lessonPlayer.start(), [lessonPlayer]);
@@ -39,11 +52,16 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
     onStep(place.step);
   }, [onStep, place.step]);
   const isShown = place.phase === 'shown';
-  const [showsAll, setShowsAll] = useState(false);
   useLayoutEffect(() => {
-    const introduced = notationAt(lesson, place.step, isShown);
-    onNotation(showsAll ? new Set([...introduced, ...fullNotation]) : introduced);
-  }, [onNotation, lesson, place.step, isShown, showsAll]);
+    onNotation(notationAt(lesson, place.step, isShown));
+  }, [onNotation, lesson, place.step, isShown]);
+  const isOver = isShown && place.step === lesson.steps.length - 1;
+  // Going back from the next lesson opens this one at its end, which does not finish it.
+  const [firstPlace] = useState(place);
+  const isFinished = isOver && place !== firstPlace;
+  useEffect(() => {
+    if (isFinished) onFinish(lesson);
+  }, [isFinished, lesson, onFinish]);
   // On a phone, the button that plays a step is far below the ring. `scrollIntoView` would also move an embedding page.
   useEffect(() => {
     const top = document.querySelector('.stage')?.getBoundingClientRect().top ?? 0;
@@ -54,7 +72,7 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   if (step === undefined) return null;
   const { ask } = step;
   const answer = answers.get(place.step) ?? null;
-  const isOver = isShown && place.step === lesson.steps.length - 1;
+  const canGoBack = place.step > 0 || place.phase !== 'introduced' || onPrevious !== null;
   return (
     <section className="panel lesson" aria-label="Lesson">
       <h2>
@@ -76,15 +94,16 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
         />
       )}
       <div className="button-row">
-        <Button
-          aria-label="Back"
-          isDisabled={place.step === 0 && place.phase === 'introduced' && onPrevious === null}
-          onPress={() => {
-            if (!lessonPlayer.back()) onPrevious?.();
-          }}
-        >
-          ←
-        </Button>
+        {canGoBack && (
+          <Button
+            aria-label="Back"
+            onPress={() => {
+              if (!lessonPlayer.back()) onPrevious?.();
+            }}
+          >
+            ←
+          </Button>
+        )}
         {!isOver && (
           <Button
             key={place.phase}
@@ -100,21 +119,14 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
           </Button>
         )}
         {isOver && next !== null && (
-          <Button className="primary" autoFocus onPress={onNext}>
+          <Button className="primary" autoFocus onPress={next.open}>
             Next: {next.title}
           </Button>
         )}
-        {onEnd !== null && <Button onPress={onEnd}>End the lesson</Button>}
-        <label className="all-details">
-          <input
-            type="checkbox"
-            checked={showsAll}
-            onChange={({ target }) => {
-              setShowsAll(target.checked);
-            }}
-          />
-          All details
-        </label>
+        {onEnd !== null && (hasAllControls || (isOver && next === null)) && (
+          <Button onPress={onEnd}>End the lesson</Button>
+        )}
+        {children}
       </div>
     </section>
   );

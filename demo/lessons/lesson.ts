@@ -5,6 +5,7 @@
 import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
 import type { ClusterAction, ClusterSetup } from 'flotilla/simulation';
 import { fullNotation, type Notation, type NotationPart } from '../view/notation.ts';
+import type { Control } from '../view/offered-controls.ts';
 import { leaderOf, type Timeline } from '../view/timeline.ts';
 
 /** A question with its answers. */
@@ -62,6 +63,8 @@ export interface Lesson {
   readonly setup: Partial<ClusterSetup>;
   /** The parts of the drawing that the lesson needs from earlier lessons. If omitted, everything is drawn. */
   readonly assumes?: readonly NotationPart[];
+  /** The controls that its texts ask for, besides the lesson's own buttons. */
+  readonly controls?: readonly Control[];
   readonly steps: readonly Step[];
   /** Where to read more. */
   readonly source: string;

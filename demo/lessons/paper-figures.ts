@@ -128,12 +128,14 @@ export const figure7: Lesson = {
     ],
   },
   source: 'Raft paper, section 5.3',
-  assumes: [...basicNotation, 'clients', 'conflicts', 'progress', 'no-ops'],
+  assumes: [...basicNotation, 'clients', 'conflicts', 'progress'],
+  controls: ['pause'],
   steps: [
     {
       say:
         'S1 is the member at the top of the figure and is about to become leader in term 8. S2 to S7 have the ' +
-        'logs (a) to (f).',
+        'logs (a) to (f). Only the terms matter here, so each entry is a no-op (·): it has no command (figure 7).',
+      introduces: ['no-ops'],
       ask: {
         question: 'Which of these six logs can occur in Raft?',
         answers: ['All six', 'Only (a) and (b), which are missing entries', 'All but (f)'],
@@ -145,7 +147,9 @@ export const figure7: Lesson = {
       until: 1000,
     },
     {
-      say: 'S1 starts an election. It needs four of seven votes.',
+      say:
+        'S1 starts an election. It needs four of seven votes. A member refuses a candidate if its own log ends ' +
+        'in a higher term, or ends in the same term and is longer (§5.4.1). The next lesson shows why.',
       ask: {
         question: 'Which members deny their vote to S1?',
         answers: ['S7, which has the most entries from old terms', 'S4 and S5', 'None'],
@@ -160,7 +164,8 @@ export const figure7: Lesson = {
     {
       say:
         'For each follower, S1 decreases nextIndex (△) until the two logs match, then sends the entries after ' +
-        'that point (§5.3).',
+        'that point (§5.3). A follower answers ✗ while the consistency check fails. Pause and click a message ' +
+        'to see what it compares: prevLogIndex and prevLogTerm.',
       ask: {
         question: 'Which members will keep entries that the leader does not have?',
         answers: ['S6 and S7', 'None', 'S4 and S5'],
@@ -172,7 +177,9 @@ export const figure7: Lesson = {
       until: 5000,
     },
     {
-      say: 'A client sends x = 8. S1 replicates it as entry 11, which makes all seven logs identical.',
+      say:
+        'A client sends x = 8. S1 replicates it as entry 11, which makes all seven logs identical. Thanks to Log ' +
+        'Matching, a single matching entry proves that all entries before it match too (§5.3).',
       actions: [writes('S1', '8')],
       until: 2000,
     },
@@ -272,7 +279,7 @@ export const figure8: Lesson = {
         right: 2,
         because:
           'Entry 3 is from term 4, so S1 commits it, which also commits entry 2. S2 and S3 deny their votes, and S5' +
-          ' gets only two of five.',
+          ' gets only two of five. Committing only this way preserves Leader Completeness.',
       },
       from: 2,
       actions: [heals, apart('S1', 'S2', 'S3'), { ...crashes('S1'), after: 'Entry 3 is committed' }, ...d.slice(1)],
@@ -339,8 +346,10 @@ export const figure10: Lesson = {
     },
     {
       say:
-        'The leader makes all five members voters. Here each member switches directly, when it learns that the ' +
-        'entry is committed (§6). A partition cuts off S1 and S2 before they switch.',
+        'The leader makes all five members voters, without joint consensus. In Flotilla, a member switches when it ' +
+        'learns that the entry is committed. In the paper, it switches as soon as the entry is in its log, ' +
+        'committed or not (§6). Either way, members switch at different times. A partition cuts off S1 and S2 ' +
+        'before they switch.',
       actions: [all, { ...apart('S1', 'S2'), after: 'Voters: S1 S2 S3 S4 S5.' }],
       until: 2000,
     },
@@ -407,5 +416,3 @@ export const figure11: Lesson = {
     },
   ],
 };
-
-export const paperFigures: readonly Lesson[] = [figure2, figure6, figure7, figure8, figure8Broken, figure10, figure11];

@@ -21,6 +21,7 @@ export const twoGone: Task = {
   aim: 'Commit a command while two of the five members are down.',
   setup: five,
   from: 6000,
+  controls: ['crash', 'write'],
   hints: [
     'Click a member. “Crash” stops its process.',
     'Crash two followers. Then click the leader and write a value.',
@@ -59,6 +60,7 @@ export const twoLeaders: Task = {
   aim: 'Make two members leader at the same time.',
   setup: five,
   from: 6000,
+  controls: ['isolate'],
   hints: [
     'A leader steps down when it sees a higher term. Keep it from seeing one.',
     'Click the leader and isolate it. Then wait until the other members elect a new leader.',
@@ -123,6 +125,7 @@ export const oneCut: Task = {
   aim: 'Make the cluster unavailable with one partition: all four members are running, but a write gets no response.',
   setup: four,
   from: 6000,
+  controls: ['partition', 'write'],
   hints: [
     'How many of four members form a majority? The “Partition” menu cuts several links at once.',
     'Choose “Two halves”. Then click the leader, write a value and wait.',
@@ -180,10 +183,11 @@ export const splitVote: Task = {
   aim: 'Cause a split vote: an election that no candidate wins.',
   setup: four,
   from: 6000,
+  controls: ['time-out'],
   hints: [
     'Two members must become candidates in the same term. While the simulation is paused, you can take several ' +
       'actions at the same instant.',
-    'Pause. Choose “Time out” on each follower in turn. Then press Play.',
+    'Let time run, and press Pause. Choose “Time out” on each follower in turn. Then press Play.',
   ],
   checker: () => {
     let earlier: number | null = null;
@@ -257,8 +261,9 @@ export const behind: Task = {
     [6100, { kind: 'write', member: 'S1' as NodeId, key: 'x', value: '1' }],
   ],
   from: 8000,
+  controls: ['partition', 'time-out'],
   hints: [
-    'Heal the links. Then choose “Time out” on S5 and watch the responses.',
+    'Heal the links in the “Partition” menu. Then choose “Time out” on S5 and watch the responses.',
     'Heal the links and wait until S5 has caught up. Then choose “Time out”.',
   ],
   checker:

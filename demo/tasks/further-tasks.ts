@@ -24,10 +24,11 @@ export const lostEntry: Task = {
   aim: 'Append an entry on a leader, then make it disappear from every log.',
   setup: five,
   from: 6000,
+  controls: ['isolate', 'write'],
   hints: [
     'The entry must not be committed, so keep the leader from replicating it.',
     'Isolate the leader and send it a write. Once the other members have elected a new leader, send that one a ' +
-      'write too. Then heal all links.',
+      'write too. Then reconnect the old leader.',
   ],
   checker: () => {
     /** The commands that leaders have taken into their logs, as long as they are not committed. */
@@ -76,6 +77,7 @@ export const buildFigure8: Task = {
   aim: 'An entry that is stored on a majority can still be overwritten. Reproduce figure 8 of the paper, (a) to (c).',
   setup: { ...five, sendsSingly: true },
   from: 6000,
+  controls: ['partition', 'isolate', 'write', 'crash', 'time-out', 'timeline'],
   hints: [
     'First, a leader replicates an entry to only one follower. Then a member without that entry becomes leader ' +
       'and appends a different entry, which no other member receives. Then the first leader is elected again.',
@@ -134,6 +136,7 @@ export const tooFarBehind: Task = {
   aim: 'Restart a member that is so far behind that it needs a snapshot.',
   setup: { ...three, snapshotEntries: 4 },
   from: 6000,
+  controls: ['crash', 'write'],
   hints: [
     'These members take a snapshot every four entries and then compact their logs.',
     'Crash a follower. Send the leader seven writes, and wait until the old entries turn grey. Then restart the ' +
@@ -184,6 +187,7 @@ export const slow: Task = {
   aim: 'Make a client wait for five seconds while all members are running and no link is cut.',
   setup: { seed: 7, members: 3 },
   from: 6000,
+  controls: ['links', 'write'],
   hints: [
     'Click a link between two members to add latency or message loss.',
     'Set the latency on both of the leader’s links to three seconds in each direction. Then write a value.',

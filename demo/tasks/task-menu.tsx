@@ -1,8 +1,8 @@
 /** All tasks, with a mark on those that were done in this browser. */
 import type { ReactElement } from 'react';
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
+import { finishedTasks } from '../lab/finished.ts';
 import { tasks } from './all.ts';
-import { doneTasks } from './done-tasks.ts';
 import type { Task } from './task.ts';
 
 interface TaskMenuProps {
@@ -23,7 +23,7 @@ export function TaskMenu({ label = 'Tasks', onTask }: TaskMenuProps): ReactEleme
 
 /** Recreated whenever the menu opens, so that the marks are current. */
 function TaskList({ onTask }: Pick<TaskMenuProps, 'onTask'>): ReactElement {
-  const done = doneTasks();
+  const done = finishedTasks.read();
   return (
     <Menu
       className="menu"

@@ -1,13 +1,14 @@
-/** Shows a task's goal and the student's progress. The student can use all of the lab's controls. */
+/** Shows a task's goal and the student's progress. */
 import { readSetup } from 'flotilla/simulation';
-import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
+import { type ReactElement, type ReactNode, useContext, useEffect, useMemo, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';
+import { finishedTasks } from '../lab/finished.ts';
 import { notify } from '../lab/parent-page.ts';
 import type { Frame, Player } from '../lab/player.ts';
 import { controlBy } from '../lab/step-control.ts';
 import { useFrame } from '../lab/use-frame.ts';
+import { ControlsContext } from '../view/offered-controls.ts';
 import { tasks } from './all.ts';
-import { rememberDone } from './done-tasks.ts';
 import { Attempt, firstAct, type Task } from './task.ts';
 import './task.css';
 
@@ -17,6 +18,8 @@ interface TaskPanelProps {
   readonly onEnd: () => void;
   /** Another task is wanted. */
   readonly onTask: (task: Task) => void;
+  /** Shown after the buttons. */
+  readonly children: ReactNode;
 }
 
 /** Another seed is as good as this one. Broken rules, other members, and a past in which less was done are not. */
@@ -27,13 +30,30 @@ function isOnTask({ setup, before = [] }: Task, { run, recorded }: Frame): boole
   );
 }
 
-async function begin({ setup, before = [], from }: Task, player: Player): Promise<void> {
-  player.pause();
-  await player.open({ setup: readSetup(setup), actions: before }, from);
-  if (!matchMedia('(prefers-reduced-motion: reduce)').matches) player.play();
+/**
+ * Starts the playback at the student's first action, whose effect would otherwise never show. Once time has run, a
+ * pause is the student's own, in which to take several actions at the same instant.
+ */
+function playAtFirstAction(task: Task, player: Player): void {
+  const stop = player.subscribe(() => {
+    const { isPlaying, run } = player.frame;
+    const isOpen = isOnTask(task, player.frame);
+    if (isOpen && !isPlaying && firstAct(task, run.actions) === null) return;
+    stop();
+    if (isOpen) player.play();
+  });
 }
 
-export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): ReactElement {
+async function begin(task: Task, player: Player): Promise<void> {
+  const { setup, before = [], from } = task;
+  player.pause();
+  await player.open({ setup: readSetup(setup), actions: before }, from);
+  if (matchMedia('(prefers-reduced-motion: reduce)').matches) playAtFirstAction(task, player);
+  else player.play();
+}
+
+export function TaskPanel({ task, player, onEnd, onTask, children }: TaskPanelProps): ReactElement {
+  const hasAllControls = useContext(ControlsContext).has('rest');
   const [hints, setHints] = useState(0);
   const [isDone, setIsDone] = useState(false);
   const panel = useRef<HTMLElement>(null);
@@ -57,7 +77,7 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
     player.pause();
     player.seek(doneAt);
     setIsDone(true);
-    rememberDone(task.id);
+    finishedTasks.add(task.id);
     notify({ done: task.id });
   }, [doneAt, isDone, player, task]);
   // On a phone, the student may be further down. On a low screen, the reason is at the end of the panel.
@@ -137,9 +157,12 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
           </Button>
         )}
         <Button onPress={again}>Start over</Button>
-        <Button className="elsewhere" onPress={onEnd}>
-          End the task
-        </Button>
+        {(hasAllControls || isDone) && (
+          <Button className="elsewhere" onPress={onEnd}>
+            End the task
+          </Button>
+        )}
+        {children}
       </div>
     </section>
   );

@@ -4,6 +4,7 @@
  */
 import type { Picture, Recording, TraceRecord } from 'flotilla/devtools';
 import type { ClusterRun, ClusterSetup } from 'flotilla/simulation';
+import type { Control } from '../view/offered-controls.ts';
 
 /** A part of the aim, and what is true of it now: `2 leaders now: S1 of term 1, S3 of term 2`. */
 export interface Goal {
@@ -35,6 +36,8 @@ export interface Task {
   readonly before?: ClusterRun['actions'];
   /** When the student comes, in milliseconds since the beginning. */
   readonly from: number;
+  /** The controls that its hints use, besides the pause button. If omitted, all are offered. */
+  readonly controls?: readonly Control[];
   readonly hints: readonly [first: string, second: string];
   readonly checker: () => GoalChecker;
   /** Why it is possible, and what the protocol makes of it. Shown when the task is solved. */

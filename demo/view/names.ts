@@ -49,6 +49,11 @@ export const roleNames = {
   follower: 'Follower',
 } as const;
 
+/** The paper has no such role, so the pages explain it where it appears. */
+export const preCandidateMeaning: string =
+  'A pre-candidate’s election timer has expired. It asks whether a majority would vote for it (Pre-Vote), and only ' +
+  'then starts a new term as a candidate.';
+
 /** In the `troubles` of a member that is `gone` only as far as this page can tell: it may well be running. */
 export const unreachable = 'unreachable';
 

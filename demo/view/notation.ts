@@ -29,8 +29,6 @@ const parts = [
   'no-ops',
   'linearizability',
   'space-time',
-  /** The menus that change the cluster, partition it, or break a rule. */
-  'cluster-tools',
 ] as const;
 
 /** Clients take room from the members, so only lessons draw them. */

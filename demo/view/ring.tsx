@@ -15,7 +15,7 @@ import {
   placesOf,
 } from './geometry.ts';
 import { Motion, messagesAt } from './motion.tsx';
-import { initialsOf, letterOf, plainName, standing, termClass, unreachable } from './names.ts';
+import { initialsOf, letterOf, plainName, preCandidateMeaning, standing, termClass, unreachable } from './names.ts';
 import { colourClass, NotationContext, showsMessage } from './notation.ts';
 import { TermBadge } from './term-badge.tsx';
 
@@ -296,6 +296,7 @@ const Member = memo(function Member({
       onClick={select}
       onKeyDown={onKeyDown}
     >
+      {role === 'pre-candidate' && condition === 'running' && <title>{preCandidateMeaning}</title>}
       {isSelected && <circle r={nodeRadius + 18} className="selected" />}
       <circle r={nodeRadius + 8} className={notation.has('timers') ? 'timer-rail' : 'timer-rail unused'} />
       <circle r={nodeRadius} className="body" />

@@ -87,10 +87,10 @@ for (const name of pathsBelow(pages)) {
 }
 
 /** The top bar of all pages. The sections other than this one are a folder above. */
-const nav = Object.entries(sections).map(([folder, text]): DefaultTheme.NavItemWithLink =>
-  folder === 'docs'
+const nav = Object.entries(sections).map(([address, text]): DefaultTheme.NavItemWithLink =>
+  address === 'docs/'
     ? { text, link: '/', activeMatch: '/' }
-    : { text, link: `/../${folder}/`, target: '_self', noIcon: true },
+    : { text, link: `/../${address}`, target: '_self', noIcon: true },
 );
 
 const repository = repositoryUrl();

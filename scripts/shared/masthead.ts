@@ -7,12 +7,13 @@ import type { Plugin } from 'vite';
 import { at } from './pages.ts';
 import { repositoryUrl } from './site-addresses.ts';
 
-/** The links of the top bar, by folder. The documentation has the same ones. */
+/** The links of the top bar, by their address relative to the site. The documentation has the same ones. */
 export const sections = {
-  docs: 'Docs',
-  lab: 'Visualizer',
-  live: 'Live',
-  examples: 'Examples',
+  'docs/': 'Docs',
+  'lab/#learn': 'Learn',
+  'lab/': 'Visualizer',
+  'live/': 'Live',
+  'examples/': 'Examples',
 } as const;
 
 /** The folders of the applications that the Examples page presents. */
@@ -30,13 +31,15 @@ export const icon = {
 function mastheadOf(path: string): string {
   const folder = path.split('/').at(-2) ?? '';
   const root = folder === '' ? './' : '../';
-  const mark = (name: string): string => {
-    if (name === folder) return ' aria-current="page"';
-    return name === 'examples' && examples.has(folder) ? ' aria-current="true"' : '';
+  const mark = (address: string): string => {
+    if (address === `${folder}/`) return ' aria-current="page"';
+    return address === 'examples/' && examples.has(folder) ? ' aria-current="true"' : '';
   };
-  const links = Object.entries(sections).map(([name, label]) => `<a href="${root}${name}/"${mark(name)}>${label}</a>`);
+  const links = Object.entries(sections).map(
+    ([address, label]) => `<a href="${root}${address}"${mark(address)}>${label}</a>`,
+  );
   return `<nav class="masthead" aria-label="Flotilla">
-      <a href="${root}"${mark('')}>
+      <a href="${root}"${mark('/')}>
         <svg viewBox="0 0 32 32" aria-hidden="true">${boat}</svg>
         <span>Flotilla</span>
       </a>

@@ -33,6 +33,11 @@ export const leadersIn = (picture: Picture): readonly MemberPicture[] =>
 export const commandsOf = ({ log }: MemberPicture): readonly string[] => log.entries.map(({ text = '' }) => text);
 export const holdersIn = (picture: Picture, command: string): readonly MemberPicture[] =>
   membersOf(picture).filter((member) => commandsOf(member).includes(command));
+/** Returns whether two logs are equal up to the last index at which their terms agree. */
+export function logsMatch({ log: one }: MemberPicture, { log: other }: MemberPicture): boolean {
+  const shared = one.entries.filter(({ term }, i) => other.entries[i]?.term === term);
+  return shared.every(({ index, text }, i) => index === i + 1 && other.entries[i]?.text === text);
+}
 export const hasCuts = ({ links }: Picture): boolean => [...links.values()].some(({ isCut }) => isCut);
 
 export const description = (played: Played | null, text: string): boolean =>

@@ -43,7 +43,6 @@ const wordFor: Readonly<Record<NotationPart, string>> = {
   'no-ops': 'no-op',
   linearizability: 'linearizable',
   'space-time': 'diagram',
-  'cluster-tools': 'Break a rule',
 };
 
 test('a text names each part of the drawing that it introduces', () => {

@@ -21,6 +21,7 @@ import {
   isMajority,
   isTold,
   leadersIn,
+  logsMatch,
   membersOf,
   numbers,
   objectOf,
@@ -77,6 +78,17 @@ const checks: Readonly<Record<string, Check>> = {
     membersOf(shown).every(({ appliedState }) => appliedState === leaderOf(all[1]?.shown ?? shown)?.appliedState),
   '^Yes, (with all its data|but x is lost)$': ({ shown }, how) =>
     runningIn(shown).every(({ appliedState }) => appliedState === (how === 'but x is lost' ? 'y: 4' : 'x: 3, y: 4')),
+
+  // The rules that the lessons name.
+  'consistency check': (played) => sent(played, 'AppendEntriesResponse').some(({ reject }) => reject === true),
+  'Log Matching': ({ shown }) =>
+    membersOf(shown).every((one) => membersOf(shown).every((other) => logsMatch(one, other))),
+  'Leader Completeness': ({ shown }) => {
+    const [leader] = leadersIn(shown);
+    const committed = membersOf(shown).flatMap(({ log, commit }) => log.entries.slice(0, commit));
+    return committed.every(({ index, term }) => leader === undefined || leader.log.entries[index - 1]?.term === term);
+  },
+  'it is a pre-candidate': ({ shown }) => membersOf(shown).some(({ role }) => role === 'pre-candidate'),
 
   // Majorities.
   '{n} members (?:start|elect)': ({ described }, n) => described.members.size === count(n),
