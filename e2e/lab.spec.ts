@@ -208,6 +208,7 @@ for (const [place, sizes] of [
     for (const shown of ['#lesson=replication', '#task=two-leaders', await runOf(3), await runOf(7)]) {
       const page = await lab(place + shown);
       await expect(page.locator('[data-member]').first()).toBeVisible();
+      await page.getByLabel('All details').check();
       const parts = [
         page.getByRole('region', { name: 'Logs', exact: true }),
         page.locator('.ring'),
@@ -240,6 +241,7 @@ test('on a phone, the cluster diagram and the actions for the tapped member are 
 }) => {
   const page = await lab('?embed=1#task=lost-entry');
   await page.setViewportSize({ width: 390, height: 578 });
+  await page.getByLabel('All details').check();
   await leader(page).click();
   const last = page.getByRole('button', { name: 'Remove' });
   const time = page.locator('.time-controls');
@@ -273,6 +275,7 @@ test('disabling a Raft rule shows a safety violation, and replaying with the rul
 
 test('a lesson asks for a prediction, shows the result, and can be stepped forward and back @long', async ({ lab }) => {
   const page = await lab('#lesson=election');
+  await page.getByLabel('All details').check();
   const lesson = page.getByRole('region', { name: 'Lesson' });
   await expect(lesson.getByRole('button', { name: 'Show me' })).toBeDisabled();
   await lesson.getByRole('radio').first().check();
@@ -345,6 +348,8 @@ test('a first visitor is told to click a member, and sees a write reach the stat
 
 test('a selected AppendEntries lists the arguments of figure 2 @long', async ({ lab }) => {
   const page = await lab('#figure=7&step=3');
+  await page.getByText('All details').click();
+  await page.getByRole('heading', { name: 'Figure 7' }).click();
   await expect(leader(page)).toHaveCount(1);
   const message = page.getByRole('region', { name: 'Message' });
   await expect(async () => {
@@ -426,7 +431,7 @@ test('trace files from another Raft implementation are merged, and their safety 
   await fromMore(page, 'Open a trace');
   await (await chosen).setFiles(files);
   await press(page, 'Jump to the violation');
-  await expect(page.getByRole('alert')).toContainText('at most one leader can be elected in a given term');
+  await expect(page.getByRole('alert')).toContainText('No two servers win the election of the same term');
   for (const process of ['Ada', 'n1']) await expect(page.locator(`[data-member="${process}"]`)).toBeVisible();
 
   await press(page, 'Copy a link to submit');
@@ -463,6 +468,7 @@ test('after the first visit, the visualizer reloads offline @long', async ({ lab
 
 test('a phone used as a remote control advances the lesson @long', async ({ lab, signaling }) => {
   const page = await lab(`?signaling=${encodeURIComponent(signaling.url)}#lesson=replication`);
+  await page.getByLabel('All details').check();
   await fromMore(page, 'Remote control');
   const opened = page.waitForEvent('popup');
   await page.getByRole('link', { name: 'Or open it in another tab' }).click();

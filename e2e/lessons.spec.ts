@@ -79,6 +79,7 @@ test('the first lesson draws a client, a server and a log, and everything else o
   await page.keyboard.press('PageDown');
   await page.keyboard.press('PageDown');
   await expect(lab).toContainText('2 of 5');
+  await page.getByLabel('All details').check();
   await page.getByRole('button', { name: 'End the lesson' }).click();
   await expect(lab).toContainText('matchIndex');
 });

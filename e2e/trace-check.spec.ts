@@ -55,6 +55,7 @@ test('the checker explains an unreadable file and an unchecked trace, ends a les
   await page.goto(`${demo}lab/#figure=8`);
   const lesson = page.getByRole('heading', { name: 'Figure 8' });
   await expect(lesson).toBeVisible();
+  await page.getByLabel('All details').check();
   await press(page, title);
   await choose(page, '{"process": "a", "event": "starts"}');
   await expect(page.getByRole('dialog').getByRole('alert')).toContainText('mine.jsonl, line 1, "clock"');

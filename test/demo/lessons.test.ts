@@ -1,6 +1,6 @@
 /** Each lesson is played, and each sentence in it compared with what happens. */
 import { expect, it } from 'vitest';
-import { lessons } from '../../demo/lessons/all.ts';
+import { course, lessons } from '../../demo/lessons/all.ts';
 import { splitVote } from '../../demo/lessons/first-lessons.ts';
 import { exactlyOnce, sleepingTabs } from '../../demo/lessons/further-lessons.ts';
 import { figure8 } from '../../demo/lessons/paper-figures.ts';
@@ -25,6 +25,14 @@ it.each([
 ])('the lesson checker reports a false or uncheckable statement', (lesson, place, say, fault) => {
   const steps = lesson.steps.map((step, i) => (i === place - 1 ? { ...step, say } : step));
   expect(faultsOf({ ...lesson, steps })).toContainEqual(expect.stringContaining(`${place}. ${fault}`));
+});
+
+it('the course follows the sections of the paper, and names the rules that the checker reports', () => {
+  const sections = course.map(({ source }) => /^Raft paper, section ([\d.]+)$/.exec(source)?.[1] ?? '');
+  expect(sections).not.toContain('');
+  expect(sections).toEqual(sections.toSorted());
+  for (const name of ['consistency check', 'Log Matching', 'Leader Completeness'])
+    expect(JSON.stringify(course)).toContain(name);
 });
 
 it('no answer position is correct for more than half of the quiz questions', () => {

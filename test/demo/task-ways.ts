@@ -34,6 +34,11 @@ export class Student {
     return this.#recording.pictureAt(this.#cluster.now);
   }
 
+  /** What the student has done. */
+  get actions(): readonly ClusterAction[] {
+    return this.#cluster.run.actions.slice(this.task.before?.length).map(([, action]) => action);
+  }
+
   get leader(): NodeId {
     const leader = leaderOf(this.picture);
     if (leader === null) throw new Error('nobody leads');
