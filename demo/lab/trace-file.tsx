@@ -66,10 +66,7 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   return (
     <div role="alert" className="violation">
       <strong>Violation at {(at / 1000).toFixed(1)} s:</strong> {message}.{' '}
-      <span className="trace-quote">
-        The paper says: <q>{rule}</q>.
-      </span>{' '}
-      <Notes notes={remarks} />
+      <span className="trace-rule">Rule: {rule}.</span> <Notes notes={remarks} />
       <div className="trace-actions">
         <Button
           onPress={() => {

@@ -1,5 +1,5 @@
 /**
- * The rules of figure 2 of the Raft paper in short sentences, and which of them a member is applying at a given moment.
+ * The rules of figure 2 of the Raft paper in our own words, and which of them a member is applying at a given moment.
  */
 import type { NodeId, Recording, TraceRecord } from 'flotilla/devtools';
 
@@ -7,13 +7,13 @@ import type { NodeId, Recording, TraceRecord } from 'flotilla/devtools';
 export const paperRules = {
   'On RequestVote': {
     voteTerm: 'Term is lower than currentTerm: reject.',
-    vote: 'votedFor is empty or this candidate, and its log is at least as up to date: grant the vote. Otherwise reject.',
+    vote: 'Vote yes, unless your vote went to another candidate or your log is more up to date.',
   },
   'On AppendEntries': {
     appendTerm: 'Term is lower than currentTerm: reject.',
     mismatch: 'No entry at prevLogIndex with prevLogTerm: reject.',
-    cut: 'An existing entry conflicts with a new one: truncate the log from that entry.',
-    append: 'Append the entries that are new.',
+    cut: 'Your entry at a sent index has another term: truncate the log from there.',
+    append: 'Store the sent entries that you lack.',
     learnCommit: 'Advance commitIndex to leaderCommit, but not past the entries known to match.',
   },
   'All members': {
@@ -21,14 +21,14 @@ export const paperRules = {
     laterTerm: 'A message has a higher term: adopt it and become a follower.',
   },
   Follower: {
-    answer: 'Respond to candidates and leaders.',
+    answer: 'Start nothing: only answer the requests that arrive.',
     timeout: 'An election timeout passes with no heartbeat and no vote granted: become a candidate.',
   },
   Candidate: {
-    stand: 'Increment the term, vote for yourself, reset the timer, send RequestVote to all.',
+    stand: 'Open the next term with your own vote and a fresh timer, and ask the others for theirs.',
     win: 'A majority grants its vote: become leader.',
     yield: 'AppendEntries arrives from this term’s leader: become a follower.',
-    again: 'Election timeout: start a new election.',
+    again: 'The timer runs out with no winner: try again in the next term.',
   },
   Leader: {
     heartbeat: 'Send heartbeats after the election and while idle.',

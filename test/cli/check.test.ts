@@ -57,7 +57,7 @@ test('--json locates a violation among several files, and says what was skipped 
         line: 3,
         process: 'n2',
         message: 'n1 and n2 both lead term 1, which violates Election Safety (section 5.2)',
-        quote: 'at most one leader can be elected in a given term',
+        quote: 'No two servers win the election of the same term (section 5.2)',
       },
     ],
     notes: [

@@ -61,7 +61,7 @@ function describe({ events, processes, violations, notes }: CheckReport): string
   return [
     ...listed.flatMap(({ file, line, rule, message, quote }) => [
       `${file}:${line}: ${rule}: ${message}`,
-      `  The paper says: "${quote}"`,
+      `  Rule: ${quote}.`,
     ]),
     `${found} in ${scope}.${rest}`,
     ...notes,

@@ -1,10 +1,11 @@
 /**
  * Checks Raft's log rules (paper, figures 2, 3 and 8) in a third-party trace, for `formats/verdict.ts`. Violations of
  * these rules show long before two members apply different entries, and often without that. An entry is identified by
- * its index and term alone.
+ * its index and term alone; `formats/command-safety.ts` compares commands.
  */
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { RangeMap } from './range-map.ts';
+import { rules } from './rules.ts';
 import { labelOf, type ByTerm, type Judged, type LogTerms, type RuleViolation } from './safety.ts';
 
 /** A committed entry's term, and the member and earliest term in which it was seen as committed. */
@@ -16,37 +17,6 @@ interface Committed {
 
 const isSame = (one: Committed, other: Committed): boolean =>
   one.term === other.term && one.by === other.by && one.in === other.in;
-
-type Rule = Omit<RuleViolation, 'message'>;
-
-export const logRules: Record<'appendOnly' | 'conflict' | 'matching' | 'completeness' | 'counting', Rule> = {
-  appendOnly: {
-    id: 'leader-append-only',
-    rule: 'a leader never overwrites or deletes entries in its log; it only appends new entries',
-  },
-  conflict: {
-    id: 'log-truncation',
-    rule:
-      'If an existing entry conflicts with a new one (same index but different terms), delete the existing entry and ' +
-      'all that follow it',
-  },
-  matching: {
-    id: 'log-matching',
-    rule:
-      'if two logs contain an entry with the same index and term, then the logs are identical in all entries up through ' +
-      'the given index',
-  },
-  completeness: {
-    id: 'leader-completeness',
-    rule:
-      'if a log entry is committed in a given term, then that entry will be present in the logs of the leaders for all ' +
-      'higher-numbered terms',
-  },
-  counting: {
-    id: 'commit-own-term',
-    rule: 'Raft never commits log entries from previous terms by counting replicas',
-  },
-};
 
 /** Returns the last index up to which `log` still has the entries of `before`, or has compacted them. */
 export function keptUpTo(log: LogTerms, before: LogTerms): Index {
@@ -104,7 +74,7 @@ export class LogJudge {
       for (let index = first; index <= last; index++) {
         if (log.termAt(index) === entry.term) continue;
         const lacks = `${labelOf(id)} leads term ${term} without entry ${index}, which ${labelOf(entry.by)} has committed in term ${entry.in}`;
-        return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...logRules.completeness };
+        return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...rules.completeness };
       }
     }
     return null;
@@ -147,7 +117,7 @@ export class LogJudge {
     const logs = members.map((member) => member.log);
     if (logs.every((other) => commit <= other.start || other.termAt(commit) === ofEntry)) return null;
     const commits = `${labelOf(id)} commits entry ${commit} of term ${ofEntry} before any entry of its own term ${term}`;
-    return { message: `${commits} (section 5.4.2, figure 8)`, ...logRules.counting };
+    return { message: `${commits} (section 5.4.2, figure 8)`, ...rules.counting };
   }
 
   #checkMatching({ id, log }: Judged, kept: Index): RuleViolation | null {
@@ -158,7 +128,7 @@ export class LogJudge {
       if (known === undefined) this.#recordPredecessor(index, term, after, id);
       if (known === undefined || known.after === after) continue;
       const differs = `${labelOf(id)} has entry ${index} of term ${term} after one of term ${after}, and ${labelOf(known.of)} had it after one of term ${known.after}`;
-      return { message: `${differs}, which violates Log Matching (section 5.3)`, ...logRules.matching };
+      return { message: `${differs}, which violates Log Matching (section 5.3)`, ...rules.matching };
     }
     return null;
   }
@@ -192,17 +162,17 @@ function checkDeletion({ id, term }: Judged, before: Judged, kept: Index, leadsO
   if (kept >= last || kept < before.log.start) return null;
   if (leadsOn) {
     const message = `${labelOf(id)} deletes entry ${kept + 1} while it leads term ${term}, which violates Leader Append-Only (section 5.3)`;
-    return { message, ...logRules.appendOnly };
+    return { message, ...rules.appendOnly };
   }
   const why = 'only a conflict may shorten a log (figure 2)';
   if (kept < before.commit)
     return {
       message: `${labelOf(id)} deletes entry ${kept + 1}, which it had committed: ${why}`,
-      ...logRules.conflict,
+      ...rules.conflict,
     };
   if (before.log.termAt(last) !== term) return null;
   return {
     message: `${labelOf(id)} deletes entry ${last}, which is of the present term ${term}: ${why}`,
-    ...logRules.conflict,
+    ...rules.conflict,
   };
 }

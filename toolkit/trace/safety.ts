@@ -7,12 +7,13 @@ import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } from './picture.ts';
 import { RangeMap } from './range-map.ts';
 import type { EventRecord } from './records.ts';
+import { rules } from './rules.ts';
 
 /** A violation of a Raft safety property, found in a trace. */
 export interface BrokenRule {
   /** Which member violated the rule, and how. */
   readonly message: string;
-  /** The rule, as stated in the Raft paper. */
+  /** The rule in our own words, with its section of the Raft paper. */
   readonly rule: string;
 }
 
@@ -45,31 +46,6 @@ function judgedOf({ id, role, term, vote, commit, log }: MemberPicture): Judged 
   const termAt = (index: Index): Term | undefined => (index > start ? termIn(log, index) : undefined);
   return { id, role, term, vote, commit, log: { start, last: lastOf(log), termAt } };
 }
-
-const rules = {
-  term: {
-    id: 'monotonic-term',
-    rule: 'latest term server has seen (initialized to 0 on first boot, increases monotonically)',
-  },
-  leader: {
-    id: 'election-safety',
-    rule: 'at most one leader can be elected in a given term',
-  },
-  vote: {
-    id: 'single-vote',
-    rule: 'Each server will vote for at most one candidate in a given term',
-  },
-  commit: {
-    id: 'monotonic-commit',
-    rule: 'index of highest log entry known to be committed (initialized to 0, increases monotonically)',
-  },
-  entry: {
-    id: 'state-machine-safety',
-    rule:
-      'if a server has applied a log entry at a given index to its state machine, no other server will ever apply a ' +
-      'different log entry for the same index',
-  },
-};
 
 /** Checks the states that members report against each other. */
 export class SafetyJudge {

@@ -384,38 +384,34 @@ describe('safety checks on a trace', () => {
   });
 
   test.each([
-    ['Election Safety', 'at most one leader', [{ process: 'b', event: 'leads too', clock: { b: 2 }, role: 'leader' }]],
+    ['Election Safety', 'No two servers win', [{ process: 'b', event: 'leads too', clock: { b: 2 }, role: 'leader' }]],
     [
       'only one vote per term',
-      'at most one candidate',
+      'one vote per term',
       [{ process: 'b', event: 'votes again', clock: { b: 2 }, votedFor: 'b' }],
     ],
     [
       'only one vote per term',
-      'at most one candidate',
+      'one vote per term',
       [
         { process: 'b', event: 'restarts', clock: { b: 2 }, votedFor: null },
         { process: 'b', event: 'votes', clock: { b: 3 }, votedFor: 'b' },
       ],
     ],
-    [
-      'a term must never decrease',
-      'increases monotonically',
-      [{ process: 'a', event: 'forgets', clock: { a: 3 }, term: 0 }],
-    ],
-    ['State Machine Safety', 'different log entry', [committed('b', 1), committed('c', 2)]],
-    ['State Machine Safety', 'different log entry', [committed('b', 1), committed('b', 2)]],
+    ['a term must never decrease', 'only ever grows', [{ process: 'a', event: 'forgets', clock: { a: 3 }, term: 0 }]],
+    ['State Machine Safety', 'apply the same command', [committed('b', 1), committed('c', 2)]],
+    ['State Machine Safety', 'apply the same command', [committed('b', 1), committed('b', 2)]],
     [
       'lowers its commit index',
-      'increases monotonically',
+      'only ever grows',
       [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 1, clock: { a: 4 } })],
     ],
     [
       'lowers its commit index',
-      'increases monotonically',
+      'only ever grows',
       [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 0, role: 'leader', clock: { a: 4 } })],
     ],
-  ])('report a violation ("%s") once, quoting the rule from the Raft paper', (name, rule, events) => {
+  ])('report a violation ("%s") once, and state the rule', (name, rule, events) => {
     const trace = readTrace(linesOf(...election, ...events));
     expect(trace.broken?.message).toContain(name);
     expect(trace.broken?.rule).toContain(rule);

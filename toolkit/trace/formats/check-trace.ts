@@ -13,7 +13,7 @@ export interface ReportedViolation {
   readonly line: number;
   readonly process: string;
   readonly message: string;
-  /** The rule in the words of the Raft paper. */
+  /** The rule in our own words, with its section of the Raft paper. */
   readonly quote: string;
 }
 

@@ -3,7 +3,7 @@
  * so it changes neither the end of a log nor the order of its terms.
  */
 import type { Index, NodeId, Term } from '../../../src/core/types.ts';
-import { logRules } from '../log-safety.ts';
+import { rules } from '../rules.ts';
 import { labelOf, type RuleViolation } from '../safety.ts';
 import type { NumberList } from './columns.ts';
 import type { State } from './states.ts';
@@ -74,13 +74,13 @@ export class CompactedLogJudge {
     if (isContinuation(old, log.terms, maxStart)) return null;
     if (leadsOn) {
       const message = `${labelOf(id)} deletes an entry while it leads term ${term}, which violates Leader Append-Only (section 5.3)`;
-      return { message, ...logRules.appendOnly };
+      return { message, ...rules.appendOnly };
     }
     const lost = [...new Set(old)].find((each) => this.#committed.has(each) && lacksTerm(log.terms, each));
     if (lost === undefined && lastTerm(old) !== term) return null;
     const entry = lost === undefined ? `an entry of the present term ${term}` : `a committed entry of term ${lost}`;
     const message = `${labelOf(id)} deletes ${entry}: only a conflict may shorten a log (figure 2)`;
-    return { message, ...logRules.conflict };
+    return { message, ...rules.conflict };
   }
 
   #checkLeader({ id, term, log }: State): RuleViolation | null {
@@ -89,7 +89,7 @@ export class CompactedLogJudge {
     for (const [earlier, leader] of this.#committed) {
       if (earlier <= oldest || earlier >= term || present.has(earlier)) continue;
       const lacks = `${labelOf(id)} leads term ${term} without an entry that ${labelOf(leader)} has committed in term ${earlier}`;
-      return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...logRules.completeness };
+      return { message: `${lacks}: Leader Completeness (section 5.4.1)`, ...rules.completeness };
     }
     return null;
   }
@@ -100,7 +100,7 @@ export class CompactedLogJudge {
       this.#predecessors.set(term, known);
       if (known.after === after) continue;
       const differs = `${labelOf(id)} has the first entry of term ${term} after one of term ${after}, and ${labelOf(known.of)} had it after one of term ${known.after}`;
-      return { message: `${differs}, which violates Log Matching (section 5.3)`, ...logRules.matching };
+      return { message: `${differs}, which violates Log Matching (section 5.3)`, ...rules.matching };
     }
     return null;
   }

@@ -4,6 +4,7 @@
  */
 import type { Index, Term } from '../../../src/core/types.ts';
 import { countWhile } from '../recording.ts';
+import { rules } from '../rules.ts';
 import { labelOf, type RuleViolation } from '../safety.ts';
 import type { EventTable } from './event-table.ts';
 import type { Histories, History } from './histories.ts';
@@ -12,14 +13,6 @@ import { idOf, type State, type Step } from './states.ts';
 import type { Voters } from './traced-event.ts';
 import type { VectorClocks } from './vector-clocks.ts';
 import { type Claim, type Support, VoterSupport } from './voter-support.ts';
-
-const rules = {
-  election: { id: 'election-majority', rule: 'If votes received from majority of servers: become leader' },
-  commit: {
-    id: 'commit-majority',
-    rule: 'A log entry is committed once the leader that created the entry has replicated it on a majority of the servers',
-  },
-};
 
 export interface Finding extends RuleViolation {
   /** Why this may not be a violation; absent if it is one. */
@@ -91,7 +84,7 @@ export class MajorityJudge {
     });
     if (shortfall === null) return null;
     const message = `${labelOf(id)} leads term ${term} with the votes of ${shortfall.tally}, which is no majority (section 5.2)`;
-    return { message, doubt: shortfall.doubt, ...rules.election };
+    return { message, doubt: shortfall.doubt, ...rules.electionMajority };
   }
 
   /** Checks a leader's step, if it commits an entry of its own term. */
@@ -113,7 +106,7 @@ export class MajorityJudge {
     const message = `${labelOf(id)} commits entry ${index} of term ${term} when it is stored by ${shortfall.tally}, which is no majority (section 5.3)`;
     // Every election needs both of two voters, so one copy is safe. Flotilla's own rule W1 relies on that.
     const ofPair = shortfall.isPair ? 'some implementations safely commit on one of two voters' : undefined;
-    return { message, doubt: shortfall.doubt ?? ofPair, ...rules.commit };
+    return { message, doubt: shortfall.doubt ?? ofPair, ...rules.commitMajority };
   }
 
   #committedBy({ term, commit, log }: State, before: State | undefined): Index | null {
