@@ -39,10 +39,12 @@ function findDeadLinks(): string[] {
       const { pathname, hash } = new URL(link, `http://site/${page}`);
       const path = decodeURI(pathname.slice(1));
       const target = path.endsWith('/') ? `${path}index.html` : path;
+      // The visualizer's fragments are routes, not anchors.
+      const hasAnchor = hash !== '' && target !== `${site}/lab/index.html`;
       const leads =
         existsSync(target) &&
         statSync(target).isFile() &&
-        (hash === '' || readFileSync(target, 'utf8').includes(`id="${decodeURIComponent(hash.slice(1))}"`));
+        (!hasAnchor || readFileSync(target, 'utf8').includes(`id="${decodeURIComponent(hash.slice(1))}"`));
       return leads ? [] : [`${page} links to ${link}`];
     });
   });
