@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { commandLine, flagOption, textOption, usageError } from './shared/command-line.ts';
-import { at } from './shared/pages.ts';
 
 const help = `Usage: npm run deploy -- [--name NAME] [--dry-run]
 
@@ -39,12 +39,13 @@ const config = {
 };
 
 // Wrangler writes its own files beside its configuration.
-const folder = at('dist/deploy');
+const folder = fileURLToPath(new URL('../dist/deploy', import.meta.url));
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, 'wrangler.json'), `${JSON.stringify(config, null, 2)}\n`);
 
 // The starter's script downloads the Wrangler that suits this Node.
-const command = [at('examples/board/deploy.js'), ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
+const script = fileURLToPath(new URL('../examples/board/deploy.js', import.meta.url));
+const command = [script, ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
 const { status, error } = spawnSync(process.execPath, command, { cwd: folder, stdio: 'inherit' });
 if (error) throw error;
 process.exit(status ?? 1);
