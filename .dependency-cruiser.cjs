@@ -321,7 +321,7 @@ module.exports = {
       from: { path: '^demo/' },
       to: {
         path: '^(src|toolkit)/',
-        pathNot: '^(src/((react|machines)/)?index|toolkit/(simulation|devtools)/index)\\.ts$',
+        pathNot: '^(src/((react|machines|storage/key-value)/)?index|toolkit/(simulation|devtools)/index)\\.ts$',
       },
     },
     {

@@ -6,7 +6,8 @@
  */
 import type { NodeId } from 'flotilla';
 import { hasWebRtc } from '../shared/start-problem.ts';
-import type { ClusterSlot, SavedCluster } from './saved-cluster.ts';
+import { newStores, storesOfSlot } from './cluster-stores.ts';
+import type { ClusterSlot, Reset, SavedCluster } from './saved-cluster.ts';
 
 /** What an open frame gives its page. */
 export interface FrameHandle<Member> {
@@ -15,7 +16,7 @@ export interface FrameHandle<Member> {
   readonly invite: string;
   /** Whatever else the page needs of this kind of frame. */
   readonly member: Member;
-  /** Closes the group, and deletes it from the frame's store. */
+  /** Closes the group, and deletes it from a store that other groups share. */
   discard(): Promise<void>;
 }
 
@@ -40,14 +41,20 @@ export interface FrameClusterInit {
 
 const names = ['A', 'B', 'C', 'D', 'E'];
 const firstNames = names.slice(0, 3);
+/** How long a reset waits for the frames to delete their group. */
+const discardMs = 3000;
 
 export class FrameCluster<Member> {
   readonly #init: FrameClusterInit;
   readonly #listeners = new Set<() => void>();
   #frames: readonly Frame<Member>[] = [];
   #saved: SavedCluster | null = null;
-  /** The members that were saved, until the frames have shown whether they still have their stores. */
-  #resumed: readonly string[] | null = null;
+  /** The prefix of the members' database names; null in a cluster that 0.6.0 saved. */
+  #stores: string | null = null;
+  /** The frames that have opened as another member than before, because their store was gone. */
+  readonly #emptied = new Set<string>();
+  #reset: Reset | null;
+  #isResetting = false;
   #lacksWebRtc = !hasWebRtc();
   /**
    * Makes each address new, so that a frame loads again although only its fragment differs. It also differs between
@@ -61,10 +68,8 @@ export class FrameCluster<Member> {
       const { name = '' } = (event.target as HTMLElement).dataset;
       this.#receive(name, (event as CustomEvent<FrameMessage<Member>>).detail);
     });
-    const { saved } = init.slot;
-    // A group keeps its signaling address, so other devices could never join one that has another.
-    const isCurrent = init.signaling === null || saved?.signaling === init.signaling;
-    this.#start(isCurrent ? saved : null);
+    this.#reset = init.slot.reset;
+    this.#start(init.slot.saved);
   }
 
   readonly subscribe = (listener: () => void): (() => void) => {
@@ -79,13 +84,32 @@ export class FrameCluster<Member> {
     return this.#saved;
   }
 
+  /** Why this cluster has replaced an earlier one; null if there is nothing to tell. */
+  get reset(): Reset | null {
+    return this.#reset;
+  }
+
+  get isOneOfSeveral(): boolean {
+    return this.#init.slot.isOneOfSeveral;
+  }
+
+  /** A group keeps its signaling address, so other devices cannot join one that has another than the site. */
+  get hasOtherSignaling(): boolean {
+    const { signaling } = this.#init;
+    return signaling !== null && this.#saved !== null && this.#saved.signaling !== signaling;
+  }
+
+  get #signaling(): string | null {
+    return this.hasOtherSignaling ? null : this.#init.signaling;
+  }
+
   /** Whether WebRTC is blocked or has failed to connect, so that other devices cannot join. */
   get lacksWebRtc(): boolean {
     return this.#lacksWebRtc;
   }
 
   get usesWebRtc(): boolean {
-    return this.#init.signaling !== null && !this.#lacksWebRtc;
+    return this.#signaling !== null && !this.#lacksWebRtc;
   }
 
   get canAdd(): boolean {
@@ -94,15 +118,25 @@ export class FrameCluster<Member> {
 
   #start(saved: SavedCluster | null): void {
     this.#saved = saved;
-    this.#resumed = saved && Object.values(saved.members);
+    this.#stores = saved === null ? newStores(this.#init.slot.key) : (saved.stores ?? null);
+    this.#emptied.clear();
+    void this.#deleteEarlierStores();
     const all = names.filter((name) => firstNames.includes(name) || saved?.members[name] !== undefined);
     this.#set(all.map((name, i) => (saved !== null || i === 0 ? this.#opening(name) : { name, state: 'waiting' })));
   }
 
+  async #deleteEarlierStores(): Promise<void> {
+    for (const database of await storesOfSlot(this.#init.slot.key)) {
+      if (!database.startsWith(`${this.#stores} `)) indexedDB.deleteDatabase(database);
+    }
+  }
+
   #opening(name: string): Frame<Member> {
-    const { page, signaling } = this.#init;
+    const { page } = this.#init;
+    const signaling = this.#signaling;
     const query = new URLSearchParams({ name, load: String(++this.#loads), ...(signaling !== null && { signaling }) });
     if (this.usesWebRtc) query.set('links', 'webrtc');
+    if (this.#stores !== null) query.set('store', `${this.#stores} ${name}`);
     return { name, state: 'opening', src: `${page}?${query}${this.#saved?.invite ?? ''}` };
   }
 
@@ -117,14 +151,16 @@ export class FrameCluster<Member> {
 
   #receive(name: string, message: FrameMessage<Member>): void {
     const frame = this.#frames.find((each) => each.name === name);
-    if (frame === undefined || !('src' in frame)) return;
+    if (frame === undefined || !('src' in frame) || this.#isResetting) return;
     if (message.kind === 'failed') {
       this.#replace({ name, state: 'failed', problem: message.problem });
       return;
     }
     const { handle } = message;
     const { group, invite } = handle;
-    const saved = this.#saved ?? { group, invite, signaling: this.#init.signaling, members: {} };
+    const stores = this.#stores === null ? {} : { stores: this.#stores };
+    const saved: SavedCluster = this.#saved ?? { group, invite, signaling: this.#signaling, members: {}, ...stores };
+    if ((saved.members[name] ?? handle.id) !== handle.id) this.#emptied.add(name);
     this.#saved = { ...saved, members: { ...saved.members, [name]: handle.id } };
     const opened = { name, state: 'open', src: frame.src, handle } as const;
     const next = (each: Frame<Member>): Frame<Member> => (each.state === 'waiting' ? this.#opening(each.name) : each);
@@ -132,19 +168,32 @@ export class FrameCluster<Member> {
     this.#checkStores(this.#saved);
   }
 
-  /** Starts over if most of the resumed members have lost their stores, since the others would wait for ever. */
+  /**
+   * Starts over if most members have lost their stores, since the others would wait for ever. A frame that fails to
+   * open is no evidence of that.
+   */
   #checkStores(saved: SavedCluster): void {
-    const resumed = this.#resumed;
-    if (resumed !== null && this.#frames.some(({ state }) => state === 'opening')) return;
-    this.#resumed = null;
-    const found = this.#frames.filter((frame) => frame.state === 'open' && resumed?.includes(frame.handle.id) === true);
-    if (resumed === null || 2 * found.length > resumed.length) this.#init.slot.save(saved);
-    else void this.startOver();
+    const isOpening = this.#frames.some(({ state }) => state === 'opening');
+    if (2 * this.#emptied.size >= Object.keys(saved.members).length) void this.#replaceCluster('stores-lost');
+    // Until the other frames have opened, a reload has to find the earlier ids, or it would miss their loss.
+    else if (this.#emptied.size === 0 || !isOpening) this.#init.slot.save(saved);
   }
 
   /** Deletes the cluster, and creates a new one. */
-  async startOver(): Promise<void> {
-    await Promise.allSettled(this.#frames.flatMap((frame) => (frame.state === 'open' ? frame.handle.discard() : [])));
+  startOver(): Promise<void> {
+    return this.#replaceCluster('asked');
+  }
+
+  async #replaceCluster(cause: Reset['cause']): Promise<void> {
+    if (this.#isResetting) return;
+    this.#isResetting = true;
+    const reset = { cause, group: this.#saved?.group ?? this.#reset?.group ?? null };
+    this.#init.slot.clear(reset);
+    const discards = this.#frames.flatMap((frame) => (frame.state === 'open' ? frame.handle.discard() : []));
+    // A frame that is closed meanwhile never answers.
+    await Promise.race([Promise.allSettled(discards), new Promise((resolve) => setTimeout(resolve, discardMs))]);
+    this.#isResetting = false;
+    this.#reset = reset;
     this.#start(null);
   }
 

@@ -1,5 +1,6 @@
 /** The part of a member's frame that connects it to the page around it. */
 import { forgetGroup, type Group, type TabOptions, type TimingOptions } from 'flotilla';
+import { openDatabase, openIndexedDbStore } from 'flotilla/storage';
 import { iceServers } from '../shared/ice-servers.ts';
 import { explainFailure } from '../shared/start-problem.ts';
 import type { FrameHandle, FrameMessage } from './frame-cluster.ts';
@@ -7,10 +8,21 @@ import { countedTerms, timing } from './timing.ts';
 
 const query = new URLSearchParams(location.search);
 const signaling = query.get('signaling');
+/** The name of this member's own database. A guest has none, nor has a member that 0.6.0 saved. */
+const store = query.get('store');
+
+// A frame awaits its database and its group at the top level, so a failure to open them arrives here.
+addEventListener('error', ({ error }: ErrorEvent) => {
+  notify({ kind: 'failed', problem: explainFailure(error) });
+});
+
+const database =
+  store === null ? undefined : await openDatabase({ name: store, store: await openIndexedDbStore(store) });
 
 const tabOptions: TabOptions = {
   // Usually, all tabs and frames of a browser are one member.
   member: 'tab',
+  database,
   iceServers,
   tabLinks: query.get('links') !== 'webrtc',
   requestPersistence: false,
@@ -49,9 +61,9 @@ export function handOver(
     id: group.memberId,
     invite: group.invite,
     member,
-    discard() {
+    async discard() {
       group.close();
-      return forgetGroup(group.id, tabOptions);
+      if (database === undefined) await forgetGroup(group.id, tabOptions);
     },
   };
   // For the developer console, and for tests.
@@ -61,8 +73,3 @@ export function handOver(
     if (code !== 'CLOSED') notify({ kind: 'failed', problem: userMessage });
   });
 }
-
-// A frame awaits its group at the top level, so a failure to open it arrives here.
-addEventListener('error', ({ error }: ErrorEvent) => {
-  notify({ kind: 'failed', problem: explainFailure(error) });
-});

@@ -67,7 +67,7 @@ function Window<Member>({ cluster, collector, frame, member }: WindowProps<Membe
         </span>
       </header>
       {'src' in frame ? (
-        // The frame's name lets it find its own store again.
+        // A member that 0.6.0 saved finds its store by the frame's name.
         <iframe key={frame.src} name={`member ${name}`} data-name={name} title={`Member ${name}`} src={frame.src} />
       ) : (
         <p role={frame.state === 'failed' ? 'alert' : undefined}>

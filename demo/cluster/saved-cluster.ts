@@ -4,6 +4,7 @@
  */
 import { browserStorage, tabStorage } from '../shared/page-storage.ts';
 import { startProblem, storageBlocked } from '../shared/start-problem.ts';
+import { findNumberedStores, storesOfSlot } from './cluster-stores.ts';
 
 export interface SavedCluster {
   readonly group: string;
@@ -11,11 +12,27 @@ export interface SavedCluster {
   readonly signaling: string | null;
   /** The member id of each frame, by name. */
   readonly members: Readonly<Record<string, string>>;
+  /** The prefix of its members' database names. A cluster that 0.6.0 saved has none. */
+  readonly stores?: string;
+}
+
+/** Why a cluster has replaced an earlier one. */
+export interface Reset {
+  readonly cause: 'asked' | 'stores-lost' | 'record-lost';
+  /** The earlier group; null if its record is lost. */
+  readonly group: string | null;
 }
 
 export interface ClusterSlot {
+  readonly key: string;
   readonly saved: SavedCluster | null;
+  /** The reset that the visitor has to be told about. */
+  readonly reset: Reset | null;
+  /** Whether the visitor may have seen the cluster of another slot last. */
+  readonly isOneOfSeveral: boolean;
   save(cluster: SavedCluster): void;
+  /** Forgets the saved cluster, and remembers why. */
+  clear(reset: Reset): void;
 }
 
 /** How long a reloaded page waits for its slot, which the previous page may still be releasing. */
@@ -25,13 +42,53 @@ const mostSlots = 50;
 const keyOf = (page: string, slot: number): string => `flotilla demo cluster ${page} ${slot}`;
 const lastSlotKey = (page: string): string => `flotilla demo cluster ${page}`;
 
-function read(key: string): SavedCluster | null {
+const resetKey = (key: string): string => `${key} reset`;
+
+function parse<Value>(key: string): Partial<Value> | null {
   try {
-    const saved = JSON.parse(browserStorage.getItem(key) ?? 'null') as Partial<SavedCluster> | null;
-    return typeof saved?.invite === 'string' && typeof saved.members === 'object' ? (saved as SavedCluster) : null;
+    return JSON.parse(browserStorage.getItem(key) ?? 'null') as Partial<Value> | null;
   } catch {
     return null;
   }
+}
+
+function read(key: string): SavedCluster | null {
+  const saved = parse<SavedCluster>(key);
+  return typeof saved?.invite === 'string' && saved.members instanceof Object ? (saved as SavedCluster) : null;
+}
+
+function readReset(key: string): Reset | null {
+  const { cause, group = null } = parse<Reset>(resetKey(key)) ?? {};
+  return cause === 'asked' || cause === 'stores-lost' || cause === 'record-lost' ? { cause, group } : null;
+}
+
+/** A reload shows that the page ran before, even if all site data has been cleared since. */
+const isReload = (): boolean =>
+  performance.getEntriesByType('navigation').some((entry) => (entry as PerformanceNavigationTiming).type === 'reload');
+
+/** Reads a slot whose lock is held. Resolves with null if another tab is using its cluster's stores. */
+async function openSlot(page: string, number: number): Promise<ClusterSlot | null> {
+  const key = keyOf(page, number);
+  const saved = read(key);
+  if (saved !== null && saved.stores === undefined && !(await findNumberedStores(saved.members))) return null;
+  const lastOfTab = tabStorage.getItem(lastSlotKey(page));
+  const hasRunBefore = lastOfTab === null ? isReload() : lastOfTab === key;
+  let reset = readReset(key);
+  const clear = (why: Reset): void => {
+    browserStorage.setItem(resetKey(key), JSON.stringify(why));
+    browserStorage.removeItem(key);
+  };
+  if (saved !== null) {
+    // The visitor has seen the cluster that they asked for.
+    if (reset?.cause === 'asked') reset = null;
+  } else if (reset === null && (hasRunBefore || (await storesOfSlot(key)).length > 0)) {
+    reset = { cause: 'record-lost', group: null };
+    clear(reset);
+  }
+  const isOneOfSeveral = number > 1 || (browserStorage.getItem(lastSlotKey(page)) ?? key) !== key;
+  for (const storage of [tabStorage, browserStorage]) storage.setItem(lastSlotKey(page), key);
+  const save = (cluster: SavedCluster): void => browserStorage.setItem(key, JSON.stringify(cluster));
+  return { key, saved, reset, isOneOfSeveral, save, clear };
 }
 
 /** Holds the slot's lock until the page closes. Resolves with null if another page has it. */
@@ -40,11 +97,11 @@ function claim(page: string, slot: number): Promise<ClusterSlot | null> {
   const wasOwn = tabStorage.getItem(lastSlotKey(page)) === key;
   const options = wasOwn ? { signal: AbortSignal.timeout(reloadGraceMs) } : { ifAvailable: true };
   return new Promise((resolve, reject) => {
-    const hold = (lock: Lock | null): Promise<never> | null => {
-      if (lock === null) return null;
-      tabStorage.setItem(lastSlotKey(page), key);
-      resolve({ saved: read(key), save: (cluster) => browserStorage.setItem(key, JSON.stringify(cluster)) });
-      return new Promise(() => undefined);
+    const hold = async (lock: Lock | null): Promise<void> => {
+      const opened = lock && (await openSlot(page, slot));
+      if (opened === null) return;
+      resolve(opened);
+      await new Promise(() => undefined);
     };
     const refused = (): void => resolve(null);
     const failed = (): void => (options.signal?.aborted === true ? refused() : reject(new Error(storageBlocked)));

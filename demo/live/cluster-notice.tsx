@@ -1,6 +1,7 @@
 /** Explains why a cluster makes no progress, and offers the remedies. */
 import type { Picture } from 'flotilla/devtools';
 import type { ReactElement, ReactNode } from 'react';
+import { explainOrigin } from '../cluster/cluster-origin.ts';
 import type { Frame, FrameCluster } from '../cluster/frame-cluster.ts';
 import { isPartitioned, missingQuorum } from '../cluster/quorum.ts';
 import type { TraceCollector } from '../cluster/trace-collector.ts';
@@ -47,6 +48,16 @@ export function ClusterNotice({ cluster, frames, collector, picture }: ClusterNo
         Start over
       </button>
     </Notice>
+  );
+}
+
+export function OriginNotice({ cluster }: Pick<ClusterNoticeProps, 'cluster'>): ReactElement | null {
+  const sentences = explainOrigin(cluster);
+  if (sentences.length === 0) return null;
+  return (
+    <div className="panel" role="status">
+      {sentences.join(' ')}
+    </div>
   );
 }
 

@@ -7,7 +7,7 @@ import { ClassMenu } from './class-menu.tsx';
 import { Score } from './class-task.tsx';
 import { ClassView } from './class-view.tsx';
 import { Classroom } from './classroom.ts';
-import { ClusterNotice } from './cluster-notice.tsx';
+import { ClusterNotice, OriginNotice } from './cluster-notice.tsx';
 import { CommandLine } from './command-line.tsx';
 
 type Cluster = FrameCluster<ClassMember>;
@@ -47,7 +47,12 @@ export function ClusterPage({ cluster }: { readonly cluster: Cluster }): ReactEl
             lacksWebRtc={cluster.lacksWebRtc}
           />
         ),
-        notice: <ClusterNotice {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />,
+        notice: (
+          <>
+            <ClusterNotice {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />
+            <OriginNotice cluster={cluster} />
+          </>
+        ),
         windows: <MemberWindows {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />,
         own: (
           <section className="panel my-place" aria-label="Client">

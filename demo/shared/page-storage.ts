@@ -1,7 +1,8 @@
 /** Web Storage for the demo's pages. Where it is blocked or full, a value lasts until the page closes. */
 export type PageStorage = Pick<Storage, 'getItem' | 'setItem'>;
+type RemovingStorage = PageStorage & Pick<Storage, 'removeItem'>;
 
-function withFallback(area: 'localStorage' | 'sessionStorage'): PageStorage {
+function withFallback(area: 'localStorage' | 'sessionStorage'): RemovingStorage {
   const unsaved = new Map<string, string>();
   return {
     getItem(key) {
@@ -19,8 +20,16 @@ function withFallback(area: 'localStorage' | 'sessionStorage'): PageStorage {
         unsaved.set(key, value);
       }
     },
+    removeItem(key) {
+      unsaved.delete(key);
+      try {
+        globalThis[area].removeItem(key);
+      } catch {
+        // Blocked storage has nothing to remove.
+      }
+    },
   };
 }
 
-export const browserStorage: PageStorage = withFallback('localStorage');
+export const browserStorage: RemovingStorage = withFallback('localStorage');
 export const tabStorage: PageStorage = withFallback('sessionStorage');
