@@ -67,7 +67,7 @@ test('with WebRTC blocked, the pages work and say that no other device can join 
       },
     });
   });
-  for (const [path, button] of Object.entries({ 'board/': 'Share', 'lecture/': 'Start', 'live/': 'Invite a phone' })) {
+  for (const [path, button] of Object.entries({ 'board/': 'Share', 'lecture/': 'Start', 'live/': 'Why no phones?' })) {
     await page.goto(demo + path + query);
     await press(page, button);
     await expect(page.getByText(noWebRtc)).toBeVisible();
@@ -93,6 +93,6 @@ test('the live view explains its wait for WebRTC, and then falls back @long', as
   await expect(page.getByRole('alert')).toContainText('switch to BroadcastChannel');
   await expect(page.locator('.transports')).toHaveText('Links: 3 BroadcastChannel');
   await expect(page.getByRole('alert')).toHaveCount(0);
-  await press(page, 'Invite a phone');
+  await press(page, 'Why no phones?');
   await expect(page.getByText(noWebRtc)).toBeVisible();
 });

@@ -87,8 +87,10 @@ test('the live view starts with three real members, and shows them as it shows s
 
 test('a member that is added while another is closed gets its own store @long', async ({ openTab }) => {
   const [page] = await openClass(openTab, 0);
-  const storeOf = (name: string): Promise<string | null> =>
-    page.evaluate((key) => sessionStorage.getItem(key), `flotilla.slot.member ${name}`);
+  const storeOf = async (name: string): Promise<string | null> => {
+    const address = await page.locator(`iframe[data-name="${name}"]`).getAttribute('src');
+    return new URL(address ?? '', page.url()).searchParams.get('store');
+  };
   const closed = await storeOf('C');
   await page.getByRole('button', { name: 'Close C' }).click();
   await page.getByRole('button', { name: 'Add a member' }).click();
@@ -205,7 +207,7 @@ test('the classroom page has no accessibility violations in light or dark mode, 
 }) => {
   const [start, tab] = (await openClass(openTab, 1)) as [Page, Page];
   for (const page of [start, tab]) expect(await accessibilityViolations(page)).toEqual([]);
-  await start.getByRole('button', { name: 'Invite' }).click();
+  await start.getByRole('button', { name: 'Why no phones?' }).click();
   await expect(start.getByRole('dialog')).toContainText('Join this class');
   await expect(start.getByRole('dialog').getByRole('alert')).toContainText('The link only works on this computer');
 });
@@ -242,6 +244,7 @@ test('visitors get no vote, and a cluster without a majority names its absent vo
   await expect(page).not.toHaveURL(invite);
   await expectMembers(page, 3);
   await expect(page.getByText('Nothing is set yet')).toBeVisible();
+  await expect(page.getByText('You started over')).toBeVisible();
   await expect(notice(page)).toHaveCount(0);
 });
 
@@ -290,7 +293,7 @@ test('on a phone, the role and command field are above the fold, and an http add
     await expect(phone.getByText(/You follow [ABC], the leader in term/)).toBeInViewport();
     await expect(phone.getByLabel('Command')).toBeInViewport();
     await expect(member(phone, 'leader')).toBeInViewport();
-    await expect(phone.getByRole('button', { name: 'Invite' })).not.toBeInViewport();
+    await expect(phone.getByRole('button', { name: 'Why no phones?' })).not.toBeInViewport();
     await phone.goto(Object.assign(new URL(phone.url()), { hostname: 'phone.test' }).href);
     await expect(phone.getByRole('alert')).toContainText('its browser requires an https address');
   } finally {
@@ -310,7 +313,7 @@ test('under `npm start`, the landing page’s story runs over WebRTC, and tabs j
     await expectMembers(first, 3);
     // At another origin, the page is like another device.
     const second = await openTab(`${demo}live/${new URL(first.url()).hash}`);
-    await first.getByRole('button', { name: 'Invite a phone' }).click();
+    await first.getByRole('button', { name: 'Why no phones?' }).click();
     const link = await first.getByLabel('Link', { exact: true }).inputValue();
     await first.getByRole('dialog').getByRole('button', { name: 'Close' }).click();
     expect(new URL(link).hostname).toBe('127.0.0.2');

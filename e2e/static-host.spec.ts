@@ -78,7 +78,7 @@ test('the live view has no QR code on an https host, nor on an http host without
     // Makes the probe fail, even if `npm start` has the usual signaling port of this computer.
     await laptop.addInitScript(() => Reflect.deleteProperty(globalThis, 'WebSocket'));
     await laptop.goto(`${host}live/`);
-    await laptop.getByRole('button', { name: 'Invite a phone' }).click();
+    await laptop.getByRole('button', { name: 'Why no phones?' }).click();
     await expectNoCode(laptop, 'this site has none');
   }
 });

@@ -5,7 +5,7 @@
 import type { ClassProgress } from '../live/class-tasks.ts';
 import type { LectureClass } from '../live/lecture-class.tsx';
 import { browserStorage } from '../shared/page-storage.ts';
-import { reachableSignaling } from '../shared/signaling-probe.ts';
+import { whyNoPhones } from '../shared/phone-access.ts';
 import { explainFailure } from '../shared/start-problem.ts';
 import './lecture.css';
 
@@ -164,6 +164,7 @@ let audience: LectureClass | null = null;
 let opening: Promise<void> | null = null;
 /** The lecturer does the task, although there are phones. */
 let isDoneHere = false;
+let canPhonesJoin = false;
 
 const hasPhones = (): boolean => begun?.hasPhones === true;
 
@@ -195,8 +196,11 @@ function showAudience(): void {
   if (slide.hidden) load(here, hash);
   if (audience === null) return;
   const { joined, progress } = audience;
-  find('#joined').textContent = `${joined} joined`;
-  find('#done').textContent = progress === null ? `${joined} joined` : countOf(progress);
+  // Tabs of this browser can join even where phones cannot.
+  const isExpected = canPhonesJoin || hasPhones();
+  const count = isExpected ? `${joined} joined` : '';
+  find('#joined').textContent = count;
+  find('#done').textContent = progress === null || !isExpected ? count : countOf(progress);
   find('#try').hidden = task === null;
 }
 
@@ -303,7 +307,13 @@ function offer(): void {
   find('#begin').focus();
 }
 
-void reachableSignaling().then((address) => (find('#no-signaling').hidden = address !== null));
+void whyNoPhones('../live/').then((reason) => {
+  canPhonesJoin = reason === null;
+  find('#no-phones').hidden = canPhonesJoin;
+  find('#no-phones span').textContent = reason;
+  for (const offer of document.querySelectorAll<HTMLElement>('.with-phones')) offer.hidden = !canPhonesJoin;
+  if (audience !== null) showAudience();
+});
 find('#try').addEventListener('click', () => {
   isDoneHere = true;
   showAudience();

@@ -13,6 +13,7 @@ import {
   Popover,
 } from 'react-aria-components';
 import type { FrameCluster } from '../cluster/frame-cluster.ts';
+import { usePhonesCanJoin } from '../cluster/use-phones.ts';
 import { LinkCode, useLinkForOthers } from '../shared/link-code.tsx';
 import type { ClassMember } from './class-member.ts';
 import { TaskMenu } from './class-task.tsx';
@@ -31,6 +32,8 @@ interface ClassMenuProps {
 
 export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function ClassMenu(props) {
   const { group, classroom, cluster, canAdd = false, lacksWebRtc = false } = props;
+  const hasAccess = usePhonesCanJoin(group?.invite ?? null);
+  const canPhonesJoin = hasAccess === true && !lacksWebRtc;
   const actions: Readonly<Record<string, () => void>> = {
     'Save the run': () => classroom && saveRun(classroom),
     ...(cluster ? { 'Start over': () => void cluster.startOver() } : { 'Leave the class': demoSession.leave }),
@@ -43,12 +46,16 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
         </Button>
       )}
       {/* Without an opener, the tab gets no copy of this one's `sessionStorage`, and so looks for its own store. */}
-      <Button isDisabled={group === null} onPress={() => window.open(location.href, '_blank', 'noopener')}>
+      <Button
+        className={hasAccess === null || canPhonesJoin ? '' : 'primary'}
+        isDisabled={group === null}
+        onPress={() => window.open(location.href, '_blank', 'noopener')}
+      >
         Add a tab
       </Button>
       <DialogTrigger>
-        <Button className="primary" isDisabled={group === null}>
-          Invite a phone
+        <Button className={canPhonesJoin ? 'primary' : ''} isDisabled={group === null || hasAccess === null}>
+          {hasAccess === null ? 'Phones…' : canPhonesJoin ? 'Invite a phone' : 'Why no phones?'}
         </Button>
         <Modal className="modal" isDismissable>
           <Dialog className="dialog invite">
