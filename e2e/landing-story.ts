@@ -88,15 +88,6 @@ export async function expectBoats(page: Page, count: number, shown: readonly str
   for (const name of shown) await expect(frameOf(page, name).getByRole('button', { name: /boat$/ })).toHaveCount(count);
 }
 
-async function openPhoneLink(page: Page): Promise<Page> {
-  await page.getByRole('button', { name: 'Add your phone' }).click();
-  const link = await page.getByRole('textbox', { name: 'Link' }).inputValue();
-  await page.keyboard.press('Escape');
-  const guest = await page.context().newPage();
-  await guest.goto(link);
-  return guest;
-}
-
 async function openGuestTab(page: Page): Promise<Page> {
   const opened = page.context().waitForEvent('page');
   await page.getByRole('button', { name: 'Add a tab' }).click();
@@ -169,13 +160,15 @@ export async function performStory(page: Page, transport: string): Promise<void>
   });
 
   await test.step('the story ends with what to do next, and a guest can add a boat', async () => {
-    await expect(page.locator('.prompt').getByRole('link')).toHaveText(['Open visualizer', 'Build this']);
-    const guest = await (transport === 'WebRTC' ? openPhoneLink(page) : openGuestTab(page));
+    await expect(page.locator('.prompt').getByRole('link')).toHaveText(['Build this']);
+    await expect(page.locator('.prompt').getByRole('button')).toHaveText(['Break a rule', 'Add a tab']);
+    const guest = await openGuestTab(page);
     await guest.getByRole('button', { name: 'Place 3, boat' }).waitFor();
     await guest.getByRole('button', { name: 'Place 1, free' }).click();
     await guest.getByRole('button', { name: 'Place 1, boat' }).waitFor();
     await guest.close();
     await expectBoats(page, 6);
+    await expect(page.locator('.latest-note')).toContainText('Boat 1 was added by another tab or phone');
   });
 
   await test.step('the members and the score survive a reload', async () => {

@@ -2,12 +2,15 @@
 import { type ReactElement, useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import { createPortal } from 'react-dom';
 import { createRoot } from 'react-dom/client';
+import { explainOrigin } from '../cluster/cluster-origin.ts';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
 import { claimSlot } from '../cluster/saved-cluster.ts';
 import { useLinkFallback } from '../cluster/use-link-fallback.ts';
+import { usePhonesCanJoin } from '../cluster/use-phones.ts';
 import { useRedrawing } from '../cluster/use-redrawing.ts';
 import type { BoatMember } from '../live-example/view.ts';
 import { reachableSignaling } from '../shared/signaling-probe.ts';
+import { firstNote } from './boat-journal.ts';
 import { Challenge } from './challenge.ts';
 import { Internals } from './internals.tsx';
 import { PhoneInvite } from './phone-invite.tsx';
@@ -79,22 +82,33 @@ function BoatCluster({ cluster, scorePlace }: BoatClusterProps): ReactElement {
   const { title, text, label, step } = usePrompt(cluster, challenge);
   const [showsInternals, setShowsInternals] = useState(false);
   const [isInviting, setInviting] = useState(false);
-  const canPhonesJoin = cluster.usesWebRtc;
   const guestLink = `live-example/?guest${cluster.saved?.invite ?? ''}`;
+  const canPhonesJoin = usePhonesCanJoin(cluster.saved && guestLink) === true && cluster.usesWebRtc;
+  const totals = challenge?.score.totals ?? null;
+  const origin = [...explainOrigin(cluster), ...explainDeleted(totals)];
+  const notes = challenge?.journal.notes ?? [firstNote];
+  // Failed members may have lost their stores, which shows only when they reopen.
+  const isInDoubt = 2 * frames.filter(({ state }) => state === 'failed').length > frames.length;
 
   const perform = (chosen: Step): void => {
     if (chosen === 'restore') {
       challenge?.setCuts([]);
       for (const { name, state } of frames) if (state === 'closed' || state === 'failed') cluster.reopen(name);
     } else if (chosen === 'start-over') void cluster.startOver();
-    else if (chosen !== 'invite') void challenge?.perform(chosen);
-    else if (canPhonesJoin) setInviting(true);
+    else if (chosen === 'break') location.assign('lab/#break');
+    else void challenge?.perform(chosen);
+  };
+  const invite = (): void => {
+    if (canPhonesJoin) setInviting(true);
     else open(guestLink, '_blank', 'noopener');
   };
 
   return (
     <>
-      {createPortal(<Scoreboard {...challenge?.score.totals} />, scorePlace)}
+      {createPortal(<Scoreboard {...{ totals, isInDoubt }} />, scorePlace)}
+      <p className="origin" role="status">
+        {origin.join(' ')}
+      </p>
       <div className="stage">
         <div className="prompt">
           <p id="story" role="status">
@@ -103,13 +117,11 @@ function BoatCluster({ cluster, scorePlace }: BoatClusterProps): ReactElement {
           <div className="actions">
             {/* One button for all steps, and never `disabled`, so that it keeps the keyboard focus. */}
             <button className="primary" aria-disabled={step === null} onClick={() => step !== null && perform(step)}>
-              {step === 'invite' && !canPhonesJoin ? 'Add a tab' : label}
+              {label}
             </button>
-            {step === 'invite' && (
+            {step === 'break' && (
               <>
-                <a className="secondary" href="lab/">
-                  Open visualizer
-                </a>
+                <button onClick={invite}>{canPhonesJoin ? 'Add your phone' : 'Add a tab'}</button>
                 <a className="secondary" href="#build">
                   Build this
                 </a>
@@ -117,6 +129,7 @@ function BoatCluster({ cluster, scorePlace }: BoatClusterProps): ReactElement {
             )}
           </div>
         </div>
+        <p className="latest-note">{notes[0]?.text}</p>
         <Seas {...{ cluster, challenge }} />
         <div className="tools">
           <button aria-expanded={showsInternals} onClick={() => setShowsInternals(!showsInternals)}>
@@ -127,12 +140,39 @@ function BoatCluster({ cluster, scorePlace }: BoatClusterProps): ReactElement {
         </div>
       </div>
       {showsInternals && challenge && <Internals challenge={challenge} />}
+      {notes.length > 1 && (
+        <section className="journal" aria-labelledby="journal-title">
+          <h2 id="journal-title">What happened to each boat</h2>
+          <ol>
+            {notes.map((note) => (
+              <li key={note.boat}>{note.text}</li>
+            ))}
+          </ol>
+        </section>
+      )}
       {isInviting && <PhoneInvite link={guestLink} onClose={() => setInviting(false)} />}
     </>
   );
 }
 
-function Scoreboard({ elections = 0, acknowledged = 0, lost = 0 }: Partial<Totals>): ReactElement {
+function explainDeleted(totals: Totals | null): readonly string[] {
+  if (totals === null || totals.deleted === 0) return [];
+  const { deleted } = totals;
+  if (deleted === null) return ['Any boats that you had added are lost.'];
+  return [`That lost ${deleted} acknowledged ${deleted === 1 ? 'boat' : 'boats'}.`];
+}
+
+interface ScoreboardProps {
+  /** Null until the group exists. */
+  readonly totals: Totals | null;
+  readonly isInDoubt: boolean;
+}
+
+function Scoreboard({ totals, isInDoubt }: ScoreboardProps): ReactElement {
+  const { elections = 0, deleted = 0 } = totals ?? {};
+  const acknowledged = (totals?.acknowledged ?? 0) + (deleted ?? 0);
+  const lost = (totals?.lost ?? 0) + (deleted ?? 0);
+  const isUnknown = lost === 0 && (totals === null || deleted === null || isInDoubt);
   return (
     <dl>
       <div>
@@ -145,7 +185,7 @@ function Scoreboard({ elections = 0, acknowledged = 0, lost = 0 }: Partial<Total
       </div>
       <div className={lost > 0 ? 'failed' : undefined}>
         <dt>{lost === 1 ? 'boat' : 'boats'} lost</dt>
-        <dd>{lost}</dd>
+        <dd>{isUnknown ? '?' : lost}</dd>
       </div>
     </dl>
   );

@@ -33,7 +33,7 @@ export function BoatLog(props: { readonly name: string; readonly entries: readon
   const { name, entries } = props;
   return (
     <div className="boat-log">
-      <span aria-hidden="true">Log{entries.length > shownEntries && '…'}</span>
+      <span aria-hidden="true">Log{entries.length > shownEntries && `, last\u00a0${shownEntries}`}</span>
       {entries.length === 0 && <i>Boats that you add appear here.</i>}
       <ol hidden={entries.length === 0} aria-label={`Log of ${name}`}>
         {entries.slice(-shownEntries).map(({ index, term, place, state }) => {

@@ -11,6 +11,7 @@ import { TraceCollector } from '../cluster/trace-collector.ts';
 import type { Boats } from '../live-example/boat.ts';
 import type { BoatMember } from '../live-example/view.ts';
 import { leaderOf } from '../view/timeline.ts';
+import { BoatJournal } from './boat-journal.ts';
 import { type Cable, cablesOf, names } from './cables.ts';
 import { Score } from './score.ts';
 import { type Prompt, Tour } from './tour.ts';
@@ -26,6 +27,7 @@ export class Challenge {
   readonly #unsubscribe: () => void;
   readonly collector: TraceCollector;
   readonly score: Score;
+  readonly journal: BoatJournal;
   cuts: ReadonlySet<Cable> = new Set();
   picture: Picture = emptyPicture;
   /** The boats that any member has applied. */
@@ -35,7 +37,13 @@ export class Challenge {
 
   constructor(cluster: FrameCluster<BoatMember>, group: string) {
     this.#cluster = cluster;
-    this.score = new Score(group);
+    this.score = new Score(group, cluster.reset);
+    this.journal = new BoatJournal(group);
+    const earlier = cluster.reset?.group ?? null;
+    if (earlier !== null) {
+      Score.delete(earlier);
+      BoatJournal.delete(earlier);
+    }
     this.collector = new TraceCollector(group, () => {
       const { cluster: recording, members } = this.collector;
       recording.setNames(new Map([...members].map(([id, { name }]) => [id, name as NodeId])));
@@ -54,8 +62,11 @@ export class Challenge {
 
   /** Listens to the open members, and applies each cut at both ends, so that it outlasts the closing of either. */
   #connect(): void {
+    for (const { name, state } of this.#cluster.getFrames()) if (state !== 'open') this.journal.stopped(name);
     for (const { name, handle } of this.#open) {
-      handle.member.onAcknowledged((move) => {
+      handle.member.onProgress((move, progress) => {
+        this.journal.record(move, name, progress);
+        if (progress !== 'acknowledged') return;
         this.score.acknowledge(move);
         this.#tour.written(move);
       });
@@ -72,6 +83,7 @@ export class Challenge {
     recording.advance();
     this.picture = recording.pictureAt(recording.now);
     for (const { handle } of this.#open) this.boats = { ...this.boats, ...handle.member.group.state };
+    this.journal.notice(this.boats, this.score.acknowledged);
     if (!this.hasBegun && !this.#isFormed()) return;
     const { picture, cuts, boats, score } = this;
     for (const { name, handle } of this.#open) {
@@ -130,6 +142,5 @@ export class Challenge {
   discard(): void {
     this.#unsubscribe();
     this.collector.stop();
-    this.score.discard();
   }
 }

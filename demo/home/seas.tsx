@@ -74,7 +74,7 @@ function Sea({ cluster, challenge, frame, entries }: SeaProps): ReactElement {
       </header>
       <div className="waves">
         {'src' in frame && (
-          // The frame's name lets it find its own store again.
+          // A member that 0.6.0 saved finds its store by the frame's name.
           <iframe key={frame.src} name={`member ${name}`} data-name={name} title={`Member ${name}`} src={frame.src} />
         )}
         {state === 'closed' && <p>Its log and vote stay in IndexedDB.</p>}

@@ -18,7 +18,7 @@ interface Scene {
   readonly totals: Totals;
 }
 
-export type Step = 'write' | 'contend' | 'isolate' | 'close' | 'restore' | 'start-over' | 'invite';
+export type Step = 'write' | 'contend' | 'isolate' | 'close' | 'restore' | 'start-over' | 'break';
 
 export interface Prompt {
   /** What has happened. */
@@ -130,13 +130,13 @@ export class Tour {
   }
 
   /** Offers the first step that the visitor has not tried, and that is possible. */
-  #suggest(title: string, { hasFreePlace }: Scene): Prompt {
+  #suggest(title: string, { hasFreePlace, totals }: Scene): Prompt {
     const next = suggestions.find(({ step, needsPlace }) => !this.#done.has(step) && (hasFreePlace || !needsPlace));
     if (next !== undefined) return { title, ...next };
-    const text = hasFreePlace
-      ? 'Still no boat lost. Keep trying, or pick what’s next.'
-      : 'No boat lost. The sea is full: start over to add more.';
-    return { title, text, label: 'Add your phone', step: 'invite' };
+    const result = totals.deleted === 0 ? 'Still no boat lost.' : 'These seas have kept every boat.';
+    const full = hasFreePlace ? '' : ' The sea is full.';
+    const text = `${result}${full} To win, break one of Raft’s rules in the visualizer.`;
+    return { title, text, label: 'Break a rule', step: 'break' };
   }
 }
 

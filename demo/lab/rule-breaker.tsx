@@ -5,6 +5,9 @@ import { brokenRules } from './broken-rules.ts';
 import type { Player } from './player.ts';
 import type { SearchState } from './protocol.ts';
 
+/** The landing page links here. */
+const address = '#break';
+
 export function RuleBreaker({ player }: { readonly player: Player }): ReactElement {
   const [state, setState] = useState<(SearchState & { readonly mutant: string }) | null>(null);
   const isWanted = useRef<boolean>(true);
@@ -17,7 +20,7 @@ export function RuleBreaker({ player }: { readonly player: Player }): ReactEleme
   };
   return (
     <>
-      <MenuTrigger>
+      <MenuTrigger defaultOpen={location.hash === address}>
         <Button>Break a rule</Button>
         <Popover className="popover">
           <Menu className="menu" onAction={(key) => void search(String(key))}>

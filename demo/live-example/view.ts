@@ -10,6 +10,7 @@ import { Water } from './water.ts';
 export type { Boats, Move } from './boat.ts';
 
 type Outcome = 'acknowledged' | 'refused' | 'failed';
+export type Progress = 'pending' | Outcome;
 
 /** What the landing page can do with a member. */
 export interface BoatMember {
@@ -20,8 +21,8 @@ export interface BoatMember {
   launch(place: number): Promise<Outcome>;
   /** Drops all messages to and from a peer, or delivers them again. */
   setCut(peer: NodeId, isCut: boolean): void;
-  /** Sets the one listener that is called when a command of this member succeeds. */
-  onAcknowledged(listener: (move: Move) => void): void;
+  /** Sets the one listener that is called when this member proposes a command, and with its outcome. */
+  onProgress(listener: (move: Move, progress: Progress) => void): void;
 }
 
 type Propose = (move: Move) => Promise<string> & { readonly settled: Promise<string> };
@@ -33,7 +34,7 @@ export const options: typeof frameOptions & { readonly guest?: boolean } = {
 };
 
 const breaker = breakableLinks();
-/** How long a refusal shows. */
+/** How long a refusal covers the water. The landing page's journal keeps the explanation. */
 const refusalMs = 4000;
 /** About 25 days. */
 const longestTimerMs = 2 ** 31 - 1;
@@ -53,7 +54,7 @@ find('.alone').hidden = frameName !== null;
 
 let boats: Boats = {};
 let propose: Propose | null = null;
-let acknowledge: ((move: Move) => void) | null = null;
+let report: ((move: Move, progress: Progress) => void) | null = null;
 let clearStatus: ReturnType<typeof setTimeout> | undefined;
 
 async function launch(place: number): Promise<Outcome> {
@@ -62,19 +63,23 @@ async function launch(place: number): Promise<Outcome> {
   status.textContent = '';
   pending.add(place);
   water.draw(boats, pending);
+  report?.(move, 'pending');
   const proposed = propose(move);
   // A command of an isolated member may time out, and still be committed later.
   proposed.catch(() => undefined);
-  const outcome = await proposed.settled.then((): Outcome => 'acknowledged', showFailure);
+  const outcome = await proposed.settled.then(
+    (): Outcome => 'acknowledged',
+    (error: unknown) => showFailure(move, error as RaftError),
+  );
   pending.delete(place);
   water.draw(boats, pending);
-  if (outcome === 'acknowledged') acknowledge?.(move);
+  report?.(move, outcome);
   return outcome;
 }
 
-function showFailure({ code, userMessage }: RaftError): Outcome {
+function showFailure({ place }: Move, { code, userMessage }: RaftError): Outcome {
   const isRefused = code === 'REJECTED';
-  status.textContent = isRefused ? `Refused. ${userMessage}` : userMessage;
+  status.textContent = `${isRefused ? 'Refused' : 'Not acknowledged'}: boat ${place}. ${userMessage}`;
   clearTimeout(clearStatus);
   clearStatus = setTimeout(() => (status.textContent = ''), refusalMs);
   return isRefused ? 'refused' : 'failed';
@@ -108,8 +113,8 @@ export function visualize(group: BoatMember['group']): void {
     setCut(peer, isCut) {
       if (isCut || breaker.isCut(peer)) breaker.cut(peer, isCut ? longestTimerMs : 0);
     },
-    onAcknowledged(listener) {
-      acknowledge = listener;
+    onProgress(listener) {
+      report = listener;
     },
   };
   handOver(group, member);
