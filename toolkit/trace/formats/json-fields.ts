@@ -34,7 +34,8 @@ const aliases: Readonly<Partial<Record<FieldName, string>>> = { role: 'state', v
 const processAliases = ['node', 'server', 'host'];
 const processKeys = [...spellings.process, ...processAliases];
 
-const lettersOf = (name: string): string =>
+/** Returns a field's name in lowercase and without separators. */
+export const lettersOf = (name: string): string =>
   /^[a-z]*$/.test(name) ? name : name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
 
 /** Parses a value. Returns undefined if it is invalid. */
@@ -147,6 +148,8 @@ export function voteOf(value: unknown): string | null | undefined {
 export const commitOf = (value: unknown): number | undefined => (value === -1 ? 0 : countOf(value));
 
 interface LogField {
+  /** The elements as they were logged. */
+  readonly entries: readonly unknown[];
   readonly terms: readonly number[];
   readonly first: number | undefined;
 }
@@ -158,7 +161,7 @@ interface LogField {
 export function logOf(value: unknown): LogField | undefined {
   if (!Array.isArray(value)) return undefined;
   const isTerm = (entry: unknown): entry is number => countOf(entry) === entry;
-  if (value.every(isTerm)) return { terms: value, first: undefined };
+  if (value.every(isTerm)) return { entries: value, terms: value, first: undefined };
   const fieldOf = (entry: unknown, name: string): unknown =>
     isObject(entry) ? Object.entries(entry).find(([key]) => lettersOf(key) === name)?.[1] : undefined;
   const terms: number[] = [];
@@ -168,7 +171,7 @@ export function logOf(value: unknown): LogField | undefined {
     if (term === undefined) return undefined;
     terms.push(term);
   }
-  return { terms, first: countOf(fieldOf(value[0], 'index')) };
+  return { entries: value, terms, first: countOf(fieldOf(value[0], 'index')) };
 }
 
 /** Parses a snapshot's last included index, given as a number or as a field of an object. */
