@@ -19,6 +19,13 @@ function uncheckedRemark({ records, broken }: ReadTrace): TraceRecord[] {
   return [{ at: records[0]?.at ?? 0, name: 'Note', text, nodes: [], isRemark: true }];
 }
 
+/** Qualifies the first remark of a trace that has passed, if only the terms of its entries were checked. */
+function qualified({ records, broken, hasComparedCommands }: ReadTrace): readonly TraceRecord[] {
+  const [first] = records;
+  if (broken !== null || hasComparedCommands !== false || first?.name !== 'Note') return records;
+  return [{ ...first, text: `${first.text} Commands were not compared.` }, ...records.slice(1)];
+}
+
 /**
  * Reads one trace from all files. Each process may have written its own.
  * @throws Error that names the file, and the line in it
@@ -28,7 +35,7 @@ export async function readFiles(files: readonly File[]): Promise<ReadTrace> {
   const { records, broken } = trace;
   const flights = records.some(({ name }) => name === 'Flight') ? [] : flightsOf(records);
   return {
-    records: [...uncheckedRemark(trace), ...records, ...flights].sort((one, other) => one.at - other.at),
+    records: [...uncheckedRemark(trace), ...qualified(trace), ...flights].sort((one, other) => one.at - other.at),
     broken,
   };
 }

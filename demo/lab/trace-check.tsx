@@ -126,14 +126,15 @@ function Formats(): ReactElement {
       <h3>What to log</h3>
       <p>
         Write one line of JSON per event, in one file or one per server. <code>clock</code> is a vector clock, and{' '}
-        <code>log</code> lists the term of each entry. With <code>voters</code>, a missed majority is a violation.
+        <code>log</code> lists the term of each entry, or objects with a <code>term</code> and a <code>command</code> to
+        have commands compared. With <code>voters</code>, a missed majority is a violation.
       </p>
       <pre>
         <code>{exampleEvent}</code>
       </pre>
       <p>
         GoVector’s ShiViz and DisViz logs, and the traces of etcd-io/raft, open too. The package has loggers for Go,
-        Java, Python and Rust in <code>examples/loggers</code>.
+        Java, JavaScript, Python and Rust in <code>examples/loggers</code>.
       </p>
       <h3>For graders</h3>
       <p>

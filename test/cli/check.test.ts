@@ -32,7 +32,28 @@ const leads = (process: string, term = 1): object => ({ process, event: 'leads',
 
 test('exits with 0 for a correct run, also if a file is named twice', () => {
   const file = saved('correct.jsonl', linesOf(...election, { ...leads('a', 2), role: 'candidate', clock: { a: 3 } }));
-  expect(check(file, `./${file}`)).toMatchObject({ status: 0, stdout: 'No violation in 4 events of 2 processes.\n' });
+  expect(check(file, `./${file}`)).toMatchObject({
+    status: 0,
+    stdout:
+      'No violation in 4 events of 2 processes.\n' +
+      'Commands were not compared: that needs a "command" or "hash" in the log entries of two servers.\n',
+  });
+  expect(checkAsJson(file).notes).toEqual([]);
+});
+
+test('compares the commands of a trace that has them, and states the rule without quoting', () => {
+  const run = (command: string): string =>
+    linesOf(
+      ...election,
+      { process: 'a', event: 'appends', clock: { a: 3, b: 1 }, log: [1, { term: 1, command: 'x=1' }] },
+      { process: 'b', event: 'appends', clock: { a: 3, b: 2 }, log: [1, { term: 1, command }] },
+    );
+  const same = saved('same.jsonl', run('x=1'));
+  expect(check(same)).toMatchObject({ status: 0, stdout: 'No violation in 5 events of 2 processes.\n' });
+  expect(Object.keys(checkAsJson(same))).toEqual(['status', 'result', 'events', 'processes', 'violations', 'notes']);
+  const { status, stdout } = check(saved('other.jsonl', run('y=2')));
+  expect(status).toBe(1);
+  expect(stdout).toMatch(/^other.jsonl:5: log-matching: b has the command "y=2" .*\n {2}Rule: An index [^"]*\n/);
 });
 
 test('exits with 1 for the sample, and prints the rule at the line where the stale leader wins', () => {
@@ -102,6 +123,15 @@ function checkInSmallHeap(content: string): object {
 test('checks 30,000 events in a heap of 32 MB', () => {
   const events = Array.from({ length: 30_000 }, (_, i) => ({ ...leads('a'), clock: { a: i + 1 }, log: [1, 1] }));
   expect(checkInSmallHeap(linesOf(...events))).toMatchObject({ status: 0, events: 30_000 });
+});
+
+test('compares 200,000 distinct commands in a heap of 32 MB', () => {
+  const events = Array.from({ length: 2000 }, (_, i) => {
+    const log = Array.from({ length: 100 }, (__, j) => ({ term: 1, command: `set x ${100 * i + j}` }));
+    return { process: 'a', event: 'appends', clock: { a: i + 1 }, term: 1, first: 100 * i + 1, log };
+  });
+  const late = { ...events[0], process: 'b', clock: { a: 2000, b: 1 }, log: [{ term: 1, command: 'set x 1' }] };
+  expect(checkInSmallHeap(linesOf(...events, late))).toMatchObject({ violations: [{ rule: 'log-matching' }] });
 });
 
 test('exits with 2 and prints a report if memory runs out', () => {

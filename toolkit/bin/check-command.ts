@@ -53,7 +53,10 @@ async function reportOn(names: readonly string[], voters: Options['voters']): Pr
 
 const counted = (count: number, one: string, many: string): string => `${count} ${count === 1 ? one : many}`;
 
-function describe({ events, processes, violations, notes }: CheckReport): string[] {
+const withoutCommands =
+  'Commands were not compared: that needs a "command" or "hash" in the log entries of two servers.';
+
+function describe({ events, processes, violations, notes, hasComparedCommands }: CheckReport): string[] {
   const listed = violations.slice(0, listedViolations);
   const found = violations.length === 0 ? 'No violation' : counted(violations.length, 'violation', 'violations');
   const scope = `${counted(events, 'event', 'events')} of ${counted(processes.length, 'process', 'processes')}`;
@@ -64,12 +67,13 @@ function describe({ events, processes, violations, notes }: CheckReport): string
       `  Rule: ${quote}.`,
     ]),
     `${found} in ${scope}.${rest}`,
+    ...(hasComparedCommands === true ? [] : [withoutCommands]),
     ...notes,
   ];
 }
 
 function print(report: CheckReport, isJson: boolean): void {
-  if (isJson) writeLines(process.stdout, JSON.stringify(report));
+  if (isJson) writeLines(process.stdout, JSON.stringify({ ...report, hasComparedCommands: undefined }));
   else if (report.result === 'ok' || report.result === 'violation') writeLines(process.stdout, ...describe(report));
   else writeLines(process.stderr, ...report.notes);
 }

@@ -26,6 +26,8 @@ export interface CheckReport {
   readonly violations: readonly ReportedViolation[];
   /** Sentences that say what was guessed, not read or not checked, and why. */
   readonly notes: readonly string[];
+  /** For the text summary only. Absent if no commands were compared. */
+  readonly hasComparedCommands?: true;
 }
 
 /** Returns the report on a trace in which no event was checked. */
@@ -62,7 +64,7 @@ export function checkTrace(files: readonly TraceFile[], voters?: readonly string
     return emptyReport('unchecked', 'Nothing was checked: this is a Flotilla recording, not the log of another Raft.');
   }
   const table = new EventTable('check');
-  const { result, violations, notes } = verdictOn(readEvents(files, format, table), voters);
+  const { result, violations, notes, hasComparedCommands } = verdictOn(readEvents(files, format, table), voters);
   return {
     result,
     events: table.length,
@@ -75,5 +77,6 @@ export function checkTrace(files: readonly TraceFile[], voters?: readonly string
       quote: rule,
     })),
     notes: notes.map(withoutIsolates),
+    ...(hasComparedCommands && { hasComparedCommands }),
   };
 }

@@ -4,6 +4,7 @@
  */
 import type { RoleName } from '../../../src/core/trace.ts';
 import { CountColumn, DictionaryColumn, ListColumn, NumberColumn } from './columns.ts';
+import { CommandStore } from './command-store.ts';
 import { ReadingNotes } from './reading-notes.ts';
 import type { ReceivedMessage, ReportedState, SourceLocation, TracedEvent, Voters } from './traced-event.ts';
 
@@ -21,14 +22,28 @@ const marks = {
   unreadableLog: 32,
   /** The log may begin after a snapshot, at an index that the trace does not give. */
   unknownStart: 64,
+  /** The text says that a process restarts, or that it goes down. They only suggest the cause of a violation. */
+  recoveryText: 128,
+  crashText: 256,
 };
 
 const mentionOfRestart = /\b(?:crash|kill|re-?boot|re-?start|recover|starts? again)/i;
 /** Must match the whole text, because a process also "starts an election" and "restarts its timer". */
 const restart = /^(?:(?:re-?)?(?:start|boot)|recover)(?:s|ed|ing)?(?: again| up| after a crash)?\W*$/i;
+const recovery = /\b(?:re-?boot|re-?start|recover|starts? again)(?!.*(?:time|election|heartbeat|campaign))/i;
+const crash = /\b(?:crash|kill)/i;
 
 /** What a reader may have had to guess. No violation may depend on it. */
-type Doubt = 'processes' | 'clocks' | 'votes' | 'logs' | 'log starts' | 'voters' | 'dummy index' | 'zero-based commit';
+type Doubt =
+  | 'processes'
+  | 'clocks'
+  | 'votes'
+  | 'logs'
+  | 'log starts'
+  | 'voters'
+  | 'dummy index'
+  | 'snapshot index'
+  | 'zero-based commit';
 
 /** What only the visualizer needs, by row. */
 interface Display {
@@ -58,6 +73,7 @@ export class EventTable {
   readonly voters: DictionaryColumn<Voters> = new DictionaryColumn();
   /** The highest index that a log can have compacted, where its start is neither reported nor proven. */
   readonly maxLogStarts: CountColumn = new CountColumn();
+  readonly commands: CommandStore = new CommandStore();
   readonly #files: DictionaryColumn<string> = new DictionaryColumn();
   readonly #lines: NumberColumn = new NumberColumn();
   readonly #processes: DictionaryColumn<string> = new DictionaryColumn();
@@ -86,7 +102,11 @@ export class EventTable {
     if (voters?.length !== 0) this.voters.set(row, voters, JSON.stringify(voters));
     this.setState(row, reported);
     if (restart.test(text)) this.mark(row, 'restartText');
-    if (mentionOfRestart.test(text)) this.mark(row, 'restartMention');
+    if (mentionOfRestart.test(text)) {
+      this.mark(row, 'restartMention');
+      if (recovery.test(text)) this.mark(row, 'recoveryText');
+      else if (crash.test(text)) this.mark(row, 'crashText');
+    }
     this.display?.texts.push(text);
     return row;
   }

@@ -73,6 +73,7 @@ class JsonReader {
     } as const;
     const voters = fields.optional('voters', 'a list of processes, or two lists', votersOf);
     const row = this.#clocks.add({ place, process, text, clock, time, reported, voters });
+    if (log !== undefined && !fields.guessed.includes('log')) this.#table.commands.add(row, log.entries);
     this.#mentionsSnapshot ||= /snapshot|compact/i.test(text);
     for (const field of fields.dropped) this.#drop(row, field);
     if (fields.guessed.includes('role')) this.#table.notes.add('Read "state" as "role"', place);
@@ -176,6 +177,7 @@ class JsonReader {
       table.doubts.add('dummy index');
     }
     if (this.#startsAfterSnapshot) {
+      table.doubts.add('snapshot index');
       table.notes.add('Assumed that "log" starts after the last entry of the snapshot, because "first" is missing');
       // A log with a dummy may keep the last entry of the snapshot as its next dummy.
       if (this.#hasLog((_, term) => term === 0)) table.doubts.add('logs');

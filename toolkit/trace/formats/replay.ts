@@ -14,12 +14,14 @@ export interface ReadTrace {
   readonly records: readonly TraceRecord[];
   /** The first violated Raft rule, if the trace comes from another implementation. */
   readonly broken: (BrokenRule & { readonly at: number }) | null;
+  /** Whether the commands of log entries were compared. Absent for a Flotilla recording, or if nothing was checked. */
+  readonly hasComparedCommands?: boolean;
 }
 
 /** Converts events into trace records, and checks them against Raft's safety rules. */
 export function replay(trace: ForeignTrace): ReadTrace {
   const { table } = trace;
-  const { result, violations, notes } = verdictOn(trace);
+  const { result, violations, notes, hasComparedCommands } = verdictOn(trace);
   const passed = result === 'ok' ? [`No rule is broken in these ${table.length} events.`] : [];
   const rules = violations.map(({ message, rule, step }) => ({
     at: step.at,
@@ -38,6 +40,7 @@ export function replay(trace: ForeignTrace): ReadTrace {
   return {
     records: records.sort((one, other) => one.at - other.at),
     broken: first === undefined ? null : { ...first.broken, at: first.at },
+    ...(result !== 'unchecked' && { hasComparedCommands }),
   };
 }
 

@@ -2,10 +2,12 @@
 import type { NodeId } from '../../../src/core/types.ts';
 import { keptUpTo, LogJudge } from '../log-safety.ts';
 import { type RuleViolation, SafetyJudge } from '../safety.ts';
+import { CommandJudge } from './command-safety.ts';
 import { CompactedLogJudge } from './compacted-logs.ts';
 import type { EventTable } from './event-table.ts';
 import { Histories } from './histories.ts';
 import { settleLogStarts } from './log-starts.ts';
+import { LostState } from './lost-state.ts';
 import { type Finding, MajorityJudge } from './majorities.ts';
 import { listOf } from './reading-notes.ts';
 import { firstState, idOf, type State, type Step, stepsOf } from './states.ts';
@@ -29,6 +31,8 @@ export interface Verdict {
   readonly violations: readonly Violation[];
   /** Sentences that say what was guessed, dropped or not checked, and why. */
   readonly notes: readonly string[];
+  /** Most traces have no commands, so their absence is not among the notes. */
+  readonly hasComparedCommands: boolean;
 }
 
 export const withoutTerms = 'Nothing was checked: no event has a "term" above 0.';
@@ -40,7 +44,12 @@ const maxViolations = 10_000;
 /** @param voters the voters of a run without membership changes */
 export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly string[]): Verdict {
   const unchecked = (reason: string): Verdict => {
-    return { result: 'unchecked', violations: [], notes: [reason, ...table.notes.sentences()] };
+    return {
+      result: 'unchecked',
+      violations: [],
+      notes: [reason, ...table.notes.sentences()],
+      hasComparedCommands: false,
+    };
   };
   if (table.truncated.size > 0) {
     table.notes.add(
@@ -50,12 +59,15 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
   const histories = historiesOf({ table, clocks });
   const logDoubt = doubtAboutLogs(table);
   const judge = new StepJudge(table, histories, new MajorityJudge(table, clocks, histories, voters), logDoubt === null);
-  const { violations, suspicions } = findingsOf(table, judge);
+  const commands = new CommandJudge(table, histories);
+  const ofCommands = logDoubt === null ? commands.findings(maxViolations) : new Map<number, Finding[]>();
+  const { violations, suspicions } = findingsOf(table, judge, ofCommands);
   if (violations.length === 0 && !histories.hasTerm) return unchecked(withoutTerms);
   if (violations.length > 0 && table.doubts.has('processes')) return unchecked(withoutProcesses);
   const gaps = [...(logDoubt === null ? unknownStarts(table, histories) : [logDoubt]), ...missingFields(histories)];
   const notes = [...gaps, ...suspicions, ...table.notes.sentences()];
-  return { result: violations.length === 0 ? 'ok' : 'violation', violations, notes };
+  const result = violations.length === 0 ? 'ok' : 'violation';
+  return { result, violations, notes, hasComparedCommands: commands.hasCompared };
 }
 
 /** Indexes the trace, after deciding where its logs start if it leaves that open. */
@@ -68,11 +80,17 @@ function historiesOf({ table, clocks }: ForeignTrace): Histories {
 }
 
 /** Returns the distinct violations in chronological order, and a note on the first doubtful one of each rule. */
-function findingsOf(table: EventTable, judge: StepJudge): { violations: Violation[]; suspicions: string[] } {
+function findingsOf(
+  table: EventTable,
+  judge: StepJudge,
+  ofCommands: ReadonlyMap<number, readonly Finding[]>,
+): { violations: Violation[]; suspicions: string[] } {
   const violations = new Map<string, Violation>();
   const suspicions = new Map<string, string>();
+  const lostState = new LostState(table);
   for (const step of stepsOf(table)) {
-    for (const { id, message, rule, doubt } of judge.judge(step)) {
+    const findings = [...lostState.explain(step, judge.judge(step)), ...(ofCommands.get(step.row) ?? [])];
+    for (const { id, message, rule, doubt } of findings) {
       if (doubt === undefined) {
         if (!violations.has(message)) violations.set(message, { id, message, rule, step });
       } else if (!suspicions.has(id)) {

@@ -1,0 +1,272 @@
+/**
+ * Checks that entries with the same index and term have the same command, for `verdict.ts`. The other judges identify an
+ * entry by its index and term, which assumes this.
+ */
+import type { Index, Term } from '../../../src/core/types.ts';
+import { rules } from '../rules.ts';
+import { labelOf } from '../safety.ts';
+import { CountColumn, NumberColumn, type NumberList } from './columns.ts';
+import { compareCommands, isEmpty } from './command-comparison.ts';
+import { type LoggedCommand, noCommand } from './command-store.ts';
+import type { EventTable } from './event-table.ts';
+import type { Histories } from './histories.ts';
+import type { Finding } from './majorities.ts';
+import { idOf, type State, type Step, stepsOf } from './states.ts';
+import { isolated, placeText, shortened } from './traced-event.ts';
+
+const doubts = {
+  serialization: 'they may be one command that is serialized in two ways',
+  dummy: 'the first entry after a snapshot may be a dummy',
+  index: 'the start of a log is guessed',
+  hashes: 'these servers have no hash in common, so they may compute hashes differently',
+};
+
+/** Why a logged command may not be that of its entry; null if it certainly is. */
+const caveats = [null, 'dummy', 'index'] as const;
+
+/** A command that an event shows for an entry. */
+interface Sighting {
+  /** Its id in the `CommandStore`. */
+  readonly command: number;
+  readonly row: number;
+  readonly caveat: (typeof caveats)[number];
+}
+
+const entriesPerBlock = 16;
+/** An entry with more forms than this has long had a finding. */
+const maxSightings = 8;
+
+/** The first sighting of each distinct command of each entry. They are linked lists in columns, to save memory. */
+class Sightings {
+  readonly #blocks: Map<string, number> = new Map();
+  readonly #heads: CountColumn = new CountColumn();
+  readonly #next: CountColumn = new CountColumn();
+  readonly #commands: NumberColumn = new NumberColumn();
+  readonly #rows: NumberColumn = new NumberColumn();
+  readonly #caveats: NumberColumn = new NumberColumn();
+  #size = 0;
+
+  slotOf(index: Index, term: Term): number {
+    const key = `${term} ${Math.floor(index / entriesPerBlock)}`;
+    const block = this.#blocks.get(key) ?? this.#blocks.size;
+    this.#blocks.set(key, block);
+    return block * entriesPerBlock + (index % entriesPerBlock);
+  }
+
+  /** Returns the sightings of an entry, earliest first. */
+  at(slot: number): Sighting[] {
+    const found: Sighting[] = [];
+    for (let node = this.#heads.get(slot); node !== undefined; node = this.#next.get(node)) {
+      const caveat = caveats[this.#caveats.get(node)] ?? null;
+      found.unshift({ command: this.#commands.get(node), row: this.#rows.get(node), caveat });
+    }
+    return found;
+  }
+
+  add(slot: number, { command, row, caveat }: Sighting): void {
+    const node = this.#size++;
+    this.#commands.set(node, command);
+    this.#rows.set(node, row);
+    this.#caveats.set(node, caveats.indexOf(caveat));
+    this.#next.set(node, this.#heads.get(slot));
+    this.#heads.set(slot, node);
+  }
+}
+
+/** A process's state, with the ids of the commands in its last reported log. */
+interface Logged {
+  readonly state: State;
+  readonly commands: NumberList | undefined;
+}
+
+/** Counts from the end of the list, because a dummy and compacted entries are removed only from the terms. */
+function commandAt({ state: { log }, commands }: Logged, index: Index): number {
+  if (commands === undefined || index <= log.start || index > log.last) return noCommand;
+  return commands.at(commands.length - 1 - (log.last - index)) ?? noCommand;
+}
+
+interface Conflict {
+  readonly rule: 'matching' | 'entry';
+  readonly index: Index;
+  readonly term: Term;
+  readonly earlier: Sighting;
+  readonly later: Sighting;
+  readonly doubt: string | undefined;
+}
+
+/** A process that has this many hashes, and shares none with another, probably computes them in its own way. */
+const telltaleHashes = 3;
+
+export class CommandJudge {
+  /** Whether any command was compared with that of another server, or with an earlier one that differs. */
+  hasCompared = false;
+  readonly #table: EventTable;
+  readonly #histories: Histories;
+  readonly #sightings = { matching: new Sightings(), entry: new Sightings() };
+  readonly #conflicts: Conflict[] = [];
+  /** The rules with a doubtful conflict. Only the first one becomes a note. */
+  readonly #suspected: Set<string> = new Set();
+  /** The processes that seem to compact their logs without reporting it. */
+  readonly #shifted: Set<string> = new Set();
+  /** The row in which each command was first seen, by its id. */
+  readonly #firstRows: CountColumn = new CountColumn();
+  /** For each process: how many commands it has logged, and the processes that first logged them. */
+  readonly #sources: Map<string, { count: number; readonly processes: Set<string> }> = new Map();
+  /** The highest index that a snapshot can cover so far. */
+  #committed: Index = 0;
+
+  constructor(table: EventTable, histories: Histories) {
+    this.#table = table;
+    this.#histories = histories;
+  }
+
+  /** Checks the whole trace, and returns the findings by row. It stops after `limit` of them. */
+  findings(limit: number): ReadonlyMap<number, readonly Finding[]> {
+    const table = this.#table;
+    const findings = new Map<number, Finding[]>();
+    if (table.commands.isEmpty) return findings;
+    const logs = new Map<string, Logged>();
+    for (const step of stepsOf(table)) {
+      const { row, state } = step;
+      const before = logs.get(state.id);
+      const commands = table.stateAt(row).log === undefined ? before?.commands : table.commands.idsAt(row);
+      const isKnown = state.isLogReported && !table.hasMark(row, 'unknownStart');
+      const now = { state, commands: isKnown ? commands : undefined };
+      logs.set(state.id, now);
+      this.#judge(step, now, before);
+      if (this.#conflicts.length >= limit) break;
+    }
+    for (const conflict of this.#conflicts) {
+      const { row } = conflict.later;
+      const finding = this.#findingOf(conflict);
+      if (findings.get(row)?.push(finding) === undefined) findings.set(row, [finding]);
+    }
+    return findings;
+  }
+
+  #judge({ row, state }: Step, now: Logged, before: Logged | undefined): void {
+    const { log, commit } = state;
+    const fields = this.#histories.byProcess.get(this.#table.processAt(row))?.fields;
+    this.#committed = Math.max(this.#committed, fields?.has('commit') === true ? commit : log.last);
+    if (now.commands === undefined || (log === before?.state.log && commit <= before.state.commit)) return;
+    if (fields?.has('first') !== true && before !== undefined && hasShifted(now, before)) this.#shifted.add(state.id);
+    const isIndexGuessed = this.#isIndexGuessed(row, state);
+    const committedBefore = before?.state.commit ?? 0;
+    const from = log === before?.state.log ? Math.max(log.start, committedBefore) : log.start;
+    const to = log === before?.state.log ? Math.min(log.last, commit) : log.last;
+    for (let index = from + 1; index <= to; index++) {
+      const command = commandAt(now, index);
+      const term = log.termAt(index) ?? 0;
+      if (command === noCommand || term === 0) continue;
+      const isNew =
+        before === undefined || commandAt(before, index) !== command || before.state.log.termAt(index) !== term;
+      const mayBeDummy = log.start > 0 && index === log.start + 1 && index <= this.#committed;
+      const isNewlyCommitted = index <= commit && (isNew || index > committedBefore);
+      if (!isNew && !isNewlyCommitted) continue;
+      if (mayBeDummy && isFiller(this.#table.commands.get(command), index)) continue;
+      const caveat = isIndexGuessed ? 'index' : mayBeDummy ? 'dummy' : null;
+      const sighting = { command, row, caveat } as const;
+      if (isNew) this.#noteSource(sighting);
+      if (isNew) this.#compare('matching', index, term, sighting);
+      if (isNewlyCommitted) this.#compare('entry', index, term, sighting);
+    }
+  }
+
+  #isIndexGuessed(row: number, { id, log, isStartGuessed }: State): boolean {
+    const table = this.#table;
+    if (isStartGuessed || this.#shifted.has(id) || (table.maxLogStarts.get(row) ?? 0) > 0) return true;
+    return log.start > 0 && table.doubts.has('snapshot index');
+  }
+
+  #compare(rule: Conflict['rule'], index: Index, term: Term, later: Sighting): void {
+    const { commands } = this.#table;
+    const sightings = this.#sightings[rule];
+    const slot = sightings.slotOf(index, term);
+    const known = sightings.at(slot);
+    const process = this.#table.processAt(later.row);
+    this.hasCompared ||= known.some(({ row }) => this.#table.processAt(row) !== process);
+    const covers = ({ caveat }: Sighting): boolean => caveat === null || later.caveat !== null;
+    if (known.some((earlier) => earlier.command === later.command && covers(earlier))) return;
+    const conflicts: Conflict[] = [];
+    for (const earlier of known) {
+      const one = commands.get(earlier.command);
+      const other = commands.get(later.command);
+      const likeness = compareCommands(one, other);
+      if (likeness === 'same' && covers(earlier)) return;
+      if (likeness === 'same') continue;
+      const caveat = earlier.caveat ?? later.caveat ?? (likeness === 'unclear' ? 'serialization' : null);
+      const alias = one.alias ?? other.alias;
+      const ofAlias = alias === undefined ? undefined : `"${alias}" may not mean "command"`;
+      conflicts.push({ rule, index, term, earlier, later, doubt: caveat === null ? ofAlias : doubts[caveat] });
+    }
+    if (known.length < maxSightings) sightings.add(slot, later);
+    const conflict = conflicts.find(({ doubt }) => doubt === undefined) ?? conflicts[0];
+    if (conflict !== undefined) this.#record(conflict);
+  }
+
+  #record(conflict: Conflict): void {
+    this.hasCompared = true;
+    if (conflict.doubt !== undefined) {
+      // A doubtful difference between committed entries has its note already, from when they were appended.
+      if (this.#suspected.has('matching')) return;
+      this.#suspected.add(conflict.rule);
+    }
+    this.#conflicts.push(conflict);
+  }
+
+  #noteSource({ command, row }: Sighting): void {
+    const first = this.#firstRows.get(command) ?? row;
+    this.#firstRows.set(command, first);
+    const process = this.#table.processAt(row);
+    const sources = this.#sources.get(process) ?? { count: 0, processes: new Set() };
+    this.#sources.set(process, sources);
+    sources.count++;
+    sources.processes.add(this.#table.processAt(first));
+  }
+
+  /** Returns whether nothing shows that the processes of two events compute their hashes alike. */
+  #mayHashDifferently(row: number, otherRow: number): boolean {
+    const one = this.#sources.get(this.#table.processAt(row));
+    const other = this.#sources.get(this.#table.processAt(otherRow));
+    if (one === undefined || other === undefined || Math.min(one.count, other.count) < telltaleHashes) return false;
+    return ![...one.processes].some((process) => other.processes.has(process));
+  }
+
+  #findingOf({ rule, index, term, earlier, later, doubt }: Conflict): Finding {
+    const table = this.#table;
+    const logged = table.commands.get(later.command);
+    const loggedBefore = table.commands.get(earlier.command);
+    const areHashes = logged.command === undefined || loggedBefore.command === undefined;
+    const server = labelOf(idOf(table.processAt(later.row)));
+    const other = labelOf(idOf(table.processAt(earlier.row)));
+    const command = textOf(logged, areHashes);
+    const known = `${textOf(loggedBefore, areHashes)} (${isolated(placeText(table.placeAt(earlier.row)))})`;
+    const message =
+      rule === 'matching'
+        ? `${server} has ${command} in entry ${index} of term ${term}, where ${other} had ${known}`
+        : `${server} commits ${command} at index ${index}, where ${other} committed ${known}`;
+    const reason = doubt ?? (areHashes && this.#mayHashDifferently(earlier.row, later.row) ? doubts.hashes : undefined);
+    if (reason !== undefined) return { ...rules[rule], message, doubt: reason };
+    const property = rule === 'matching' ? 'Log Matching (section 5.3)' : 'State Machine Safety (section 5.4)';
+    return { ...rules[rule], message: `${message}, which violates ${property}` };
+  }
+}
+
+/** Returns whether a command is what programs put into the dummy for a snapshot that ends at `index`. */
+const isFiller = ({ command }: LoggedCommand, index: Index): boolean =>
+  command !== undefined && (command === index || isEmpty(command));
+
+/** Shows a command, or its hash if that was compared. */
+function textOf({ command, hash }: LoggedCommand, areHashes: boolean): string {
+  const isHash = areHashes && hash !== undefined;
+  const value = shortened(JSON.stringify(isHash ? hash : command), 60);
+  return `the ${isHash ? 'hash' : 'command'} ${isolated(value)}`;
+}
+
+/** Returns whether a log now begins with a later command of the previous one, as after a compaction and an append. */
+function hasShifted(now: Logged, before: Logged): boolean {
+  const index = now.state.log.start + 1;
+  const first = commandAt(now, index);
+  if (first === noCommand || first === commandAt(before, index)) return false;
+  return [...(before.commands ?? [])].includes(first);
+}
