@@ -6,7 +6,7 @@ import { type Picture, Recording } from 'flotilla/devtools';
 import { type ClusterAction, type ClusterRun, type ClusterSetup, readSetup } from 'flotilla/simulation';
 import type { Lesson } from '../lessons/lesson.ts';
 import type { Scene } from '../lessons/rehearsal.ts';
-import { ClusterWorker } from './cluster-worker.ts';
+import { type Ask, ClusterWorker } from './cluster-worker.ts';
 import {
   acted,
   type Branch,
@@ -46,9 +46,15 @@ export interface Frame extends RunState {
   readonly awaited: string | null;
 }
 
+/**
+ * A recording holds the records of one run only. A request can wait behind a load that replaces the run, so each one
+ * checks in its turn that the run for which it was made is still shown.
+ */
 export class Player {
   readonly #worker: ClusterWorker;
   #isAsking = false;
+  /** The last load that was requested, until it ends. */
+  #loading: Promise<void> | null = null;
   readonly #listeners = new Set<() => void>();
   recording: Recording = new Recording();
   frame: Frame;
@@ -85,30 +91,52 @@ export class Player {
     for (const listener of this.#listeners) listener();
   }
 
-  async #ask(request: Request): Promise<Answer> {
-    const answer = await this.#worker.ask(request, (records) => {
-      this.recording.add(records, 0);
+  /** Advances the cluster that is shown, unless something else is shown by the time that the request could be sent. */
+  #advance(request: Request, show: (answer: Answer) => void): Promise<void> {
+    const { recording } = this;
+    return this.#worker.inTurn(async (ask) => {
+      if (this.recording === recording) show(await this.#extend(ask, request));
     });
-    this.recording.add([], answer.now);
+  }
+
+  /** Computes something beside what is shown. */
+  #ask(request: Request): Promise<Answer> {
+    return this.#worker.inTurn((ask) => this.#extend(ask, request));
+  }
+
+  /** Adds what the worker's cluster has done to the recording. That cluster lives on behind a trace or a seed. */
+  async #extend(ask: Ask, request: Request): Promise<Answer> {
+    const recording = this.frame.recorded === null ? this.recording : null;
+    const answer = await ask(request, (records) => {
+      recording?.add(records, 0);
+    });
+    recording?.add([], answer.now);
     return answer;
   }
 
   /** Shows another recording, as soon as all of it is there. */
-  async #load(request: Request, awaited: string, changes: (answer: Answer) => Partial<Frame>): Promise<void> {
+  #load(request: Request, awaited: string, changes: (answer: Answer) => Partial<Frame>): Promise<void> {
     const recording = new Recording();
+    const loaded = this.#worker.inTurn(async (ask) => {
+      try {
+        const answer = await ask(request, (records, left) => {
+          recording.add(records, 0);
+          const tenths = Math.floor((10 * recording.records.length) / (recording.records.length + left));
+          if (left > 0) this.#show({ awaited: `${awaited} ${tenths}0 %` });
+        });
+        recording.add([], answer.now);
+        this.recording = recording;
+        this.#show({ ...answer.state, ...changes(answer) });
+      } finally {
+        if (this.#loading === loaded) {
+          this.#loading = null;
+          this.#show({ awaited: null });
+        }
+      }
+    });
+    this.#loading = loaded;
     this.#show({ awaited });
-    try {
-      const answer = await this.#worker.ask(request, (records, left) => {
-        recording.add(records, 0);
-        const tenths = Math.floor((10 * recording.records.length) / (recording.records.length + left));
-        if (left > 0) this.#show({ awaited: `${awaited} ${tenths}0 %` });
-      });
-      recording.add([], answer.now);
-      this.recording = recording;
-      this.#show({ ...answer.state, ...changes(answer) });
-    } finally {
-      this.#show({ awaited: null });
-    }
+    return loaded;
   }
 
   /** Begins another run, played up to a time. What the visitor has done to a run of the same cluster is kept. */
@@ -170,10 +198,13 @@ export class Player {
    */
   async search(broken: string, notify: (state: SearchState) => boolean): Promise<void> {
     this.pause();
+    const { recorded } = this.frame;
     const seed = crypto.getRandomValues(new Uint32Array(1))[0] ?? 1;
     let { search } = await this.#ask({ kind: 'search', broken, seed });
     while (search !== null && !search.isOver && notify(search)) ({ search } = await this.#ask({ kind: 'search-on' }));
     if (search === null || !notify(search) || search.found === null) return;
+    // The visitor has opened a trace in the meantime.
+    if (this.frame.recorded !== null && this.frame.recorded !== recorded) return;
     const { run, violation, harm } = search.found;
     await this.open(run, (harm ?? violation).at + harmShownMs);
     this.seek(0);
@@ -187,22 +218,27 @@ export class Player {
 
   /** Does something to the cluster, at the moment that is shown. */
   async act(...actions: readonly ClusterAction[]): Promise<void> {
+    // Whoever has requested a load handles its failure.
+    while (this.#loading !== null) await this.#loading.catch(() => undefined);
     if (this.frame.recorded !== null) {
       this.#show({ refusal: 'This is a recording. Start a new cluster to interact with it.' });
       return;
     }
     if (actions.length === 0) return;
     const history = acted(this.frame.history, this.#played);
-    if (!this.isAtEnd) {
-      const { run, time } = this.frame;
-      const moment = Math.floor(time);
-      const earlier = run.actions.filter(([at]) => at <= moment);
-      await this.#play({ run: { ...run, actions: earlier }, end: moment, time: moment }, history);
-    }
-    for (const action of actions) {
-      const answer = await this.#ask({ kind: 'act', action });
-      this.#show({ ...answer.state, time: answer.now, history });
-    }
+    const { run, time } = this.frame;
+    const moment = Math.floor(time);
+    const earlier = { ...run, actions: run.actions.filter(([at]) => at <= moment) };
+    // All requests are queued at once, so that no other load comes between them.
+    const rewound = this.isAtEnd ? [] : [this.#play({ run: earlier, end: moment, time: moment }, history)];
+    const performed = actions.map((action) =>
+      this.#worker.inTurn(async (ask) => {
+        await Promise.all(rewound);
+        const { state, now } = await this.#extend(ask, { kind: 'act', action });
+        this.#show({ ...state, time: now, history });
+      }),
+    );
+    await Promise.all([...rewound, ...performed]);
   }
 
   /** Undoes the last action, and shows the moment before it. */
@@ -263,8 +299,9 @@ export class Player {
       return;
     }
     if (this.frame.recorded !== null) return;
-    const answer = await this.#ask({ kind: 'step' });
-    this.#show({ ...answer.state, time: answer.now });
+    await this.#advance({ kind: 'step' }, ({ state, now }) => {
+      this.#show({ ...state, time: now });
+    });
   }
 
   stepBack(): void {
@@ -287,13 +324,14 @@ export class Player {
     if (isAtEnd && !this.#isAsking && !isOver) {
       this.#isAsking = true;
       // A little ahead, so that the next frame does not wait for the answer.
-      void this.#ask({ kind: 'pass', to: Math.ceil(target + passed * speed) }).then(({ state }) => {
-        this.#isAsking = false;
+      void this.#advance({ kind: 'pass', to: Math.ceil(target + passed * speed) }, ({ state }) => {
         const { violation: before, harm, isLinearizable } = this.frame;
         const isNewHarm = state.violation?.at !== before?.at || state.harm?.at !== harm?.at;
         const isNew = isNewHarm || state.isLinearizable !== isLinearizable;
         this.frame = { ...this.frame, hash: state.hash };
         if (isNew) this.#show(state);
+      }).then(() => {
+        this.#isAsking = false;
       });
     }
     this.#show({ time: Math.min(target, this.recording.end) });

@@ -21,6 +21,7 @@ function perform(request: Exclude<Request, { readonly kind: 'seed' | 'trace' }>)
   switch (request.kind) {
     case 'open':
       cluster = SimulatedCluster.play(request.run, request.until);
+      isLinearizable = true;
       return null;
     case 'pass':
       cluster.passTo(request.to);
