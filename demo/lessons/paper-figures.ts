@@ -134,7 +134,7 @@ export const figure7: Lesson = {
     {
       say:
         'S1 is the member at the top of the figure and is about to become leader in term 8. S2 to S7 have the ' +
-        'logs (a) to (f). Only the terms matter here, so each entry is a no-op (·): it has no command (figure 7).',
+        'logs (a) to (f). Each entry is a no-op (·), without a command (figure 7).',
       introduces: ['no-ops'],
       ask: {
         question: 'Which of these six logs can occur in Raft?',
