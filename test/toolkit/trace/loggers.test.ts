@@ -1,6 +1,6 @@
 /**
  * Tests that the output of `examples/loggers` can be read as a trace. Only the Python logger runs, because it needs no
- * compiler.
+ * compiler. `loggers.real.test.ts` runs all of them.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
