@@ -2,27 +2,16 @@
  * Stands in for Cloudflare in the starter's tests: workerd serves a copy of what `npm run deploy` would upload. The
  * address and the Durable Object's storage stay the same across deployments.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '../scripts/shared/free-port.ts';
 import type { CreatedProject } from './created-project.ts';
 import { expect } from './fixtures.ts';
+import { offlineWrangler, startWrangler } from './wrangler-dev.ts';
 
 interface WranglerConfig {
   readonly assets: { readonly directory: string };
 }
-
-/** These stop Wrangler's requests to other hosts. Its banner checks for updates. */
-const offlineWrangler = {
-  WRANGLER_HIDE_BANNER: 'true',
-  WRANGLER_SEND_METRICS: 'false',
-  WRANGLER_SEND_ERROR_REPORTS: 'false',
-  CLOUDFLARE_CF_FETCH_ENABLED: 'false',
-  npm_config_prefer_offline: 'true',
-  npm_config_audit: 'false',
-};
 
 export class DeployedProject {
   readonly address: string;
@@ -94,21 +83,9 @@ export class DeployedProject {
     await this.#start();
   }
 
-  /** Starts Wrangler in a process group of its own, because `npx` passes no signal on. */
   async #start(): Promise<void> {
-    const ports = ['--port', new URL(this.address).port, '--inspector-port', String(await freePort())];
-    const child = spawn('npx', ['--yes', 'wrangler@4.86', 'dev', '--config', 'wrangler.json', ...ports], {
-      cwd: this.#site,
-      env: this.#project.env,
-      detached: true,
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    child.stdout.resume();
-    const closed = once(child, 'close');
-    this.#stop = () => {
-      if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL');
-      return closed;
-    };
+    const args = ['--config', 'wrangler.json', '--port', new URL(this.address).port];
+    this.#stop = await startWrangler(this.#site, this.#project.env, args);
     const isReady = async (): Promise<boolean> =>
       (await fetch(`${this.address}/ice-servers`).catch(() => null))?.ok === true;
     await expect.poll(isReady, { message: 'the Worker responds', timeout: 120_000 }).toBe(true);

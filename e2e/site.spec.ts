@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { at } from '../scripts/shared/pages.ts';
 import { serveFile } from '../src/server/node/static/application-files.ts';
 import { accessibilityViolations } from './accessibility.ts';
+import { expectNoOutsideHost } from './contacts.ts';
 import { expect, test } from './fixtures.ts';
 import { searchTerms } from './search-terms.ts';
 
@@ -96,6 +97,10 @@ test('pages take their link preview and their link to the repository from the en
   }
 });
 
+test('the demo pages of the site contact no outside host @long', async ({ browser, signaling }) => {
+  await expectNoOutsideHost(browser, site, signaling.url);
+});
+
 /** One page of each kind. */
 const pageKinds = [
   'index',
@@ -113,6 +118,7 @@ test('the documentation has no accessibility violations in light or dark mode @l
   await page.setViewportSize({ width: 1280, height: 720 });
   await expect(page.getByRole('banner').getByRole('navigation').getByRole('link')).toHaveText([
     'Docs',
+    'Learn',
     'Visualizer',
     'Live',
     'Examples',
