@@ -24,7 +24,8 @@ function showCode(path: string): string {
     const files = names.toSorted().filter((name) => statSync(join(path, name)).isFile());
     return files.map((name) => `\n## ${name}\n${showCode(join(path, name))}`).join('');
   }
-  const language = extname(path).slice(1) || (basename(path) === 'Dockerfile' ? 'dockerfile' : 'text');
+  const extension = extname(path).slice(1).replace(/^cjs$/, 'js');
+  const language = extension || (basename(path) === 'Dockerfile' ? 'dockerfile' : 'text');
   return `\n\`\`\`\`${language}\n${readFileSync(path, 'utf8')}\`\`\`\`\n`;
 }
 
