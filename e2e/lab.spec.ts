@@ -208,7 +208,7 @@ for (const [place, sizes] of [
     for (const shown of ['#lesson=replication', '#task=two-leaders', await runOf(3), await runOf(7)]) {
       const page = await lab(place + shown);
       await expect(page.locator('[data-member]').first()).toBeVisible();
-      await page.getByLabel('All details').check();
+      if (!shown.startsWith('#run')) await page.getByLabel('All details').check();
       const parts = [
         page.getByRole('region', { name: 'Logs', exact: true }),
         page.locator('.ring'),
