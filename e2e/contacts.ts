@@ -12,10 +12,9 @@ export interface WatchedDevice {
   readonly iceServers: ReadonlySet<string>;
 }
 
-/** Opens a page in a new browser profile, which accepts a self-signed certificate. */
+/** Opens a page in a new browser profile. */
 export async function openWatched(browser: Browser, address: string): Promise<WatchedDevice> {
-  // Playwright cannot make Chromium accept such a certificate for a service worker.
-  const page = await browser.newPage({ ignoreHTTPSErrors: true, serviceWorkers: 'block' });
+  const page = await browser.newPage();
   const hosts = new Set<string>();
   const iceServers = new Set<string>();
   const record = (url: string): void => {

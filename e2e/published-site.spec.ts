@@ -1,8 +1,9 @@
-/** Tests what `npm run deploy` would upload, under workerd: other devices join each page, and the documentation loads. */
+/** Tests the upload of `npm run deploy` under workerd: a phone joins each page, and the documentation loads. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Page, request } from 'playwright/test';
+import { ensureChromium } from '../scripts/shared/chromium.ts';
 import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { pathsBelow } from '../scripts/shared/paths-below.ts';
@@ -16,6 +17,9 @@ let site = '';
 let stop = (): Promise<unknown> => Promise.resolve();
 
 const readConfig = (): object => JSON.parse(readFileSync(join(folder, 'wrangler.json'), 'utf8')) as object;
+
+// Unlike `ignoreHTTPSErrors`, this flag also lets the visualizer's service worker start with Wrangler's certificate.
+test.use({ launchOptions: { executablePath: ensureChromium(), args: ['--ignore-certificate-errors'] } });
 
 test.beforeAll(async () => {
   test.setTimeout(900_000);
