@@ -1,6 +1,6 @@
 /**
- * The rules that a trace is checked against. Graders' scripts rely on each `id`. Each `rule` is our own statement, not a
- * quotation, and names the section of the Raft paper that it comes from.
+ * The rules that a trace is checked against. Graders' scripts rely on each `id`. Each `rule` is our own statement, not
+ * a quotation, and names the section of the Raft paper that it comes from.
  */
 export const rules = {
   term: {

@@ -68,13 +68,18 @@ function decoded(value: unknown): unknown {
   return keys.length > 0 && keys.every((key, i) => key === String(i)) ? Object.values(value) : value;
 }
 
+const mayBeBytes = (value: unknown): boolean => typeof value === 'string' || Array.isArray(value);
+
 function haveSameBytes(one: unknown, other: unknown): boolean {
+  if (!mayBeBytes(one) || !mayBeBytes(other)) return false;
   const readings = bytesIn(other);
   return bytesIn(one).some((bytes) => readings.some((each) => areSameBytes(bytes, each)));
 }
 
 /** Returns what a value encodes as the bytes of JSON text, or else the value itself. */
 function unpacked(value: unknown): unknown {
+  // Encoded bytes have no braces or double quotes, which saves decoding most printed values.
+  if (typeof value === 'string' && /^[^b].*[{}"]/s.test(value)) return value;
   const texts = bytesIn(value).map(textIn);
   return (
     texts

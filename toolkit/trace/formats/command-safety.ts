@@ -1,6 +1,6 @@
 /**
- * Checks that entries with the same index and term have the same command, for `verdict.ts`. The other judges identify an
- * entry by its index and term, which assumes this.
+ * Checks that entries with the same index and term have the same command, for `verdict.ts`. The other judges identify
+ * an entry by its index and term, which assumes this.
  */
 import type { Index, Term } from '../../../src/core/types.ts';
 import { rules } from '../rules.ts';
@@ -8,6 +8,7 @@ import { labelOf } from '../safety.ts';
 import { CountColumn, NumberColumn, type NumberList } from './columns.ts';
 import { compareCommands, isEmpty } from './command-comparison.ts';
 import { type LoggedCommand, noCommand } from './command-store.ts';
+import type { Likeness } from './command-texts.ts';
 import type { EventTable } from './event-table.ts';
 import type { Histories } from './histories.ts';
 import type { Finding } from './majorities.ts';
@@ -45,12 +46,18 @@ class Sightings {
   readonly #rows: NumberColumn = new NumberColumn();
   readonly #caveats: NumberColumn = new NumberColumn();
   #size = 0;
+  /** Consecutive entries mostly share their block. */
+  #last = { term: 0, group: -1, block: 0 };
 
   slotOf(index: Index, term: Term): number {
-    const key = `${term} ${Math.floor(index / entriesPerBlock)}`;
-    const block = this.#blocks.get(key) ?? this.#blocks.size;
-    this.#blocks.set(key, block);
-    return block * entriesPerBlock + (index % entriesPerBlock);
+    const group = Math.floor(index / entriesPerBlock);
+    if (this.#last.term !== term || this.#last.group !== group) {
+      const key = `${term} ${group}`;
+      const block = this.#blocks.get(key) ?? this.#blocks.size;
+      this.#blocks.set(key, block);
+      this.#last = { term, group, block };
+    }
+    return this.#last.block * entriesPerBlock + (index % entriesPerBlock);
   }
 
   /** Returns the sightings of an entry, earliest first. */
@@ -94,6 +101,16 @@ interface Conflict {
   readonly doubt: string | undefined;
 }
 
+interface Comparison {
+  readonly id: number;
+  readonly otherId: number;
+  readonly likeness: Likeness;
+  readonly alias: string | undefined;
+}
+
+/** The same two commands meet again for each further follower, and when they are committed. */
+const recentComparisons = 256;
+
 /** A process that has this many hashes, and shares none with another, probably computes them in its own way. */
 const telltaleHashes = 3;
 
@@ -103,6 +120,7 @@ export class CommandJudge {
   readonly #table: EventTable;
   readonly #histories: Histories;
   readonly #sightings = { matching: new Sightings(), entry: new Sightings() };
+  readonly #comparisons: (Comparison | undefined)[] = [];
   readonly #conflicts: Conflict[] = [];
   /** The rules with a doubtful conflict. Only the first one becomes a note. */
   readonly #suspected: Set<string> = new Set();
@@ -179,7 +197,6 @@ export class CommandJudge {
   }
 
   #compare(rule: Conflict['rule'], index: Index, term: Term, later: Sighting): void {
-    const { commands } = this.#table;
     const sightings = this.#sightings[rule];
     const slot = sightings.slotOf(index, term);
     const known = sightings.at(slot);
@@ -189,19 +206,26 @@ export class CommandJudge {
     if (known.some((earlier) => earlier.command === later.command && covers(earlier))) return;
     const conflicts: Conflict[] = [];
     for (const earlier of known) {
-      const one = commands.get(earlier.command);
-      const other = commands.get(later.command);
-      const likeness = compareCommands(one, other);
+      const { likeness, alias } = this.#comparisonOf(earlier.command, later.command);
       if (likeness === 'same' && covers(earlier)) return;
       if (likeness === 'same') continue;
       const caveat = earlier.caveat ?? later.caveat ?? (likeness === 'unclear' ? 'serialization' : null);
-      const alias = one.alias ?? other.alias;
       const ofAlias = alias === undefined ? undefined : `"${alias}" may not mean "command"`;
       conflicts.push({ rule, index, term, earlier, later, doubt: caveat === null ? ofAlias : doubts[caveat] });
     }
     if (known.length < maxSightings) sightings.add(slot, later);
     const conflict = conflicts.find(({ doubt }) => doubt === undefined) ?? conflicts[0];
     if (conflict !== undefined) this.#record(conflict);
+  }
+
+  #comparisonOf(id: number, otherId: number): Comparison {
+    const known = this.#comparisons[otherId % recentComparisons];
+    if (known?.id === id && known.otherId === otherId) return known;
+    const one = this.#table.commands.get(id);
+    const other = this.#table.commands.get(otherId);
+    const comparison = { id, otherId, likeness: compareCommands(one, other), alias: one.alias ?? other.alias };
+    this.#comparisons[otherId % recentComparisons] = comparison;
+    return comparison;
   }
 
   #record(conflict: Conflict): void {

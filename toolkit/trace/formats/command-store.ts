@@ -24,6 +24,8 @@ const isPresent = (value: unknown): boolean =>
 function commandOf(entry: unknown): LoggedCommand | null {
   if (!isObject(entry)) return null;
   const keys = Object.keys(entry);
+  // The documented form needs no search for other spellings.
+  if (keys.length === 2 && 'term' in entry && isPresent(entry.command)) return { command: entry.command };
   const letters = keys.map(lettersOf);
   const field = (names: readonly string[]): unknown => {
     const key = keys.find((each, i) => names.includes(letters[i] ?? '') && isPresent(entry[each]));
@@ -57,6 +59,7 @@ export class CommandStore {
   readonly #logs: ListColumn = new ListColumn();
   readonly #recent: Map<string, number> = new Map();
   #recentBytes = 0;
+  #buffer = new Uint8Array(0);
   #lastId = noCommand;
 
   get isEmpty(): boolean {
@@ -76,7 +79,10 @@ export class CommandStore {
   }
 
   get(id: number): LoggedCommand {
-    return JSON.parse(decoder.decode(Uint8Array.from(this.#texts.get(id) ?? []))) as LoggedCommand;
+    const stored = this.#texts.get(id) ?? [];
+    const bytes = new Uint8Array(stored.length);
+    for (let i = 0; i < bytes.length; i++) bytes[i] = stored.at(i) ?? 0;
+    return JSON.parse(decoder.decode(bytes)) as LoggedCommand;
   }
 
   #idOf(command: LoggedCommand | null): number {
@@ -91,7 +97,10 @@ export class CommandStore {
     const id = ++this.#lastId;
     this.#recent.set(text, id);
     this.#recentBytes += text.length + itemBytes;
-    this.#texts.set(id, encoder.encode(text));
+    // Allocating bytes for each command would take most of the time.
+    if (this.#buffer.length < 3 * text.length) this.#buffer = new Uint8Array(3 * text.length);
+    const { written } = encoder.encodeInto(text, this.#buffer);
+    this.#texts.set(id, this.#buffer.subarray(0, written));
     return id;
   }
 }
