@@ -1,6 +1,8 @@
 /** The landing page: its introduction, its real cluster, and the redirect of old links to the visualizer. */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright/test';
+import { WebSocket } from 'ws';
 import { seededRandom } from '../src/core/random.ts';
 import { accessibilityViolations } from './accessibility.ts';
 import { expect, test } from './fixtures.ts';
@@ -168,7 +170,7 @@ test('after random clicks, every wait ends, the page is true, and no boat counts
   const page = await openTab(demo);
   await expectReady(page);
   const random = seededRandom(1);
-  const next = page.locator('.prompt button');
+  const next = page.locator('.prompt .primary');
   for (let place = 1; place <= 18; place++) {
     const sea = frameOf(page, names[random.below(3)] ?? 'A');
     if (await sea.owner().isVisible()) await sea.getByRole('button', { name: `Place ${place},` }).click();
@@ -183,7 +185,7 @@ test('after random clicks, every wait ends, the page is true, and no boat counts
         .count()) > 0
     )
       await next.getByText(/^(Re|Bring)/).click();
-    await expect(next).toHaveText(/^(Add|Claim|Cut|Close)/);
+    await expect(next).toHaveText(/^(Add|Claim|Cut|Close|Break)/);
     await expectTruth(page);
   }
   await expect(page.locator('#score dd').last()).toHaveText('0');
@@ -212,6 +214,58 @@ test('WebRTC that never connects is explained, and the members switch to Broadca
   await expect(page.locator('#story')).toContainText('WebRTC has not connected yet');
   await page.getByRole('button', { name: 'Add a boat' }).click();
   await expectBoats(page, 3);
+});
+
+test('the story ends at the rules to break, and offers a phone at an address that phones can reach @long', async ({
+  browser,
+  signaling,
+}) => {
+  const site = 'https://pages.example/';
+  await using context = await browser.newContext({ serviceWorkers: 'block' });
+  await context.route(`${site}**`, async (route) => {
+    const url = route.request().url();
+    await route.fulfill({
+      response: await route.fetch({ url: url.replace(site, process.env.DEMO_SITE ?? ''), maxRetries: 3 }),
+    });
+  });
+  await context.routeWebSocket('wss://signal.example/**', (socket) => {
+    const server = new WebSocket(socket.url().replace('wss://signal.example', signaling.url.replace(/\/$/, '')));
+    const opened = once(server, 'open');
+    socket.onMessage((message) => void opened.then(() => server.send(message)));
+    server.on('message', (data: Buffer, isBinary) => socket.send(isBinary ? data : String(data)));
+    socket.onClose(() => void opened.then(() => server.close()));
+  });
+  await context.addInitScript(() => {
+    if (self !== top || location.pathname !== '/') return;
+    document.addEventListener('readystatechange', () =>
+      history.replaceState(null, '', '?signaling=wss://signal.example'),
+    );
+  });
+  const page = await context.newPage();
+  await page.goto(site);
+  const prompt = page.locator('.prompt');
+  for (const name of [/Add a boat/, /Claim/, /Cut off/, /Reconnect/, /Close the/, /Reopen/, /Add your phone/]) {
+    await prompt.getByRole('button', { name }).click();
+  }
+  await expect(page.getByRole('img', { name: 'The link as a QR code' })).toBeVisible();
+  await page.keyboard.press('Escape');
+  await prompt.getByRole('button', { name: 'Break a rule' }).click();
+  await expect(page.getByRole('menu', { name: 'Break a rule' })).toBeVisible();
+  await page.goto(`${site}live/?signaling=wss://signal.example`);
+  await expect(page.getByRole('button', { name: 'Invite a phone' })).toBeEnabled();
+  await page.goto(`${site}lecture/?signaling=wss://signal.example`);
+  await expect(page.getByText('Students join on their phones')).toBeVisible();
+  await context.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
+test('at a local address, the lecture does not offer phones although it has a signaling server', async ({
+  openTab,
+  demo,
+  signaling,
+}) => {
+  const page = await openTab(`${demo}lecture/?signaling=${encodeURIComponent(signaling.url)}`);
+  await expect(page.getByText('The link only works on this computer')).toBeVisible();
+  await expect(page.getByText('Students join on their phones')).toBeHidden();
 });
 
 test('redirects old links and embedded frames to the visualizer', async ({ openTab, demo }) => {
