@@ -55,6 +55,7 @@ export class FrameCluster<Member> {
   readonly #emptied = new Set<string>();
   #reset: Reset | null;
   #isResetting = false;
+  #haveFramesSeenLock = false;
   #lacksWebRtc = !hasWebRtc();
   /**
    * Makes each address new, so that a frame loads again although only its fragment differs. It also differs between
@@ -65,7 +66,9 @@ export class FrameCluster<Member> {
   constructor(init: FrameClusterInit) {
     this.#init = init;
     document.addEventListener('flotilla-frame', (event) => {
-      const { name = '' } = (event.target as HTMLElement).dataset;
+      const { dataset, contentWindow } = event.target as HTMLIFrameElement;
+      const { name = '' } = dataset;
+      if (contentWindow !== null) void this.#reloadIfCleared(contentWindow);
       this.#receive(name, (event as CustomEvent<FrameMessage<Member>>).detail);
     });
     this.#reset = init.slot.reset;
@@ -147,6 +150,16 @@ export class FrameCluster<Member> {
 
   #replace(next: Frame<Member>): void {
     this.#set(this.#frames.map((frame) => (frame.name === next.name ? next : frame)));
+  }
+
+  /**
+   * When site data is cleared under an open page, Chromium keeps the page's Web Locks apart from those of new frames.
+   * The page would then take each new member for stopped. The reloaded page explains what was lost.
+   */
+  async #reloadIfCleared(frame: Window): Promise<void> {
+    const locks = await frame.navigator.locks.query().catch(() => null);
+    if (locks?.held?.some(({ name }) => name === this.#init.slot.key) === true) this.#haveFramesSeenLock = true;
+    else if (locks !== null && this.#haveFramesSeenLock) location.reload();
   }
 
   #receive(name: string, message: FrameMessage<Member>): void {
