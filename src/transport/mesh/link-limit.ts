@@ -8,6 +8,8 @@ import type { HostId } from '../../ids.ts';
 
 /** The neighbours on each side. A ring of up to 21 hosts is a full mesh. */
 const neighboursPerSide = 10;
+/** Hellos are not acknowledged, and paths change when a server returns, so the limit is then announced twice. */
+const repeatAfterUpdates = 10;
 
 /** Returns `hosts` in the order in which they follow `self` on the ring of ids. */
 export function ringAfter<Host>(self: HostId, hosts: readonly Host[], idOf: (host: Host) => HostId): Host[] {
@@ -22,6 +24,9 @@ export class LinkLimit {
   #omitted: ReadonlySet<HostId> = new Set();
   /** Whether `isEnabled` has changed since all hosts were last told. */
   #isUnannounced = false;
+  /** The updates until the limit is announced a second time; 0 if that is not due. */
+  #updatesToRepeat = 0;
+  #hasBeenLifted = false;
   isEnabled: boolean;
 
   constructor(self: HostId, isEnabled: boolean) {
@@ -48,13 +53,16 @@ export class LinkLimit {
    */
   update(isEnabled: boolean, present: () => ReadonlySet<HostId>): boolean {
     this.#isUnannounced ||= isEnabled !== this.isEnabled;
+    this.#hasBeenLifted ||= this.isEnabled && !isEnabled;
     this.isEnabled = isEnabled;
     if (this.#limiting.size === 0 && !this.#isUnannounced) return false;
     const hosts = present();
     for (const host of this.#limiting) if (!hosts.has(host)) this.#limiting.delete(host);
     this.#computeOmitted();
-    if (!this.#isUnannounced || hosts.size <= 2 * neighboursPerSide) return false;
+    if (hosts.size <= 2 * neighboursPerSide) return false;
+    if (!this.#isUnannounced) return this.#updatesToRepeat > 0 && --this.#updatesToRepeat === 0;
     this.#isUnannounced = false;
+    this.#updatesToRepeat = isEnabled && this.#hasBeenLifted ? repeatAfterUpdates : 0;
     return true;
   }
 
