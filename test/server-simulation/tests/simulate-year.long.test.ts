@@ -37,7 +37,15 @@ test('the simulation does not expect a user in an unavoidable duplicate group to
 });
 
 test('members whose history has diverged from that of the group tell their users, and rejoin', async () => {
-  const { violation, counts } = await play(128);
+  // Few seeds diverge, and this one does only with the timing of WebRTC offers that wait for a response.
+  const recorded = await startSimulationWorker({
+    name: 'late-offers',
+    bug: 'no WebRTC offer is sent behind the reply to a greeting',
+    breaks: [],
+    focus: null,
+    edits: [{ file: 'src/transport/mesh/early-offers.ts', right: 'const maxSlots = 4;', wrong: 'const maxSlots = 0;' }],
+  });
+  const { violation, counts } = await recorded.runYear({ seed: 128, weeks: 3 }).finally(() => recorded.close());
   expect(violation).toBeNull();
   expect(counts['told COPIED']).toBeGreaterThan(1);
 });
