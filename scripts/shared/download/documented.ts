@@ -7,9 +7,9 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 222, rounds: 2 },
-  accounts: { requests: 8, kB: 274, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 224, rounds: 2 },
+  accounts: { requests: 8, kB: 276, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 313;
+export const documentedSingleFileKb = 315;
