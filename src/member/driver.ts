@@ -91,7 +91,7 @@ export class Driver<State, Command, Result> implements TickTarget {
       raft,
       transport: forwarding.payloads,
       later: (action) => clock.later(() => this.react(action)),
-      isAwaited: (news) => forwarding.awaits(news.to, news.offered ?? news.commit),
+      isAwaited: (news) => forwarding.appender.awaits(news.to, news.offered ?? news.commit),
     });
     this.#commitFlusher = new CommitFlusher(raft, storage, this.#writer, (error) => this.fail(error));
     this.#commitSaver = new CommitSaver(raft, this.#commitFlusher);

@@ -1,4 +1,4 @@
-/** The leader's record of the commands that it has appended, which `Forwarding` consults for each `Propose`. */
+/** The leader's record of the commands that it has appended, which `CommandAppender` consults for each batch. */
 import type { Index, Term } from '../../core/types.ts';
 import type { SessionId } from '../../machine/log-command.ts';
 

@@ -1,45 +1,26 @@
 /**
  * Gets commands into the leader's log. A follower sends its commands to the leader and retries until each has an
- * outcome. The leader appends its own and other members' commands. A replica without leader contact sends its commands
- * to its sync source, which relays them.
+ * outcome. The leader passes its own and other members' commands to `CommandAppender`. A replica without leader contact
+ * sends its commands to its sync source, which relays them.
  */
-import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId, Term } from '../../core/types.ts';
-import { isReservedVersion } from '../../machine/compatibility.ts';
-import { dueSession, isDuePayload, isSwitch } from '../../machine/due-entries.ts';
-import {
-  encodeLogCommands,
-  encodeUpgrade,
-  maxElapsedMs,
-  maxVersion,
-  setsMinimum,
-  type SessionId,
-  sessionId,
-} from '../../machine/log-command.ts';
+import { dueSession } from '../../machine/due-entries.ts';
+import type { SessionId } from '../../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
-import { AcceptedSequences, maxSessions } from './accepted-sequences.ts';
+import { maxSessions } from './accepted-sequences.ts';
+import { CommandAppender, type CommandAppenderInit } from './command-appender.ts';
 import { CommandUploads } from './command-uploads.ts';
 import type { CommandVersions } from './command-versions.ts';
 import type { DueRequests } from './due-requests.ts';
-import type { GroupClock } from '../time/group-clock.ts';
-import { type LeaderTime, timeEntries } from '../time/leader-time.ts';
 import { OmittedPayloads } from './omitted-payloads.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { Proposals } from './proposals.ts';
-import { maxResentBytes, type ProposalBatch } from './proposal-queue.ts';
+import type { ProposalBatch } from './proposal-queue.ts';
 import { ProposalRetries } from './proposal-retries.ts';
-import { VersionGuard } from './version-guard.ts';
-import type { CommandSigning } from '../member-policy.ts';
 
 /** The maximum bytes of commands in one message to the leader. A single larger command is still sent. */
 const maxBatchBytes = 64 * 1024;
-
-/**
- * The maximum number of uncommitted entries in the leader's log; a single batch may exceed it. The core limits their
- * bytes, but even a short entry takes hundreds of bytes of memory.
- */
-const maxUncommitted = 64 * 1024;
 
 /**
  * A member sends no further commands to another member while this many bytes have no outcome. A fast writer thus waits
@@ -47,20 +28,8 @@ const maxUncommitted = 64 * 1024;
  */
 const maxInFlightBytes = 2 * 1024 * 1024;
 
-/** The sessions and the machine version in the replicated state. */
-interface SessionState {
-  readonly version: number | null;
-  lastOf(session: SessionId): number;
-  isForgotten(session: SessionId): boolean;
-}
-
-export interface ForwardingInit<Result> {
-  readonly id: NodeId;
-  readonly raft: Raft;
+export interface ForwardingInit<Result> extends CommandAppenderInit {
   readonly transport: Transport;
-  readonly groupClock: GroupClock;
-  readonly leaderTime: Pick<LeaderTime, 'elapsed'>;
-  readonly machine: SessionState;
   readonly proposals: Proposals<Result>;
   readonly versions: Pick<CommandVersions, 'prepare' | 'tick'>;
   readonly due: Pick<DueRequests, 'send'>;
@@ -70,15 +39,6 @@ export interface ForwardingInit<Result> {
   /** See `MemberInit.isProvisional`. */
   readonly isProvisional?: boolean | undefined;
   readonly maxCommandBytes: number;
-  /** Signs commands before they are sent. */
-  readonly signing: CommandSigning;
-  /**
-   * Returns the highest machine version that the group may run (see `LogCommand`). It is 0 if the group has no version
-   * yet and this member is not connected to a majority of the voters.
-   */
-  readonly versionLimit: () => number;
-  /** Returns whether large commands must wait until the log has been compacted. See `Snapshots.isOutrun`. */
-  readonly isLogFull: () => boolean;
   /** See `PeerServices.isShortOfDisks`. */
   readonly isShortOfDisks: () => boolean;
   /**
@@ -90,24 +50,19 @@ export interface ForwardingInit<Result> {
 
 export class Forwarding<Result> {
   readonly #init: ForwardingInit<Result>;
-  readonly #guard: VersionGuard;
   readonly #retries: ProposalRetries;
   readonly #uploads: CommandUploads;
+  /** Appends the commands of every member while this member is the leader. */
+  readonly appender: CommandAppender;
   /** Omits and restores the payloads of entries that go back over the link on which their command arrived. */
   readonly payloads: OmittedPayloads;
   #isCatchingUp = false;
-  #acceptedSequences = new AcceptedSequences(0);
-  /**
-   * For each other member, the index of the last command that it sent. Deleted once the member is notified of the
-   * commit.
-   */
-  readonly #awaited = new Map<NodeId, Index>();
   /** For each session whose commands this member relayed, the replica that sent them. Used to route refusals back. */
   readonly #relayed = new Map<SessionId, NodeId>();
 
   constructor(init: ForwardingInit<Result>) {
     this.#init = init;
-    this.#guard = new VersionGuard(init.raft, init.machine);
+    this.appender = new CommandAppender(init);
     this.#retries = new ProposalRetries(init);
     this.#uploads = new CommandUploads(init);
     this.payloads = new OmittedPayloads(init);
@@ -211,7 +166,7 @@ export class Forwarding<Result> {
     // The fields are listed because spreading an object and adding a field is slow, and this runs for every batch.
     const { session, sequence, known, payloads } = batch;
     const checked = { session, sequence, known, payloads, checkedAt: this.#init.raft.appliedIndex };
-    if (to === from) return this.#appendAsLeader(checked, from, from) === null;
+    if (to === from) return this.appender.append(checked, from, from) === null;
     const { attempt } = this.#init.proposals.inFlight;
     return this.#send({ kind: 'Propose', from, to, proposer: from, ...checked, attempt });
   }
@@ -220,102 +175,6 @@ export class Forwarding<Result> {
     const isSent = this.#uploads.send(message);
     if (isSent) this.payloads.sent(message);
     return isSent;
-  }
-
-  /**
-   * Appends commands to the log if this member is the leader, skipping duplicates.
-   * @param from the member that delivered the commands, which is notified without delay when they commit
-   * @returns the reason for a refusal; null on success
-   */
-  #appendAsLeader(
-    { session, sequence, known: outcomesKnown, payloads, checkedAt }: ProposalBatch & { readonly checkedAt: Index },
-    proposer: NodeId,
-    from: NodeId,
-  ): ProposeRefusalReason | null {
-    if (this.#init.raft.role !== 'leader') return 'not-leader';
-    if (this.#acceptedSequences.term !== this.#init.raft.term) {
-      this.#acceptedSequences = new AcceptedSequences(this.#init.raft.term);
-      this.#awaited.clear();
-    }
-    // A batch without commands is a probe. See `proposal-retries.ts`.
-    if (payloads.length === 0) return sequence > this.#firstMissing(session) ? 'early' : null;
-    if (session === dueSession) {
-      // C14: the sender has yet to apply the last due entry, and asks again if that was not enough.
-      const isDuplicate = checkedAt < this.#acceptedSequences.lastIndexOf(session);
-      if (isDuplicate || sequence !== 1 || !payloads.every(isDuePayload)) return null;
-    }
-    const applied = this.#init.machine.lastOf(session);
-    const known = this.#acceptedSequences.countAccepted(session, sequence, applied, this.#init.raft.appliedIndex);
-    if (known === null) return 'early';
-    const versionLimit = this.#init.versionLimit();
-    // The first command sets the group's machine version, so it waits until a majority of the voters is connected and
-    // their versions are known.
-    if (versionLimit === 0) return 'busy';
-    // Commands of an expired session have no effect, and one entry tells the proposer so. If it lags behind, appending
-    // each of its retries whole would grow the log faster than it catches up.
-    const fresh = payloads.slice(known, this.#init.machine.isForgotten(session) ? known + 1 : undefined);
-    if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
-      return 'busy';
-    const haltsReleasedCode = (payload: Uint8Array): boolean => setsMinimum(payload) || isSwitch(session, payload);
-    // Such an entry has the highest limit, which must not become the group's first version.
-    if (this.#guard.newest === null && fresh.some(haltsReleasedCode)) {
-      if (this.#setFirstVersion(versionLimit) !== null) return 'busy';
-    }
-    if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
-      if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
-      return 'busy';
-    }
-    const missedMs = this.#init.signing.admit(proposer, payloads.slice(known));
-    if (missedMs === null) return 'busy';
-    const stamp = this.#init.groupClock.stamp();
-    const { wallTime } = stamp;
-    const intervalMs = Math.max(0, this.#init.leaderTime.elapsed(stamp.elapsedMs + missedMs));
-    const before = timeEntries(intervalMs, wallTime, this.#init.id);
-    const logCommands = fresh.map((payload, i) => {
-      // No time passes between the commands of one batch.
-      const elapsedMs = i === 0 ? intervalMs - before.length * maxElapsedMs : 0;
-      return {
-        elapsedMs,
-        wallTime,
-        // Releases before 0.3 (D16) or 0.4 (C12) halt only at an upgrade within the limit.
-        versionLimit: haltsReleasedCode(payload) ? maxVersion : versionLimit,
-        proposer,
-        session,
-        sequence: sequence + known + i,
-        known: outcomesKnown,
-        payload: this.#init.signing.amend?.(payload) ?? payload,
-      };
-    });
-    if (logCommands.length === 0) return null;
-    const uncommitted = this.#init.raft.lastIndex - this.#init.raft.commit;
-    if (uncommitted > 0 && uncommitted + logCommands.length > maxUncommitted) return 'busy';
-    const proposed = this.#init.raft.propose(encodeLogCommands(before.concat(logCommands)));
-    if (!proposed.accepted) return 'busy';
-    this.#init.groupClock.stamped(stamp);
-    this.#guard.appended(fresh, versionLimit, proposed.lastIndex);
-    this.#acceptedSequences.markAccepted(session, sequence, sequence + payloads.length, proposed.lastIndex);
-    if (from !== this.#init.id) this.#awaited.set(from, proposed.lastIndex);
-    return null;
-  }
-
-  #firstMissing(session: SessionId): number {
-    return this.#acceptedSequences.firstMissing(
-      session,
-      this.#init.machine.lastOf(session),
-      this.#init.raft.appliedIndex,
-    );
-  }
-
-  /**
-   * Proposes an upgrade entry that sets the initial machine version of a new group. Used when the first command is
-   * written for an older version and is refused: its proposer learns the group's version from this entry.
-   */
-  #setFirstVersion(version: number): ProposeRefusalReason | null {
-    const { id, raft } = this.#init;
-    const session = sessionId(`version-${raft.term}-${raft.lastIndex}`, raft.commit);
-    // The entry's limit sets the first version in any case. A reserved version in its payload would set a minimum.
-    const payloads = [encodeUpgrade({ version: isReservedVersion(version) ? 1 : version })];
-    return this.#appendAsLeader({ session, sequence: 1, known: 0, payloads, checkedAt: raft.appliedIndex }, id, id);
   }
 
   /**
@@ -330,16 +189,6 @@ export class Forwarding<Result> {
   }
 
   /**
-   * Returns whether `member` is waiting for a commit notification for commands that it sent. Stops tracking the member
-   * once `commit` covers them all.
-   */
-  awaits(member: NodeId, commit: Index): boolean {
-    const last = this.#awaited.get(member);
-    if (last !== undefined && last <= commit) this.#awaited.delete(member);
-    return last !== undefined;
-  }
-
-  /**
    * Handles commands from another replica: appends them as the leader, relays them, or responds with a refusal. A
    * message with an oversized command is ignored, because a correct member never sends one.
    */
@@ -349,13 +198,14 @@ export class Forwarding<Result> {
     if (message.payloads.some(({ byteLength }) => byteLength > maxBytes)) return;
     const isRelayed = this.#init.raft.mayPassOn(message.from);
     const checked = { ...message, checkedAt: message.checkedAt ?? this.#checkedAtOf(message) };
-    const reason = isRelayed ? this.#relay(checked) : this.#appendAsLeader(checked, message.proposer, message.from);
+    const reason = isRelayed ? this.#relay(checked) : this.appender.append(checked, message.proposer, message.from);
     if (reason === null) {
       this.payloads.accepted(message);
       return;
     }
     const { from: to, session, attempt } = message;
-    const sequence = reason === 'early' && attempt !== undefined ? this.#firstMissing(session) : message.sequence;
+    const sequence =
+      reason === 'early' && attempt !== undefined ? this.appender.firstMissing(session) : message.sequence;
     this.#init.transport.send(
       to,
       { kind: 'ProposeRefused', from: this.#init.id, to, session, sequence, reason, attempt },
