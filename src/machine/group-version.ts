@@ -68,6 +68,13 @@ export function versionAfter(running: number | null, limit: number, payload: Dec
   return upgrades ? Math.max(version, payload.version) : version;
 }
 
+/** Starts the rejection reason that sessions and snapshots store, so it must not change. */
+const notInForceName = 'NotInForce';
+
+/** Rejects a command that was encoded for a newer machine version than the group runs. */
 export class VersionNotInForce extends Error {
-  override readonly name = 'NotInForce';
+  override readonly name: string = notInForceName;
 }
+
+/** Returns whether a rejection reason is that of `VersionNotInForce`. */
+export const isVersionNotInForce = (reason: string): boolean => reason.startsWith(`${notInForceName}:`);

@@ -6,6 +6,7 @@
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { AccessControlStart } from './access-control-start.ts';
+import type { Author } from './author.ts';
 import { awaitingUpgrade } from './command-conversion.ts';
 import {
   type AppliedCommand,
@@ -17,7 +18,7 @@ import {
   reasonOf,
   storedReason,
 } from './committed-command.ts';
-import { type Proof, type CommandPolicy, openCommandPolicy } from './command-policy.ts';
+import { type Proof, type CommandPolicy, type Moment, openCommandPolicy, type Validity } from './command-policy.ts';
 import { minimumOf } from './compatibility.ts';
 import { dueContext, dueSession, isDuePayload, switchedVersion } from './due-entries.ts';
 import {
@@ -271,65 +272,112 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   /**
    * Applies a committed entry and returns its effect, or `CannotApply` if this member must halt. Returns null if there
    * is no outcome to report: the entry is not a command, is malformed or unauthenticated, or sets up access control.
+   *
+   * The order of the seven phases is part of the log's meaning, so every release keeps it:
+   * - Authentication precedes the version check and deduplication, so that a forged entry can neither halt a member nor
+   *   use up the sequence number of a real command.
+   * - The version check precedes the time, so that outdated code halts with the state of the previous entry.
+   * - The time precedes deduplication. The leader starts its next interval at every entry that it appends, so every
+   *   exit after phase 4 has advanced the time, even for a duplicate or a forged command. No earlier exit advances it.
    * @param proof the result of verifying the entry's signature
    */
   apply(entry: Entry, proof: Proof = 'none'): EntryEffect<Result> | CannotApply | null {
     if (entry.kind !== 'command') return null;
-    // C12: `due` was added to the machine without a new version, and this code is from before.
-    if (this.dueSince !== null && this.dueSince === this.#version && this.#lacksDue)
-      return cannotApply(dueRequired(this.dueSince));
+    const outdated = this.#checkDueSupport();
+    if (outdated !== null) return cannotApply(outdated);
+
+    // 1. Decode.
     const head = readHeader(entry.data, this.#lastSession);
     if (head === null) return null;
-    const { elapsedMs, wallTime, versionLimit, session, sequence, known } = head;
-    if (session !== this.#lastSession) this.#lastOpenedAt = openedAt(session);
-    this.#lastSession = session;
-    const { policy } = this;
-    const read = readPayload(entry.data, head);
-    const isRequired =
-      policy.isEnabled === true ||
-      proof === 'recovery' ||
-      this.accessControlStart.isRequiredFor(this.#version ?? versionLimit, head, read);
-    if (isRequired instanceof RaftError) return cannotApply(isRequired);
-    const validity = policy.classify(head, read?.kind === 'access-control', this.#lastOpenedAt, proof, isRequired);
-    if (validity === 'replaces' && read?.kind === 'access-control') return this.#replacePolicyState(read.body, head);
-    const payload = validity === 'invalid' ? null : read;
+    const { session, sequence, wallTime } = head;
+    const decoded = readPayload(entry.data, head);
+
+    // 2. Authenticate. Without access control, every ordinary command is valid and has no author.
+    const validity = this.#authenticate(head, decoded, proof);
+    if (validity instanceof RaftError) return cannotApply(validity);
+    if (validity === 'replaces' && decoded?.kind === 'access-control')
+      return this.#replacePolicyState(decoded.body, head);
+    const payload = validity === 'invalid' ? null : decoded;
     const check = validity === 'stale-session' ? staleSession : this.#sessions.checkSequence(session, sequence);
-    const author = policy.authorIn(session);
-    const isPermitted = payload?.kind !== 'upgrade' || policy.mayUpgrade(author);
-    const dueFrom = payload && switchedVersion(session, payload);
-    if (payload !== null && check.kind === 'next' && isPermitted) {
-      const { version: own } = this.#definition;
-      const version =
-        dueFrom === null ? versionAfter(this.#version, versionLimit, payload) : (this.#version ?? versionLimit);
-      if (version > own) return cannotApply(upgradeRequired(version, own));
-    }
-    // C6: group time is the sum of the intervals that leaders measured. The next interval starts at this entry, so
-    // advance the time even if the entry has no effect.
-    const time = this.#time === null ? wallTime : Math.min(this.#time + elapsedMs, Number.MAX_SAFE_INTEGER);
-    this.#time = time;
-    if (session === dueSession && isDuePayload(entry.data.subarray(head.payloadAt)))
-      return this.#applyDue(entry, head, time);
+    const author = this.policy.authorIn(session);
+
+    // 3. Check the version, if the command is going to run.
+    const tooNew = payload !== null && check.kind === 'next' ? this.#checkVersion(head, payload, author) : null;
+    if (tooNew !== null) return cannotApply(tooNew);
+
+    // 4. Advance the time. Entries that belong to no proposer's session end here.
+    const time = this.#advanceTime(head);
+    if (isDueEntry(entry, head)) return this.#applyDue(entry, head, time);
     if (payload === null) return null;
-    if (validity === 'enables' && payload.kind === 'access-control') {
-      if (policy.enableWith(payload.body, { index: entry.index, time, wallTime }))
-        this.#initializeVersion(versionLimit);
-      return null;
-    }
+    if (validity === 'enables' && payload.kind === 'access-control')
+      return this.#enablePolicy(payload.body, head, { index: entry.index, time, wallTime });
+
+    // 5. Deduplicate: only the next command of a session runs.
     if (check.kind !== 'next') return { kind: 'effect', session, sequence, verdict: check, command: null };
     const proposer = this.#sessions.proposer(session) ?? head.proposer;
     if (proposer === null) return null;
-    const running = this.#initializeVersion(versionLimit);
-    const context = new CommandContext(entry, time, wallTime, proposer, running, author);
-    const applied = this.#perform(payload, context, head, proof);
+
+    // 6. Run the reducer. If it throws, the command is rejected, which is an outcome too.
+    const version = this.#initializeVersion(head.versionLimit);
+    const context = new CommandContext(entry, time, wallTime, proposer, version, author);
+    const applied = this.#run(payload, context, head, proof);
     if (applied instanceof RaftError) return cannotApply(applied);
+
+    // 7. Record the outcome in the session, where a proposer that skips this entry by a snapshot finds it.
     const { verdict, value } = applied;
     const isApplied = verdict.kind === 'applied';
-    // P41: any result or rejection may quote the erased data.
-    if (policy.erasedAt === entry.index) this.#sessions.dropOutcomes();
-    this.#sessions.record(session, proposer, sequence, known, time, { index: entry.index, isApplied, value });
-    const command =
-      payload.kind === 'command' ? { entry, time, version: running, proposer, author, isApplied, value } : null;
+    // If this entry is an erasure, the earlier outcomes go too: any of them may quote the erased data (P41).
+    if (this.policy.erasedAt === entry.index) this.#sessions.dropOutcomes();
+    this.#sessions.record(session, proposer, sequence, head.known, time, { index: entry.index, isApplied, value });
+    const command = payload.kind === 'command' ? { entry, time, version, proposer, author, isApplied, value } : null;
     return { kind: 'effect', session, sequence, verdict, command };
+  }
+
+  /**
+   * Returns UPGRADE_REQUIRED if the group's machine has gained `due` without a new version, and this code is from
+   * before. It would miss the scheduled commands that the other members apply (C12).
+   */
+  #checkDueSupport(): RaftError | null {
+    const { dueSince } = this;
+    return dueSince !== null && dueSince === this.#version && this.#lacksDue ? dueRequired(dueSince) : null;
+  }
+
+  /** Classifies a command by the group's policy. Returns an error if this code cannot know whether it needs a proof. */
+  #authenticate(head: DecodedHeader, payload: DecodedPayload | null, proof: Proof): Validity | RaftError {
+    const { policy } = this;
+    const { session, versionLimit } = head;
+    if (session !== this.#lastSession) this.#lastOpenedAt = openedAt(session);
+    this.#lastSession = session;
+    const isRequired =
+      policy.isEnabled === true ||
+      proof === 'recovery' ||
+      this.accessControlStart.isRequiredFor(this.#version ?? versionLimit, head, payload);
+    if (isRequired instanceof RaftError) return isRequired;
+    return policy.classify(head, payload?.kind === 'access-control', this.#lastOpenedAt, proof, isRequired);
+  }
+
+  /** Returns UPGRADE_REQUIRED if the group would run a newer machine version than this code after `payload`. */
+  #checkVersion(head: DecodedHeader, payload: DecodedPayload, author: Author | undefined): RaftError | null {
+    // Every member rejects an upgrade that its author may not make, so none has to halt.
+    if (payload.kind === 'upgrade' && !this.policy.mayUpgrade(author)) return null;
+    const { session, versionLimit } = head;
+    // The entry that enables due entries is encoded as an upgrade, but keeps the version.
+    const keepsVersion = switchedVersion(session, payload) !== null;
+    const version = keepsVersion ? (this.#version ?? versionLimit) : versionAfter(this.#version, versionLimit, payload);
+    const own = this.#definition.version;
+    return version > own ? upgradeRequired(version, own) : null;
+  }
+
+  /** Returns the new group time: the first command's wall-clock time plus all intervals that leaders measured (C6). */
+  #advanceTime({ elapsedMs, wallTime }: DecodedHeader): number {
+    this.#time = this.#time === null ? wallTime : Math.min(this.#time + elapsedMs, Number.MAX_SAFE_INTEGER);
+    return this.#time;
+  }
+
+  /** Applies the entry that enables access control. It has no outcome to report. */
+  #enablePolicy(body: Uint8Array, { versionLimit }: DecodedHeader, at: Moment): null {
+    if (this.policy.enableWith(body, at)) this.#initializeVersion(versionLimit);
+    return null;
   }
 
   /** Applies the command that is due at `time`, if there is one (C10). */
@@ -390,7 +438,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     return this.#version;
   }
 
-  #perform(
+  /** Runs a payload, and turns what it throws into a rejection. Returns an error if this member must halt instead. */
+  #run(
     payload: DecodedPayload,
     context: CommandContext,
     head: DecodedHeader,
@@ -421,7 +470,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
       const minimum = minimumOf(version);
       const dueFrom = switchedVersion(session, payload);
       if (minimum !== null || dueFrom !== null) {
-        // A release before 0.3 (D16) or 0.4 (C12) has halted only if the leader raised the limit.
+        // Releases before 0.3 (D16) or 0.4 (C12) lack these settings and must halt here, which they do only if the
+        // leader has raised the limit.
         if (version > versionLimit) throw new Error('the leader runs an earlier release of Flotilla: update it');
         if (dueFrom === null) this.minDurableCopies = minimum;
         else this.dueSince = Math.min(dueFrom, this.dueSince ?? dueFrom);
@@ -544,6 +594,9 @@ function rejected(cause: unknown): AppliedPayload<never> | RaftError {
   const verdict = { kind: 'rejected', reason: reasonOf(cause), cause } as const;
   return { verdict: isForbidden(cause) ? { ...verdict, isForbidden: true } : verdict, value: storedReason(cause) };
 }
+
+const isDueEntry = ({ data }: Entry, { session, payloadAt }: DecodedHeader): boolean =>
+  session === dueSession && isDuePayload(data.subarray(payloadAt));
 
 const cannotApply = (error: RaftError): CannotApply => ({ kind: 'cannot-apply', error });
 

@@ -1,4 +1,13 @@
-/** The leader's side of forwarding: appends the commands that `Forwarding` has received to the log. */
+/**
+ * The leader's side of forwarding: turns a batch of commands from any member, including the leader, into log entries.
+ * `Forwarding` calls it. The leader skips the commands that it has already appended, and adds the group time and the
+ * version limit to the others, so that every member applies them alike.
+ *
+ * A refusal loses nothing, because the proposer retries until its commands have an outcome:
+ * - `not-leader`: this member does not lead.
+ * - `early`: earlier commands of the session are missing from the log, and must be sent first.
+ * - `busy`: the batch cannot be appended now.
+ */
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { isReservedVersion } from '../../machine/compatibility.ts';
@@ -6,6 +15,7 @@ import { dueSession, isDuePayload, isSwitch } from '../../machine/due-entries.ts
 import {
   encodeLogCommands,
   encodeUpgrade,
+  type LogCommand,
   maxElapsedMs,
   maxVersion,
   setsMinimum,
@@ -39,7 +49,7 @@ export interface CommandAppenderInit {
   readonly groupClock: GroupClock;
   readonly leaderTime: Pick<LeaderTime, 'elapsed'>;
   readonly machine: SessionState;
-  /** Signs commands before they are sent. */
+  /** Access control: signs this member's commands, and lets the leader admit those of others. */
   readonly signing: CommandSigning;
   /**
    * Returns the highest machine version that the group may run (see `LogCommand`). It is 0 if the group has no version
@@ -48,6 +58,21 @@ export interface CommandAppenderInit {
   readonly versionLimit: () => number;
   /** Returns whether large commands must wait until the log has been compacted. See `Snapshots.isOutrun`. */
   readonly isLogFull: () => boolean;
+}
+
+interface CheckedBatch extends ProposalBatch {
+  /** The index that the proposer had applied when it sent the batch. */
+  readonly checkedAt: Index;
+}
+
+/** The part of a batch that the leader has decided to append. */
+interface Admission {
+  /** The commands that are not in the log yet, and the sequence number of the first. */
+  readonly fresh: readonly Uint8Array[];
+  readonly firstSequence: number;
+  readonly versionLimit: number;
+  /** Time that passed while a server had unloaded the group, which is added to the group time. */
+  readonly missedMs: number;
 }
 
 export class CommandAppender {
@@ -70,77 +95,109 @@ export class CommandAppender {
    * @param from the member that delivered the commands, which is notified without delay when they commit
    * @returns the reason for a refusal; null on success
    */
-  append(
-    { session, sequence, known: outcomesKnown, payloads, checkedAt }: ProposalBatch & { readonly checkedAt: Index },
-    proposer: NodeId,
-    from: NodeId,
-  ): ProposeRefusalReason | null {
-    if (this.#init.raft.role !== 'leader') return 'not-leader';
-    if (this.#acceptedSequences.term !== this.#init.raft.term) {
-      this.#acceptedSequences = new AcceptedSequences(this.#init.raft.term);
+  append(batch: CheckedBatch, proposer: NodeId, from: NodeId): ProposeRefusalReason | null {
+    const { id, raft, groupClock, leaderTime } = this.#init;
+    if (raft.role !== 'leader') return 'not-leader';
+    // Another leader may have overwritten what this member appended in an earlier term.
+    if (this.#acceptedSequences.term !== raft.term) {
+      this.#acceptedSequences = new AcceptedSequences(raft.term);
       this.#awaited.clear();
     }
+    const { session, sequence, payloads } = batch;
     // A batch without commands is a probe. See `proposal-retries.ts`.
     if (payloads.length === 0) return sequence > this.firstMissing(session) ? 'early' : null;
-    if (session === dueSession) {
-      // C14: the sender has yet to apply the last due entry, and asks again if that was not enough.
-      const isDuplicate = checkedAt < this.#acceptedSequences.lastIndexOf(session);
-      if (isDuplicate || sequence !== 1 || !payloads.every(isDuePayload)) return null;
-    }
-    const applied = this.#init.machine.lastOf(session);
-    const known = this.#acceptedSequences.countAccepted(session, sequence, applied, this.#init.raft.appliedIndex);
-    if (known === null) return 'early';
+    if (session === dueSession && !this.#isNewDueRequest(batch)) return null;
+
+    const admission = this.#admit(batch, proposer);
+    if (typeof admission === 'string') return admission;
+
+    const stamp = groupClock.stamp();
+    const intervalMs = Math.max(0, leaderTime.elapsed(stamp.elapsedMs + admission.missedMs));
+    const { fresh, versionLimit } = admission;
+    if (fresh.length === 0) return null;
+    const entries = this.#buildEntries(batch, admission, proposer, intervalMs, stamp.wallTime);
+    const uncommitted = raft.lastIndex - raft.commit;
+    if (uncommitted > 0 && uncommitted + fresh.length > maxUncommitted) return 'busy';
+    const proposed = raft.propose(encodeLogCommands(entries));
+    if (!proposed.accepted) return 'busy';
+
+    groupClock.stamped(stamp);
+    this.#guard.appended(fresh, versionLimit, proposed.lastIndex);
+    this.#acceptedSequences.markAccepted(session, sequence, sequence + payloads.length, proposed.lastIndex);
+    if (from !== id) this.#awaited.set(from, proposed.lastIndex);
+    return null;
+  }
+
+  /** Decides which commands of a batch may be appended now, or returns the reason for refusing the batch. */
+  #admit(batch: CheckedBatch, proposer: NodeId): Admission | ProposeRefusalReason {
+    const { raft, machine, signing } = this.#init;
+    const { session, sequence, payloads } = batch;
+    const applied = machine.lastOf(session);
+    const duplicates = this.#acceptedSequences.countAccepted(session, sequence, applied, raft.appliedIndex);
+    if (duplicates === null) return 'early';
     const versionLimit = this.#init.versionLimit();
     // The first command sets the group's machine version, so it waits until a majority of the voters is connected and
     // their versions are known.
     if (versionLimit === 0) return 'busy';
     // Commands of an expired session have no effect, and one entry tells the proposer so. If it lags behind, appending
     // each of its retries whole would grow the log faster than it catches up.
-    const fresh = payloads.slice(known, this.#init.machine.isForgotten(session) ? known + 1 : undefined);
+    const fresh = payloads.slice(duplicates, machine.isForgotten(session) ? duplicates + 1 : undefined);
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
-    const haltsReleasedCode = (payload: Uint8Array): boolean => setsMinimum(payload) || isSwitch(session, payload);
-    // Such an entry has the highest limit, which must not become the group's first version.
-    if (this.#guard.newest === null && fresh.some(haltsReleasedCode)) {
-      if (this.#setFirstVersion(versionLimit) !== null) return 'busy';
-    }
-    if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
-      if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
-      return 'busy';
-    }
-    const missedMs = this.#init.signing.admit(proposer, payloads.slice(known));
+    if (!this.#admitVersions(batch, fresh, versionLimit)) return 'busy';
+    const missedMs = signing.admit(proposer, payloads.slice(duplicates));
     if (missedMs === null) return 'busy';
-    const stamp = this.#init.groupClock.stamp();
-    const { wallTime } = stamp;
-    const intervalMs = Math.max(0, this.#init.leaderTime.elapsed(stamp.elapsedMs + missedMs));
-    const before = timeEntries(intervalMs, wallTime, this.#init.id);
-    const logCommands = fresh.map((payload, i) => {
-      // No time passes between the commands of one batch.
-      const elapsedMs = i === 0 ? intervalMs - before.length * maxElapsedMs : 0;
-      return {
-        elapsedMs,
-        wallTime,
-        // Releases before 0.3 (D16) or 0.4 (C12) halt only at an upgrade within the limit.
-        versionLimit: haltsReleasedCode(payload) ? maxVersion : versionLimit,
-        proposer,
-        session,
-        sequence: sequence + known + i,
-        known: outcomesKnown,
-        payload: this.#init.signing.amend?.(payload) ?? payload,
-      };
-    });
-    if (logCommands.length === 0) return null;
-    const uncommitted = this.#init.raft.lastIndex - this.#init.raft.commit;
-    if (uncommitted > 0 && uncommitted + logCommands.length > maxUncommitted) return 'busy';
-    const proposed = this.#init.raft.propose(encodeLogCommands(before.concat(logCommands)));
-    if (!proposed.accepted) return 'busy';
-    this.#init.groupClock.stamped(stamp);
-    this.#guard.appended(fresh, versionLimit, proposed.lastIndex);
-    this.#acceptedSequences.markAccepted(session, sequence, sequence + payloads.length, proposed.lastIndex);
-    if (from !== this.#init.id) this.#awaited.set(from, proposed.lastIndex);
-    return null;
+    return { fresh, firstSequence: sequence + duplicates, versionLimit, missedMs };
   }
 
+  /** Creates a log command for each admitted payload. The first one carries the time since the previous command. */
+  #buildEntries(
+    { session, known }: ProposalBatch,
+    { fresh, firstSequence, versionLimit }: Admission,
+    proposer: NodeId,
+    intervalMs: number,
+    wallTime: number,
+  ): LogCommand[] {
+    // Usually empty: only an interval that is too long for one entry needs entries before the commands.
+    const before = timeEntries(intervalMs, wallTime, this.#init.id);
+    const commands = fresh.map((payload, i) => ({
+      // No time passes between the commands of one batch.
+      elapsedMs: i === 0 ? intervalMs - before.length * maxElapsedMs : 0,
+      wallTime,
+      versionLimit: haltsReleasedCode(session, payload) ? maxVersion : versionLimit,
+      proposer,
+      session,
+      sequence: firstSequence + i,
+      known,
+      payload: this.#init.signing.amend?.(payload) ?? payload,
+    }));
+    return before.concat(commands);
+  }
+
+  /**
+   * Returns whether a request for due entries is well formed, and its sender has applied the last due entry. Otherwise
+   * that entry may already do what the sender wants, and the sender asks again if it does not (C14).
+   */
+  #isNewDueRequest({ session, sequence, payloads, checkedAt }: CheckedBatch): boolean {
+    const isDuplicate = checkedAt < this.#acceptedSequences.lastIndexOf(session);
+    return !isDuplicate && sequence === 1 && payloads.every(isDuePayload);
+  }
+
+  /**
+   * Returns whether the commands suit the machine version at the end of the log. In a group that has no version yet,
+   * this method appends an entry that sets it, unless the commands can do so themselves.
+   */
+  #admitVersions({ session, checkedAt }: CheckedBatch, fresh: readonly Uint8Array[], versionLimit: number): boolean {
+    // An entry that halts earlier releases has the highest limit, which must not become the group's first version.
+    if (this.#guard.newest === null && fresh.some((payload) => haltsReleasedCode(session, payload))) {
+      if (this.#setFirstVersion(versionLimit) !== null) return false;
+    }
+    if (this.#guard.accepts(fresh, checkedAt, versionLimit)) return true;
+    if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
+    return false;
+  }
+
+  /** Returns the sequence number of the session's first command that is not known to be in the log. */
   firstMissing(session: SessionId): number {
     return this.#acceptedSequences.firstMissing(
       session,
@@ -170,4 +227,13 @@ export class CommandAppender {
     if (last !== undefined && last <= commit) this.#awaited.delete(member);
     return last !== undefined;
   }
+}
+
+/**
+ * Returns whether a payload sets the minimum durability, which releases before 0.3 lack (D16), or enables scheduled
+ * commands, which those before 0.4 lack (C12). They must halt instead of ignoring it. To them it is an upgrade to an
+ * unknown version, at which they halt only if the entry's version limit allows it.
+ */
+function haltsReleasedCode(session: SessionId, payload: Uint8Array): boolean {
+  return setsMinimum(payload) || isSwitch(session, payload);
 }

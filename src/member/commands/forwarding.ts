@@ -74,47 +74,76 @@ export class Forwarding<Result> {
     this.#init.versions.tick(ticks);
   }
 
-  /**
-   * Sends this member's pending commands toward the leader. They wait while there is no leader or a retry delay is
-   * running, and until their session, machine version and signatures are ready.
-   */
+  /** Sends this member's pending commands toward the leader. Those that must wait are sent by a later call. */
   forward(): void {
-    const { upstream: to, contact, isRemoved } = this.#init.raft;
+    const { id, raft, proposals } = this.#init;
+    const { upstream: to, contact, isRemoved } = raft;
+    if (to === null || contact === null) return;
     // A removed member sends nothing to other members, because it would never learn the outcome.
-    if (to === null || contact === null || (isRemoved && to !== this.#init.id)) return;
+    if (isRemoved && to !== id) return;
     const { leader, term } = contact;
-    this.#init.proposals.expire();
-    const probe = this.#retries.route(to, leader, term) ? this.#init.proposals.probe : null;
+    proposals.expire();
+    // A probe asks the leader whether it has the commands in flight, which is cheaper than resending them.
+    const probe = this.#retries.route(to, leader, term) ? proposals.probe : null;
     if (probe !== null && this.#sendTo(to, probe)) this.#retries.sent(to, true);
-    if (!this.#init.signing.prepare((batch) => this.#sendTo(to, batch))) return;
-    if (this.#init.isProvisional || !this.#init.isVersionKnown()) return;
-    if (!this.#init.due.send((batch) => this.#sendTo(to, batch))) return;
-    // D15: unsent commands can still be withdrawn, and stay out of the state. An operation of the library must not
-    // wait, and takes the commands before it along.
-    if (this.#init.isShortOfDisks() && this.#init.proposals.mayWait) return;
-    if (this.#init.proposals.wantsToContinue) {
+    if (this.#prepareToSend(to, term)) this.#sendBatches(to);
+  }
+
+  /**
+   * Returns whether pending commands may be sent now. If something must precede them, this method starts it. In a
+   * group without access control, scheduled commands and minimum durability, they usually need only a session.
+   */
+  #prepareToSend(to: NodeId, term: Term): boolean {
+    const { proposals, signing, due } = this.#init;
+    // With access control, the entries that enable it and admit this device come first.
+    if (!signing.prepare((batch) => this.#sendTo(to, batch))) return false;
+    // A replica that only catches up has no store that would record its commands.
+    if (this.#init.isProvisional) return false;
+    // Commands are converted to the group's machine version, which a new member learns from the leader.
+    if (!this.#init.isVersionKnown()) return false;
+    // What was due when this member reached the leader runs first, so that no bid overtakes an auction's end (C13).
+    if (!due.send((batch) => this.#sendTo(to, batch))) return false;
+    // With too few disks for the minimum durability, unsent commands stay out of the state and can still be withdrawn.
+    // An operation of the library may end that shortage, so it is sent, along with the commands before it (D15).
+    if (this.#init.isShortOfDisks() && proposals.mayWait) return false;
+    // A restored session may have expired, or its commands may have run. Only an up-to-date state shows that.
+    if (proposals.wantsToContinue) {
       this.#catchUp();
-      return;
+      return false;
     }
-    if (this.#init.proposals.wantsSession && !this.#openSession(term)) return;
-    this.#init.proposals.assignSequences();
+    return !proposals.wantsSession || this.#openSession(term);
+  }
+
+  /** Sends batches until none is ready, too many bytes are in flight, or a retry delay is running. */
+  #sendBatches(to: NodeId): void {
+    const { id, proposals } = this.#init;
+    proposals.assignSequences();
     while (this.#retries.ticksToWait === 0) {
-      if (to !== this.#init.id && this.#init.proposals.inFlight.inFlightBytes >= maxInFlightBytes) return;
-      const batch = this.#init.proposals.nextBatch(maxBatchBytes);
-      if (batch === null) return;
-      const converted = this.#init.versions.prepare(batch, (ahead) => {
-        const payloads = this.#sign(ahead);
-        return payloads.length > 0 && this.#sendTo(to, { ...ahead, payloads });
-      });
-      const payloads = this.#sign({ ...batch, payloads: converted });
+      if (to !== id && proposals.inFlight.inFlightBytes >= maxInFlightBytes) return;
+      const next = proposals.nextBatch(maxBatchBytes);
+      if (next === null) return;
+      const payloads = this.#convertAndSign(next, to);
       if (payloads.length === 0) return;
-      if (this.#sendTo(to, { ...batch, payloads })) {
-        this.#init.proposals.batchSent({ ...batch, payloads });
+      const batch = { ...next, payloads };
+      if (this.#sendTo(to, batch)) {
+        proposals.batchSent(batch);
         this.#retries.sent(to, false);
       } else {
         this.#retries.ticksToWait = 1;
       }
     }
+  }
+
+  /**
+   * Returns the leading payloads of `batch` that are ready: converted to the group's machine version, and signed if the
+   * group has access control. The conversion may first send an upgrade to `to`, in a session of its own.
+   */
+  #convertAndSign(batch: ProposalBatch, to: NodeId): readonly Uint8Array[] {
+    const converted = this.#init.versions.prepare(batch, (ahead) => {
+      const payloads = this.#sign(ahead);
+      return payloads.length > 0 && this.#sendTo(to, { ...ahead, payloads });
+    });
+    return this.#sign({ ...batch, payloads: converted });
   }
 
   /** Whether this member's commands wait for a link that is transferring large messages. */

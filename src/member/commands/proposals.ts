@@ -1,13 +1,25 @@
 /**
- * Manages this member's pending commands. Each gets a sequence number in this member's session before it is sent, and
- * is retried until it has an outcome. The session table in the replicated state ensures that commands take effect once
- * and in order. With an outbox, proposals survive a restart (`outbox-sync.ts`).
+ * Manages this member's pending commands, from `add` to their outcome. A proposal passes through these states:
+ *
+ * 1. **Unassigned.** It has no sequence number, so it cannot take effect. It can still be withdrawn, or expire.
+ * 2. **Assigned.** It has the next sequence number of this member's session. An outbox stores that number, so that the
+ *    command keeps it after a restart (`outbox-sync.ts`). Without an outbox, it is assigned when it is first sent.
+ * 3. **Sent.** `Forwarding` has sent it, and resends it until this member applies its entry, or finds its outcome in a
+ *    snapshot. Resending is safe, because the replicated session table runs each sequence number once, and in order.
+ * 4. **Held.** It has an outcome, which waits until enough disks store its entry. Only a group with a minimum
+ *    durability has this state.
+ * 5. **Settled.** Its caller has the outcome, and the proposal has left the queue.
+ *
+ * If the session expires and the log shows that its pending commands did not run, they become unassigned again and
+ * start over in a new session. If a command may have run and this member cannot find out, it fails with the outcome
+ * `unknown` instead of running twice.
  */
 import type { Clock } from '../../clock.ts';
 import type { Random } from '../../core/random.ts';
 import type { Index } from '../../core/types.ts';
 import { type Outcome, RaftError } from '../../errors.ts';
 import type { HostId } from '../../ids.ts';
+import { isVersionNotInForce } from '../../machine/group-version.ts';
 import { isCommand, type SessionId, sessionId } from '../../machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../../machine/replicated-machine.ts';
 import { OutboxSync } from './outbox-sync.ts';
@@ -383,14 +395,15 @@ export class Proposals<Result> {
     let outcome: ProposalOutcome<Result>;
     if (verdict.kind === 'applied') {
       outcome = { kind: 'applied', result: verdict.result, index };
-    } else if (verdict.reason.startsWith('NotInForce:')) {
+    } else if (isVersionNotInForce(verdict.reason)) {
       const message = 'the command was written for a machine version that the group does not run';
       const error = this.refusals.get(proposal.payload) ?? new RaftError('VERSION_NOT_IN_FORCE', message);
       outcome = { kind: 'failed', error };
     } else {
       outcome = { kind: 'failed', error: rejectionError(verdict) };
     }
-    // D15: the library's own operations do not wait, because they admit further disks and lower the minimum.
+    // With a minimum durability, the outcome waits for enough disks (D15). The library's own operations do not wait,
+    // because they admit further disks and lower the minimum.
     if ((minimum || this.#queue.held.length > 0) && isCommand(proposal.payload)) {
       proposal.held = { index, outcome };
       this.#queue.held.push(proposal);
