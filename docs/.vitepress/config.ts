@@ -69,7 +69,7 @@ const sidebar = [
     'full-stack',
     ...guides('backend', 'vite', 'accounts', 'change-feed', 'postgresql', 'edge'),
   ]),
-  chapter('Reference', ['api', 'errors', 'glossary', 'changelog', 'old-releases']),
+  chapter('Reference', ['api', 'errors', 'glossary', 'changelog']),
   chapter('Raft controls', guides('tuning', 'persistent-machines', 'custom-storage', 'custom-transport')),
   { ...chapter('Examples', ['examples', ...inFolder('examples')]), collapsed: true },
   { ...chapter('Types and commands', inFolder('reference')), collapsed: true },
