@@ -9,15 +9,13 @@ import { progress, quantile } from '../scripts/shared/figures.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
 import { onLoopback, withBrowsers } from './browsers.ts';
 import type { Measure } from './measure.ts';
-import type { CommitBench, GroupKind } from './pages/commit.ts';
+import type { CommitBench } from './pages/commit.ts';
 
 declare const bench: CommitBench;
 
 const commits = 100;
 const burst = 20_000;
 const inFlight = 256;
-/** Fewer signed commands are measured, because each needs several signature checks. */
-const signed = 2_000;
 /** Commands in one record of the bare quorum. */
 const together = 64;
 
@@ -26,11 +24,11 @@ interface Group {
   readonly followers: readonly Page[];
 }
 
-async function gather(pages: readonly Page[], signaling: string, kind: GroupKind = 'plain'): Promise<Group> {
+async function gather(pages: readonly Page[], signaling: string): Promise<Group> {
   const [first, ...others] = pages;
   if (first === undefined) throw new RangeError('a group needs a tab');
-  const invite = await first.evaluate(([url, name]) => bench.create(url, name), [signaling, kind] as const);
-  for (const page of others) await page.evaluate(([text, name]) => bench.join(text, name), [invite, kind] as const);
+  const invite = await first.evaluate((url) => bench.create(url), signaling);
+  for (const page of others) await page.evaluate((text) => bench.join(text), invite);
   await first.waitForFunction((count) => bench.voters() === count, pages.length);
   await Promise.all(pages.map((page) => page.evaluate(() => bench.commits(50))));
   const roles = await Promise.all(pages.map((page) => page.evaluate(() => bench.role())));
@@ -85,34 +83,4 @@ export const commit: Measure = async (report, rounds = 10) => {
     const floor = quantile(rates.bare, 0.5);
     report({ name: `commit.${from}.throughput`, value, floor, unit: 'commands/s', n: rounds * burst });
   }
-};
-
-/** Measures signed commands, which each of three tabs verifies. The baseline is a group without access control. */
-export const authors: Measure = async (report, rounds = 10) => {
-  const signaling = await createSignalingServer({ port: 0 });
-  const times = { signed: [] as number[], plain: [] as number[] };
-  const rates = { signed: [] as number[], plain: [] as number[] };
-  await withBrowsers({ name: 'commit', count: 3, more: onLoopback }, async (openTab, browsers) => {
-    const pages = await Promise.all(browsers.map(openTab));
-    const groups = { signed: await gather(pages, signaling.url, 'signed'), plain: await gather(pages, signaling.url) };
-    for (let round = 1; round <= rounds; round++) {
-      progress(`round ${round} of ${rounds}`);
-      for (const kind of ['signed', 'plain'] as const) {
-        const { leader } = groups[kind];
-        await leader.evaluate((name) => bench.choose(name), kind);
-        times[kind].push(...(await leader.evaluate((n) => bench.commits(n), commits)));
-        const load = [signed, inFlight] as const;
-        rates[kind].push((signed / (await leader.evaluate((given) => bench.saturate(...given), load))) * 1000);
-      }
-    }
-  });
-  await signaling.close();
-  for (const share of [0.5, 0.99]) {
-    const value = quantile(times.signed, share);
-    const floor = quantile(times.plain, share);
-    report({ name: `authors.leader.p${share * 100}`, value, floor, unit: 'ms', n: times.signed.length });
-  }
-  const value = quantile(rates.signed, 0.5);
-  const floor = quantile(rates.plain, 0.5);
-  report({ name: 'authors.leader.throughput', value, floor, unit: 'commands/s', n: rounds * signed });
 };

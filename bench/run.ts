@@ -12,12 +12,11 @@ import { print, progress } from '../scripts/shared/figures.ts';
 import { availability } from './availability.ts';
 import { capacity } from './capacity.ts';
 import { ofTheClass } from './class.ts';
-import { authors, commit } from './commit.ts';
+import { commit } from './commit.ts';
 import { edge } from './edge.ts';
 import { edgeCost } from './edge-cost.ts';
 import { failover, failoverCases } from './failover/cases.ts';
 import { groups } from './groups.ts';
-import { hidden } from './hidden.ts';
 import { hostingCost } from './hosting-cost.ts';
 import { hosting } from './hosting/hosting.ts';
 import { idleRooms } from './idle-rooms.ts';
@@ -27,29 +26,25 @@ import { optimistic } from './optimistic.ts';
 import { otherSizes } from './other-sizes.ts';
 import { outbox } from './outbox.ts';
 import { pageCpu } from './page-cpu.ts';
-import { pageSize } from './page-size.ts';
 import { pauses } from './pauses.ts';
 import { peers } from './peers/peers.ts';
 import { server } from './server.ts';
 import { serverLoad } from './server-load.ts';
-import { signaling } from './signaling.ts';
 import { snapshots } from './snapshots.ts';
 import { startup } from './startup.ts';
 import { state } from './state.ts';
 import { storage } from './storage.ts';
-import { burst, digests, memory, signed, throughput } from './throughput.ts';
+import { burst, digests, throughput } from './throughput.ts';
 import { traces } from './traces.ts';
 import { traffic } from './traffic.ts';
 import { wan, wanCases } from './wan/cases.ts';
 
 const benchmarks: Readonly<Record<string, readonly [about: string, measure: Measure]>> = {
   commit: ['a command in three browsers; floor: its bytes on two of three disks, without Raft', commit],
-  authors: ['the same with proven authors; floor: without', authors],
   outbox: ['a command with an outbox, from two tabs of a browser; floor: plain IndexedDB', outbox],
   pauses: ['how long others cannot write when the tab of the leader is closed, killed, frozen or hidden', pauses],
   availability: ['a model of how many writes wait for another user, with and without a server', availability],
   storage: ['writes to the log, and loading it, with both backends of Chromium; floor: plain IndexedDB', storage],
-  signaling: ['a signaling server with ten thousand clients; floor: a bare relay', signaling],
   server: [
     'memory and processor time of a server with 100 and 1,000 groups; a command there, floor: over WebRTC',
     server,
@@ -72,7 +67,6 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   'hosting-cost': ['what a visit, an idle tab and a command take from the quotas of a hosting Worker', hostingCost],
   hosting: ['memory of a hosting Worker with 2,000 stored and 50 active groups, and the cost of waking it', hosting],
   wan: ['browsers behind NATs, with delay, loss and limited bandwidth. Needs Linux and root', wan],
-  'page-size': ['what a page loads, after gzip', pageSize],
   'other-sizes': ['what a page loads of other libraries, which it installs', otherSizes],
   state: [
     'a command on a state of 100 to 10,000 cards, in Node and Chromium; floor: the function of the author',
@@ -84,15 +78,12 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   groups: ['three hosts with 1 to 100 groups at rest; floor: one group', groups],
   class: ['what the page that leads a class pays for 10 and 30 phones; floor: for none', ofTheClass],
   traces: ['time and memory to check a large trace, in Node and Chromium. Needs Linux', traces],
-  hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
   'page-cpu': ['CPU time of three pages: resting, awake, and at one command a second; floor: Yjs', pageCpu],
   'many-pages': ['a command among 10 and 30 Chromium pages without a server, and their elections', manyPages],
   traffic: ['messages, synced writes and connections of 3 to 200 browsers, counted in virtual time', traffic],
   throughput: ['processor time of a command in three members; floor: to encode and apply it alone', throughput],
-  signed: ['the same with proven authors; floor: without', signed],
   digests: ['the same with a thousand notes as the state; floor: without the digests of their states', digests],
   burst: ['the same for 100,000 commands at once; floor: in a steady stream', burst],
-  memory: ['memory after a million commands; floor: after the first 100,000. Fails when it grows', memory],
   peers: ["processor time of a command; floor: hashicorp/raft, and etcd's raft for the core. Needs Go", peers],
 };
 

@@ -2,32 +2,20 @@
 import { emptyState } from '../src/core/initial-state.ts';
 import { seededRandom } from '../src/core/random.ts';
 import type { NodeId } from '../src/core/types.ts';
-import { WebCryptoKeys } from '../src/features/access-control/keys/device-keys.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../src/identity/host-keys.ts';
 import { memberId } from '../src/ids.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { Member } from '../src/member/member.ts';
 import { newProposals } from '../src/member/commands/proposals.ts';
-import type { AccessPolicyInit } from '../src/features/access-control/member/signed-commands.ts';
-import { AccessTable } from '../src/features/access-control/table/access-table.ts';
 import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
 import { systemClock } from '../src/system-clock.ts';
 import type { MemberMessage } from '../src/transport/messages.ts';
-import { accessPolicy } from '../src/features/access-control/member/access-policy.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const clock = systemClock;
-
-const usersOf = (signer: HostSigner): AccessPolicyInit => ({
-  table: new AccessTable(),
-  keys: new WebCryptoKeys(signer),
-  group: 'group',
-  generationAt: () => '',
-  founding: () => [],
-});
 
 const done = (_given: unknown, told: (error: null) => void): void => queueMicrotask(() => told(null));
 
@@ -71,7 +59,6 @@ export class ThreeMembers<State, Command> {
       const persistent = emptyState(ids);
       const limits = { ...defaultProposalLimits, maxPending: 1_000_000, maxPendingBytes: 2 ** 30 };
       const random = seededRandom(i + 1);
-      const accessControl = machine.hasPeople && usersOf(signer);
       const member = new Member({
         id,
         persistent,
@@ -79,8 +66,7 @@ export class ThreeMembers<State, Command> {
         clock,
         random,
         machine,
-        proposals: newProposals<unknown>(random, clock, limits, null, accessControl?.keys.device),
-        policy: accessControl && accessPolicy(accessControl),
+        proposals: newProposals<unknown>(random, clock, limits),
         listener: silent,
         transport: {
           send: (to, message) => {

@@ -69,24 +69,6 @@ export const throughput: Measure = async (report, rounds = 7) => {
   });
 };
 
-/** Measures the cost of authenticating authors: each command is signed once, and verified by the other two members. */
-export const signed: Measure = async (report, rounds = 5) => {
-  const withAccessControl = defineMachine({ name: 'notes', initial: makeNote(0), may: 'editor', apply: keepNote });
-  const commands = Array.from({ length: 5000 }, (_, i) => makeNote(i));
-  const measured = async (machine: MachineDefinition<unknown, Note, number>): Promise<number> => {
-    const group = await ThreeMembers.found(machine);
-    const times: number[] = [];
-    for (let round = 0; round <= rounds; round++) {
-      times.push(await processorTime(commands.length, () => group.commit(commands, inFlight)));
-    }
-    group.close();
-    return quantile(times.slice(1), 0.5);
-  };
-  const value = await measured(withAccessControl);
-  const floor = await measured(notes);
-  report({ name: 'signed', value, floor, unit: 'µs', n: rounds });
-};
-
 /** Notes by number, of which there are a thousand. */
 const shelf = (): MachineDefinition<Table<number, Note>, Note, number> =>
   defineMachine({
@@ -157,25 +139,4 @@ export const burst: Measure = async (report, rounds = 3) => {
     }
   }
   report({ name: 'burst.100000', value: quantile(atOnce, 0.5), floor: quantile(steady, 0.5), unit: 'µs', n: rounds });
-};
-
-const allowedGrowthMiB = 20;
-
-function memoryInUseMiB(): number {
-  if (globalThis.gc === undefined) throw new Error('memory can be measured only with --expose-gc');
-  globalThis.gc();
-  const { heapUsed, external } = process.memoryUsage();
-  return (heapUsed + external) / 2 ** 20;
-}
-
-export const memory: Measure = async (report) => {
-  const group = await ThreeMembers.found(bytes);
-  const commands = Array.from({ length: 100_000 }, makeBytes);
-  await group.commit(commands, inFlight);
-  const floor = memoryInUseMiB();
-  for (let i = 1; i < 10; i++) await group.commit(commands, inFlight);
-  const value = memoryInUseMiB();
-  report({ name: 'memory.1000000', value, floor, unit: 'MiB', n: 1 });
-  group.close();
-  if (value > floor + allowedGrowthMiB) throw new Error(`memory grows: ${floor} MiB, then ${value} MiB`);
 };

@@ -1,31 +1,20 @@
-/**
- * The page of `npm run bench -- commit` and `-- authors`, opened in three tabs. It runs a plain group, an
- * access-controlled group with signed commands, and a bare quorum as a baseline.
- */
-import { createGroup, defineMachine, type Group, joinGroup, type MachineDefinition } from '../../src/index.ts';
+/** The page of `npm run bench -- commit`, opened in three tabs. It runs a group, and a bare quorum as a baseline. */
+import { createGroup, defineMachine, type Group, joinGroup } from '../../src/index.ts';
 import { BareQuorum } from './bare-quorum.ts';
 
 const commandBytes = 128;
 
 /** Only counts commands, since the cost of applying them is not measured here. */
-const definition = {
+const machine = defineMachine({
   name: 'bench counter',
   initial: 0,
   apply: (count: number, _command: Uint8Array) => ({ state: count + 1, result: count + 1 }),
-};
-
-export type GroupKind = 'plain' | 'signed';
-
-const machines: Readonly<Record<GroupKind, MachineDefinition<number, Uint8Array, number>>> = {
-  plain: defineMachine(definition),
-  signed: defineMachine({ ...definition, may: 'editor' }),
-};
+});
 
 export interface CommitBench {
-  /** Returns the invite. Later calls use this group until `choose` selects the other one. */
-  create(signaling: string, kind?: GroupKind): Promise<string>;
-  join(invite: string, kind?: GroupKind): Promise<void>;
-  choose(kind: GroupKind): void;
+  /** Returns the invite. */
+  create(signaling: string): Promise<string>;
+  join(invite: string): Promise<void>;
   role(): string | null;
   voters(): number;
   /** Milliseconds of each command, one after the other. */
@@ -72,20 +61,12 @@ async function timeAll(count: number, inFlight: number, action: () => Promise<un
   return performance.now() - start;
 }
 
-const groups = new Map<GroupKind, Group<number, Uint8Array, number>>();
-let chosen: GroupKind = 'plain';
+let group: Group<number, Uint8Array, number> | null = null;
 const quorum = BareQuorum.open();
 
 function here(): Group<number, Uint8Array, number> {
-  const group = groups.get(chosen);
-  if (group === undefined) throw new Error('there is no group yet');
+  if (group === null) throw new Error('there is no group yet');
   return group;
-}
-
-function opened(kind: GroupKind, group: Group<number, Uint8Array, number>): string {
-  groups.set(kind, group);
-  chosen = kind;
-  return group.invite;
 }
 
 function propose(): Promise<number> {
@@ -93,15 +74,14 @@ function propose(): Promise<number> {
 }
 
 const bench: CommitBench = {
-  create: async (signaling, kind = 'plain') =>
-    opened(kind, await createGroup({ machine: machines[kind], iceServers: [], signaling })),
-  async join(invite, kind = 'plain') {
-    opened(kind, await joinGroup({ machine: machines[kind], iceServers: [], invite }));
+  async create(signaling) {
+    group = await createGroup({ machine, iceServers: [], signaling });
+    return group.invite;
   },
-  choose(kind) {
-    chosen = kind;
+  async join(invite) {
+    group = await joinGroup({ machine, iceServers: [], invite });
   },
-  role: () => groups.get(chosen)?.status().member.role ?? null,
+  role: () => group?.status().member.role ?? null,
   voters: () => here().members.list.filter(({ kind }) => kind === 'voter').length,
   commits: (count) => timeEach(count, propose),
   saturate: (count, inFlight) => timeAll(count, inFlight, propose),

@@ -12,18 +12,15 @@ const startMs = 30_000;
 
 export class SignalingProcess {
   readonly url: string;
-  /** Whether it is pinned to one core, so that the measurement is that of one core. */
-  readonly isPinned: boolean;
   /** Why it ended; null while it runs. */
   ended: string | null = null;
   readonly #child: ChildProcess;
   readonly #metricsUrl: string;
 
-  private constructor(child: ChildProcess, url: string, metricsUrl: string, isPinned: boolean) {
+  private constructor(child: ChildProcess, url: string, metricsUrl: string) {
     this.#child = child;
     this.url = url;
     this.#metricsUrl = metricsUrl;
-    this.isPinned = isPinned;
     child.once('exit', (code, signal) => (this.ended = `status ${code ?? 'none'}, signal ${signal ?? 'none'}`));
   }
 
@@ -31,27 +28,20 @@ export class SignalingProcess {
    * @param args for the command `flotilla-signaling`
    * @throws Error with its output when it does not start
    */
-  static start(args: readonly string[]): Promise<SignalingProcess> {
+  static async start(args: readonly string[]): Promise<SignalingProcess> {
     const script = ['signaling-server/cli.ts', '--port', '0', '--metrics-port', '0', ...args];
-    return SignalingProcess.#run(script, /metrics are at (\S+)\n/);
-  }
-
-  /** Starts a different server, which prints its address and has no metrics. */
-  static startScript(script: string): Promise<SignalingProcess> {
-    return SignalingProcess.#run([script], null);
-  }
-
-  /** @param metrics finds the address of the metrics in the log, which may come later than that of the server */
-  static async #run(script: readonly string[], metrics: RegExp | null): Promise<SignalingProcess> {
+    // The log may have this address later than that of the server.
+    const metrics = /metrics are at (\S+)\n/;
+    // On one core, a measurement does not depend on the number of cores.
     const isPinned = spawnSync('taskset', ['-c', '0', 'true']).status === 0;
     const command = [...(isPinned ? ['taskset', '-c', '0'] : []), process.execPath, '--import', 'tsx', ...script];
-    const [program = '', ...args] = command;
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const [program = '', ...rest] = command;
+    const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     const listening = new Promise<string>((resolve, reject) => {
       const read = (data: Buffer): void => {
         if (output.length < 100_000) output += data.toString();
-        if (/listens on (\S+)\n/.test(output) && metrics?.test(output) !== false) resolve(output);
+        if (/listens on (\S+)\n/.test(output) && metrics.test(output)) resolve(output);
       };
       child.stdout.on('data', read);
       child.stderr.on('data', read);
@@ -60,8 +50,8 @@ export class SignalingProcess {
     });
     const text = await listening;
     const [, url = ''] = /listens on (\S+)\n/.exec(text) ?? [];
-    const [, metricsUrl = ''] = metrics?.exec(text) ?? [];
-    return new SignalingProcess(child, url, metricsUrl, isPinned);
+    const [, metricsUrl = ''] = metrics.exec(text) ?? [];
+    return new SignalingProcess(child, url, metricsUrl);
   }
 
   async metrics(): Promise<SignalingMetrics> {

@@ -1,6 +1,6 @@
 /**
  * Measures what Chromium downloads for two pages that are built from the packed package. Each page is measured for a
- * new visitor, while another browser has the group open. Used by `npm run check:size` and `npm run bench -- page-size`.
+ * new visitor, while another browser has the group open. Used by `npm run check:size`.
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
