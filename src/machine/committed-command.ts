@@ -85,8 +85,12 @@ export function reasonOf(cause: unknown): string {
 }
 
 /** Returns whether `cause` is a permission error (NOT_ALLOWED). */
-export const isForbidden = (cause: unknown): cause is RaftError =>
-  cause instanceof RaftError && cause.code === 'NOT_ALLOWED';
+const isForbidden = (cause: unknown): cause is RaftError => cause instanceof RaftError && cause.code === 'NOT_ALLOWED';
+
+/** Returns the outcome of a command for which the machine has thrown `cause`. */
+export function rejectionOf(cause: unknown): Extract<CommandOutcome<never>, { readonly kind: 'rejected' }> {
+  return { kind: 'rejected', reason: reasonOf(cause), cause, ...(isForbidden(cause) && { isForbidden: true }) };
+}
 
 /**
  * Encodes the rejection reason that is stored in the replicated state. The reason for a permission error is wrapped in

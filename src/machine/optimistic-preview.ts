@@ -3,7 +3,7 @@
  */
 import { RaftError } from '../errors.ts';
 import { convertPayload } from './command-conversion.ts';
-import { isExhaustion, isForbidden, reasonOf } from './committed-command.ts';
+import { isExhaustion, rejectionOf } from './committed-command.ts';
 import { bodyAt, decodePayload } from './log-command.ts';
 import type { Random } from '../core/random.ts';
 import {
@@ -98,11 +98,10 @@ export class OptimisticPreview<State> {
       const { result } = this.#instance.apply(body, context);
       return { outcome: { kind: 'applied', result }, isCertain };
     } catch (cause) {
-      // These failures would halt this member, and say nothing about the command's outcome.
+      // These failures would halt this member, and do not predict the command's outcome.
       if (this.#instance.failure || isExhaustion(cause)) return notPreviewed;
       // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
-      const outcome = { kind: 'rejected', reason: reasonOf(cause), cause } as const;
-      return { outcome: isForbidden(cause) ? { ...outcome, isForbidden: true } : outcome, isCertain: false };
+      return { outcome: rejectionOf(cause), isCertain: false };
     }
   }
 

@@ -13,9 +13,9 @@ import {
   type CommittedCommand,
   describeCommand,
   isExhaustion,
-  isForbidden,
   readRejection,
   reasonOf,
+  rejectionOf,
   storedReason,
 } from './committed-command.ts';
 import { type Proof, type CommandPolicy, type Moment, openCommandPolicy, type Validity } from './command-policy.ts';
@@ -591,8 +591,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
  */
 function rejected(cause: unknown): AppliedPayload<never> | RaftError {
   if (isExhaustion(cause)) return exhausted('applying a command', cause);
-  const verdict = { kind: 'rejected', reason: reasonOf(cause), cause } as const;
-  return { verdict: isForbidden(cause) ? { ...verdict, isForbidden: true } : verdict, value: storedReason(cause) };
+  return { verdict: rejectionOf(cause), value: storedReason(cause) };
 }
 
 const isDueEntry = ({ data }: Entry, { session, payloadAt }: DecodedHeader): boolean =>
