@@ -16,7 +16,7 @@ import { checkedKeyOf, isSigned, namespaceOf } from './bindings.ts';
 import { type EdgeConfig, urlOf } from './edge-config.ts';
 import { ObjectClient } from './object-client.ts';
 import { refusedSocket } from './signaling-socket.ts';
-import { closeSocket, socketPair, upgraded, upgradedFor, type WorkerSocket } from './workers-runtime.ts';
+import { closeSocket, isUpgrade, socketPair, upgraded, upgradedFor, type WorkerSocket } from './workers-runtime.ts';
 
 /** One request, with what is needed to answer it. */
 interface Exchange {
@@ -73,14 +73,13 @@ export class WorkerRouter {
       explain: (error) => this.#explain(error),
     });
     const exchange = { request, env, name: route.name, pages, objects };
-    const isUpgrade = request.headers.get('upgrade')?.toLowerCase() === 'websocket';
     if (route.kind === 'keep' || route.kind === 'join') {
-      const carried = isUpgrade ? requestIn(request) : null;
+      const carried = isUpgrade(request) ? requestIn(request) : null;
       if (carried === null) return pages.answer(route, request);
       return overSocket(await pages.answer(route, carried));
     }
-    if (route.kind === 'link') return isUpgrade ? this.#link(exchange, route.ticket) : notFound();
-    return isUpgrade ? this.#signaling(exchange) : this.#address(exchange);
+    if (route.kind === 'link') return isUpgrade(request) ? this.#link(exchange, route.ticket) : notFound();
+    return isUpgrade(request) ? this.#signaling(exchange) : this.#address(exchange);
   }
 
   #accessFor(env: unknown): PageAccess {

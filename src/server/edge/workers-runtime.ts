@@ -63,6 +63,8 @@ export function socketPair(): { readonly client: WorkerSocket; readonly server: 
 export const autoResponse = (request: string, response: string): object =>
   new (globalThis as unknown as WorkersGlobals).WebSocketRequestResponsePair(request, response);
 
+export const isUpgrade = ({ headers }: Request): boolean => headers.get('upgrade')?.toLowerCase() === 'websocket';
+
 /** Returns the response that completes a WebSocket upgrade. */
 export const upgraded = (webSocket: WorkerSocket, headers: Readonly<Record<string, string>> = {}): Response =>
   new Response(null, { status: 101, headers, webSocket } as ResponseInit);

@@ -9,13 +9,13 @@ import { costs } from '../signaling/daily-budget.ts';
 import { stunResponse, TurnCredentials, turnKeyOf } from '../signaling/ice-servers.ts';
 import { plain } from '../signaling/signaling-router.ts';
 import { overBudget } from '../signaling/topics-object.ts';
-import { upgradedFor } from '../workers-runtime.ts';
+import { isUpgrade, upgradedFor } from '../workers-runtime.ts';
 import { HostingBudget } from './hosting-budget.ts';
 import { type HostingConfig, serverPath } from './hosting-config.ts';
 import type { HostingContext } from './hosting-runtime.ts';
 import { meteredContext } from './metered-context.ts';
 import { answerOperator, isOperatorRequest } from './operator-routes.ts';
-import { isQuotaError, isUpgrade, refuse } from './refusals.ts';
+import { isQuotaError, refuse } from './refusals.ts';
 import { StoredKey } from './stored-key.ts';
 
 /** All groups are in the empty namespace, whose address is that of the signaling Worker. */

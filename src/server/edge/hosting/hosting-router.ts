@@ -5,12 +5,12 @@ import { bufferSource } from '../../../identity/crypto.ts';
 import { type RequestRoute, routeOf } from '../../namespaces/namespaces.ts';
 import { handlePageRequest, type PageResponse } from '../../namespaces/page-requests.ts';
 import { stunResponse } from '../signaling/ice-servers.ts';
-import { missingBinding, plain, SignalingRouter, unavailable } from '../signaling/signaling-router.ts';
+import { plain, SignalingRouter, unavailable } from '../signaling/signaling-router.ts';
 import { overSocket } from '../worker-router.ts';
-import type { ObjectNamespace } from '../workers-runtime.ts';
+import { isUpgrade } from '../workers-runtime.ts';
 import { type HostingConfig, serverPath } from './hosting-config.ts';
 import { checkOperator, isOperatorRequest } from './operator-routes.ts';
-import { isQuotaError, isUpgrade, quotaExhausted, refuse } from './refusals.ts';
+import { isQuotaError, quotaExhausted, refuse } from './refusals.ts';
 
 /** The signaling Worker's object has another name, so a rollback leaves the hosted groups untouched. */
 const objectName = 'hosting';
@@ -78,20 +78,10 @@ export class HostingRouter extends SignalingRouter {
   }
 
   /** Resolves to a refusal if the object fails, or to the STUN server for `/ice-servers`. */
-  protected override async askObject(
-    request: Request,
-    env: { readonly SIGNALING?: ObjectNamespace },
-  ): Promise<Response> {
-    const { logProblem } = this.#config;
-    try {
-      if (env.SIGNALING === undefined) throw new Error(missingBinding);
-      const response = await env.SIGNALING.get(env.SIGNALING.idFromName(objectName)).fetch(request);
-      logProblem('Durable Object', null);
-      return response;
-    } catch (error) {
-      logProblem('Durable Object', String(error));
+  protected override askObject(request: Request, env: object): Promise<Response> {
+    return this.forward(objectName, request, env).catch((error: unknown) => {
       if (!new URL(request.url).pathname.startsWith(serverPath)) return stunResponse();
       return refuse(request, 503, isQuotaError(error) ? quotaExhausted : unavailable);
-    }
+    });
   }
 }

@@ -2,7 +2,7 @@
 import type { Refusal } from '../../../../signaling-server/admission.ts';
 import { retryAfter } from '../../../../signaling-server/protocol.ts';
 import { refusedSocket } from '../signaling-socket.ts';
-import { upgradedFor } from '../workers-runtime.ts';
+import { isUpgrade, upgradedFor } from '../workers-runtime.ts';
 
 export const quotaExhausted: Refusal = {
   code: 'unavailable',
@@ -11,8 +11,6 @@ export const quotaExhausted: Refusal = {
 
 /** Cloudflare's errors have no code. One reads "Exceeded allowed rows written in Durable Objects free tier." */
 export const isQuotaError = (error: unknown): boolean => /Exceeded allowed .* free tier/i.test(String(error));
-
-export const isUpgrade = ({ headers }: Request): boolean => headers.get('upgrade')?.toLowerCase() === 'websocket';
 
 export const refuse = (request: Request, status: number, refusal: Refusal): Response =>
   isUpgrade(request) ? upgradedFor(request, refusedSocket(refusal)) : Response.json(refusal, { status });

@@ -4,7 +4,7 @@ import { systemClock } from '../../../system-clock.ts';
 import { notNow } from '../../namespaces/not-now.ts';
 import { PageAccess } from '../../namespaces/page-access.ts';
 import { refusedSocket } from '../signaling-socket.ts';
-import { type ObjectNamespace, upgradedFor } from '../workers-runtime.ts';
+import { isUpgrade, type ObjectNamespace, upgradedFor } from '../workers-runtime.ts';
 import type { SignalingConfig } from './config.ts';
 import { stunResponse, turnKeyOf } from './ice-servers.ts';
 
@@ -14,7 +14,7 @@ export const unavailable: Refusal = {
   code: 'unavailable',
   message: 'the Worker is unavailable; its log has the reason',
 };
-export const missingBinding = 'add {"name":"SIGNALING","class_name":"SignalingObject"} to durable_objects.bindings';
+const missingBinding = 'add {"name":"SIGNALING","class_name":"SignalingObject"} to durable_objects.bindings';
 
 export const plain = (status: number, text: string): Response => new Response(`${text}\n`, { status });
 
@@ -38,7 +38,7 @@ export class SignalingRouter {
 
   /** A refused page is also upgraded and then closed, because browsers do not expose the status of a failed upgrade. */
   async #connect(request: Request, env: object): Promise<Response> {
-    if (request.headers.get('upgrade')?.toLowerCase() !== 'websocket') {
+    if (!isUpgrade(request)) {
       return plain(426, 'this is a Flotilla signaling server: pass its address as `signaling`');
     }
     const refusal = this.allowsOrigin(request, env) ? await this.#authorize(request, env) : originRefused;
@@ -96,16 +96,25 @@ export class SignalingRouter {
   }
 
   /** Resolves to null if the object fails, as it does when the account's quota is used up. */
-  protected async askObject(request: Request, env: { readonly SIGNALING?: ObjectNamespace }): Promise<Response | null> {
+  protected askObject(request: Request, env: object): Promise<Response | null> {
+    return this.forward('signaling', request, env).catch(() => null);
+  }
+
+  /** Passes a request to the object with this name. Logs a failure, and rejects with it. */
+  protected async forward(
+    name: string,
+    request: Request,
+    env: { readonly SIGNALING?: ObjectNamespace },
+  ): Promise<Response> {
     const { logProblem } = this.#config;
     try {
       if (env.SIGNALING === undefined) throw new Error(missingBinding);
-      const response = await env.SIGNALING.get(env.SIGNALING.idFromName('signaling')).fetch(request);
+      const response = await env.SIGNALING.get(env.SIGNALING.idFromName(name)).fetch(request);
       logProblem('Durable Object', null);
       return response;
     } catch (error) {
       logProblem('Durable Object', String(error));
-      return null;
+      throw error;
     }
   }
 }
