@@ -1,6 +1,6 @@
 /** Sends a page's HTTP requests to its server, with the application's token and cookies. */
 import type { Clock } from '../../clock.ts';
-import { askToken, tokenFor, withQueryToken } from '../../transport/signaling/access-token.ts';
+import { askToken, fitsHeader, tokenFor, withQueryToken } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
 import { unlessBlocked } from './policy-fallback.ts';
 
@@ -31,7 +31,7 @@ export async function postToServer(request: ServerRequest): Promise<Response> {
   };
   signal.throwIfAborted();
   const token = source && (await askToken(source, startTimer));
-  const isInHeader = token !== undefined && /^[!-~]+$/.test(token);
+  const isInHeader = token !== undefined && fitsHeader(token);
   const address = token === undefined || isInHeader ? signaling : withQueryToken(signaling, token);
   const url = new URL(address.replace(/^ws/, 'http'));
   url.pathname = `${url.pathname.replace(/\/$/, '')}/${route}`;

@@ -53,6 +53,9 @@ export async function askToken(source: TokenSource, after: After): Promise<strin
 /** Returns whether a token has only the characters of a subprotocol (RFC 6455, 4.1), as a JWT and base64url do. */
 export const fitsSubprotocol = (token: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.test(token);
 
+/** Returns whether a token has only the characters that an `Authorization` header can carry. */
+export const fitsHeader = (token: string): boolean => /^[!-~]+$/.test(token);
+
 /** Returns an address with the token in its query, for a token that has characters which no header can carry. */
 export function withQueryToken(address: string, token: string): string {
   const url = new URL(address);
