@@ -47,7 +47,7 @@ interface JoinEvidence {
 
 export function isJoinAbandoned(id: GroupId, { capturedAt, isLinkOfTab, isOpenInAnyTab }: JoinEvidence): boolean {
   const begun = originStorage.get(joinKey(id));
-  // An invite that has not been tried is still on its way through a sign-in.
+  // An invite that has not been tried may still be waiting for the user to sign in.
   if (begun === null || begun === renewed || begunInPage.has(id)) return false;
   const hasWaitedHere = isLinkOfTab || tabStorage.get(tabKey(id)) !== null;
   if (hasWaitedHere && isRevisit(window)) return false;

@@ -174,7 +174,7 @@ export function tickReads(replica: RaftState): void {
   replica.inflightReads = replica.inflightReads.filter((batch) => !failed.has(batch));
 }
 
-/** The election timeout says nothing about the path through a sync source, so that request is always repeated. */
+/** The election timeout does not bound the delay through a sync source, so that request is always repeated. */
 function mayRepeat({ upstream, leader, options }: RaftState, { to, attempts }: ReadBatch): boolean {
   if (to !== upstream || attempts >= maxAttempts) return false;
   return to !== leader || options.repeatsReads === true;

@@ -44,7 +44,7 @@ export interface Admission {
   readonly machineVersion: number;
   /** Whether the remote page has opened the group with `guest: true`. @internal */
   readonly isGuest?: true | undefined;
-  /** Whether the page has opened the group with `earlyCommit: true`. @internal */
+  /** Whether the remote page has opened the group with `earlyCommit: true`. @internal */
   readonly asksForOffers?: true | undefined;
   /**
    * The incarnation id and commit index of the remote member's store at admission, used to detect cloned stores; null
@@ -279,7 +279,7 @@ export interface GroupEntry {
   readonly machineVersion?: number;
   /** Whether this page has opened the group with `guest: true`. @internal */
   readonly isGuest?: true | undefined;
-  /** Whether the page has opened the group with `earlyCommit: true`. @internal */
+  /** Whether this page has opened the group with `earlyCommit: true`. @internal */
   readonly asksForOffers?: true | undefined;
   /**
    * Returns why `host` must not be admitted as `member`, or null if it may be. Called for each admission request, after

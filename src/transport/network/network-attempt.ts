@@ -102,7 +102,7 @@ export class NetworkAttempt implements LinkAttempt {
           if (this.#candidates === 0) this.#failWithoutCandidates();
         });
       },
-      // The wait for a turn says nothing about the peer or the network, so it counts toward no timeout.
+      // The wait for a turn depends on neither the peer nor the network, so it counts toward no timeout.
       queued: () => {
         this.#isQueued = true;
         this.#stopTimer();
