@@ -13,7 +13,6 @@ export class Throttle {
   readonly #bytesPerSecond: () => number;
   readonly #bandwidth: Bandwidth;
   #queuedFrames = 0;
-  #hasDelayed = false;
 
   /** @param bytesPerSecond returns the current limit, or Infinity */
   constructor(clock: Pick<Clock, 'after'>, bytesPerSecond: () => number) {
@@ -26,11 +25,6 @@ export class Throttle {
         return Math.ceil((bytesPerSecond() * fragmentMs) / 1000);
       },
     });
-  }
-
-  /** Whether the limit has ever delayed a frame. */
-  get hasDelayed(): boolean {
-    return this.#hasDelayed;
   }
 
   queuedBytes(lane: Lane): number {
@@ -47,7 +41,6 @@ export class Throttle {
       passed();
       return;
     }
-    this.#hasDelayed = true;
     this.#queuedFrames++;
     const transmitted = (): void => {
       this.#queuedFrames--;
