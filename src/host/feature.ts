@@ -26,7 +26,7 @@ export type AnyGroup = Group<unknown, never, unknown>;
 /** What is known about a group before its first replica exists. */
 export interface OpeningGroup {
   readonly machine: AnyMachine;
-  /** The record at the time of opening. Only `ServerKeyWatch` updates it, with a new address, so it can be outdated. */
+  /** The record at the time of opening. Only its address is updated; other stored fields may have changed since. */
   readonly record: GroupRecord;
   readonly options: OpeningOptions<unknown> & TokenOptions & RelativeOption;
   /** The invite that the application has opened, if any. It can grant less than `record`. */
