@@ -93,7 +93,7 @@ test('members that fail to open are no reason to delete the cluster @long', asyn
   const page = await openTab(demo);
   await addBoat(page);
   await page.addInitScript(() => {
-    if (self === top || sessionStorage.getItem('mended') !== null) return;
+    if (self === top || sessionStorage.getItem('storage works') !== null) return;
     indexedDB.open = () => {
       throw new DOMException('no access', 'UnknownError');
     };
@@ -103,7 +103,7 @@ test('members that fail to open are no reason to delete the cluster @long', asyn
   await page.reload();
   await expect(page.locator('.sea[data-role="closed"]')).toHaveCount(3);
   await expect(page.locator('#score dd').last()).toHaveText('?');
-  await page.evaluate(() => sessionStorage.setItem('mended', 'yes'));
+  await page.evaluate(() => sessionStorage.setItem('storage works', 'yes'));
   await press(page, 'Try again');
   await expectBoats(page, 3);
   await expect(page.locator('.origin')).toBeEmpty();

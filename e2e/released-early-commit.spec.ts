@@ -56,7 +56,7 @@ for (const release of releases) {
     lists,
   }) => {
     const { group, join } = await mixedCluster({ cluster, lists });
-    // The leader goes on for seconds without acknowledgements.
+    // With this timeout, the leader steps down only after seconds without acknowledgements.
     const leader = await join({ timing: { heartbeatIntervalMs: 100, electionTimeoutMs: 5000 } });
     const follower = await join({});
     const old = await join(release);

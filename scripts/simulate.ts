@@ -26,7 +26,7 @@ is broken, when too little happened in a run, or when a kind of fault never happ
   --seeds N         how many seeds (default 100)
   --from SEED       the first of them (default: drawn, and printed)
   --members N       founding members of each group (default: drawn from the seed)
-  --hours N         a day instead of faults: for so many hours, hundreds of users come and go
+  --hours N         a day instead of faults: for N hours, hundreds of users come and go
   --slow-links      links of 64 kbit/s and more, and some large commands
   --mixed-timing    members with different heartbeat intervals and election timeouts
   --without-offers  no member asks for commit offers (default: the seed decides which do)

@@ -251,7 +251,7 @@ test('every CLI option and npm script used in a documentation code block exists'
   const missing = blocks.flatMap(({ name, code }) => {
     // The README of an example also runs the example's own scripts.
     const folders = ['.', /^examples\/[^/]+(?=\/)/.exec(name)?.[0] ?? '.'];
-    // A block that creates the starter goes on to run the starter's scripts.
+    // A block that creates the starter also runs the starter's scripts.
     if (/flotilla create \S+$/m.test(code)) folders.push('examples/board');
     const manifests = folders.map((each) => `${each}/package.json`).filter((path) => existsSync(path));
     const scripts = manifests.flatMap((path) =>

@@ -182,7 +182,7 @@ export class FrameCluster<Member> {
   }
 
   /**
-   * Starts over if most members have lost their stores, since the others would wait for ever. A frame that fails to
+   * Starts over if most members have lost their stores, since the others would wait forever. A frame that fails to
    * open is no evidence of that.
    */
   #checkStores(saved: SavedCluster): void {

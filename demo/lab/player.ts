@@ -218,7 +218,7 @@ export class Player {
 
   /** Does something to the cluster, at the moment that is shown. */
   async act(...actions: readonly ClusterAction[]): Promise<void> {
-    // Whoever has requested a load handles its failure.
+    // The caller that requested a load handles its failure.
     while (this.#loading !== null) await this.#loading.catch(() => undefined);
     if (this.frame.recorded !== null) {
       this.#show({ refusal: 'This is a recording. Start a new cluster to interact with it.' });

@@ -31,7 +31,7 @@ public final class RaftLog {
   public RaftLog(Object process) throws IOException {
     this.process = String.valueOf(process);
     path = Paths.get("raft-" + process + ".jsonl");
-    // After a crash the file goes on, and so does the count of its events.
+    // After a restart, append to the file and resume its event count.
     clock.put(this.process, Files.exists(path) ? Files.readAllLines(path).size() : 0);
   }
 

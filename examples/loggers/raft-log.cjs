@@ -20,7 +20,7 @@ class RaftLog {
     this.path = path.resolve(`raft-${this.process}.jsonl`);
     /** @type {string[] | string[][]} */
     this.voters = Array.from(voters, String);
-    // After a crash the file goes on, and so does the count of its events.
+    // After a restart, append to the file and resume its event count.
     const before = readFileSync(this.path, { encoding: 'utf8', flag: 'a+' });
     this.clock = new Map([[this.process, before.split('\n').length - 1]]);
   }

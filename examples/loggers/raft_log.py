@@ -13,7 +13,7 @@ class RaftLog:
         self.lock = threading.Lock()
         self.file = open(f"raft-{process}.jsonl", "a+b", buffering=0)
         self.file.seek(0)
-        # After a crash the file goes on, and so does the count of its events.
+        # After a restart, append to the file and resume its event count.
         self.clock = {self.process: self.file.read().count(b"\n")}
 
     def set_voters(self, voters, old=()):

@@ -10,7 +10,7 @@ impl RaftLog {
     pub fn new(process: impl ToString) -> RaftLog {
         let process = process.to_string();
         let path = format!("raft-{process}.jsonl");
-        // After a crash the file goes on, and so does the count of its events.
+        // After a restart, append to the file and resume its event count.
         let count = fs::read_to_string(&path).map_or(0, |text| text.lines().count() as u64);
         let file = fs::OpenOptions::new().create(true).append(true).open(path).expect("a file for the log");
         let voters = Mutex::default();

@@ -21,7 +21,7 @@ type FlotillaLogger struct {
 // NewFlotillaLogger opens the file of one server, given its name or number.
 func NewFlotillaLogger(process interface{}) *FlotillaLogger {
 	name, path := fmt.Sprint(process), fmt.Sprintf("raft-%v.jsonl", process)
-	before, _ := ioutil.ReadFile(path) // After a crash the file goes on, and so does the count of its events.
+	before, _ := ioutil.ReadFile(path) // After a restart, append to the file and resume its event count.
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		panic(err)

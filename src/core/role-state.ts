@@ -140,7 +140,7 @@ export interface Subscriber extends SnapshotReceiver {
   /** The request id of the subscriber's last `Fetch`. `isWaiting` is true until that request gets a response. */
   question: number;
   isWaiting: boolean;
-  /** Whether the last `Fetch` has replaced one that was held for so long that the subscriber gave it up (F8). */
+  /** Whether the last `Fetch` has replaced one that was held for so long that the subscriber timed out (F8). */
   isOverdue: boolean;
   ticksSinceRequest: number;
   /** How many more subscribers this subscriber and its downstream replicas can accept (`Fetch.room`). */

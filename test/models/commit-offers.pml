@@ -43,7 +43,7 @@ typedef Offer { byte to; byte term; byte index; byte log[4] }
 Offer offer;
 
 #define IDLE 0
-#define SENT 1      /* the request is on its way to a leader */
+#define SENT 1      /* the request is in flight to a leader */
 #define QUEUED 2    /* the leader has chosen the read index */
 #define CONFIRMED 3 /* a quorum has confirmed that it still leads */
 typedef Read {

@@ -147,7 +147,7 @@ describe.each(['3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d'] as con
   });
 
   test('succeeds a current leader, and keeps the command that a follower has committed early', async () => {
-    // The leader goes on for seconds without acknowledgements.
+    // With this timeout, the leader steps down only after seconds without acknowledgements.
     const { leader, follower, old } = await underCurrentLeader(release, {
       timing: { heartbeatIntervalMs: 100, electionTimeoutMs: 5000 },
     });

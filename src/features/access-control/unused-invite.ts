@@ -73,7 +73,7 @@ export class UnusedInviteWatch {
     if (this.#links.size === 0 || this.#context.group.me === null) return;
     for (const [id, state] of this.#links) {
       const unused = this.#reportOf(id);
-      // A later demotion must not bring up a link that had nothing to add.
+      // A later demotion must not cause a report about a link that granted nothing new.
       if (unused === null) this.#links.delete(id);
       else if (state === 'checked') warnOnce(this.#warned, unused.message);
       else if (state === 'unchecked') void this.#check(id);

@@ -20,7 +20,7 @@ async function create(address: string, machine = list) {
   return { group, reopen };
 }
 
-test('only empty groups expire after a week, and their browsers can go on', async () => {
+test('only empty groups expire after a week, and their browsers can still use them', async () => {
   const worker = await startWorker(workerEntry(), withOperator);
   const address = await worker.address('/signaling');
   const [plain, signed, shared, written] = await Promise.all([
