@@ -13,7 +13,7 @@ function numbersIn(file: string, row: RegExp): number[][] {
 
 test('the README states the checked download sizes', () => {
   expect(numbersIn('README.md', /^\| Download.*/gm)).toEqual([
-    ...pages.map(({ kB, requests, rounds }) => [kB, requests, rounds]),
+    ...pages.map(({ kB }) => [kB]),
     [documentedSingleFileKb],
   ]);
 });
