@@ -1,5 +1,7 @@
 import { type Figure, quantile } from '../scripts/shared/figures.ts';
 
+export type Report = (figure: Figure) => void;
+
 /**
  * A benchmark, which reports each figure as soon as it is measured. `rounds` is the number of repetitions, where
  * applicable.

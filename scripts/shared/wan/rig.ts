@@ -19,23 +19,34 @@ function cached<Key, Value>(cache: Map<Key, Value>, key: Key, create: () => Valu
   return value;
 }
 
+/** Sets up a browser before its first page opens. */
+type Prepare = (browser: BrowserContext) => Promise<void>;
+
 export class WanRig {
   readonly network: WanNetwork;
   readonly servers: WanServers;
   readonly #namespaces: Namespaces;
   readonly #siteUrl: string;
+  readonly #prepare: Prepare | undefined;
   readonly #browsers = new Map<ClientName, Promise<BrowserContext>>();
   readonly #bundles = new Map<string, Promise<void>>();
 
-  private constructor(namespaces: Namespaces, network: WanNetwork, servers: WanServers, siteUrl: string) {
+  private constructor(
+    namespaces: Namespaces,
+    network: WanNetwork,
+    servers: WanServers,
+    siteUrl: string,
+    prepare?: Prepare,
+  ) {
     this.#namespaces = namespaces;
     this.network = network;
     this.servers = servers;
     this.#siteUrl = siteUrl;
+    this.#prepare = prepare;
   }
 
   /** @throws Error that names the missing requirements, if this machine cannot run the rig */
-  static async open(): Promise<WanRig> {
+  static async open(prepare?: Prepare): Promise<WanRig> {
     const missing = missingRequirements();
     if (missing !== null) throw new Error(missing);
     const namespaces = new Namespaces();
@@ -43,7 +54,7 @@ export class WanRig {
       const network = await WanNetwork.create(namespaces);
       const servers = new WanServers(namespaces);
       const [siteUrl] = await Promise.all([servers.startWeb(), servers.startTurn()]);
-      return new WanRig(namespaces, network, servers, siteUrl);
+      return new WanRig(namespaces, network, servers, siteUrl, prepare);
     } catch (error) {
       await namespaces.close();
       throw error;
@@ -83,13 +94,13 @@ export class WanRig {
     await this.#namespaces.close();
   }
 
-  #launch(client: ClientName): Promise<BrowserContext> {
+  async #launch(client: ClientName): Promise<BrowserContext> {
     const { directory } = this.#namespaces;
     const launcher = join(directory, `${client}-chromium`);
     const command = ['env', `TMPDIR=${directory}`, 'ip', 'netns', 'exec', this.#namespaces.nameOf(client)];
     const quoted = [...command, ensureUnrestrictedChromium('full')].map(shellQuoted);
     writeFileSync(launcher, `#!/bin/sh\nexec ${quoted.join(' ')} "$@"\n`, { mode: 0o755 });
-    return openBrowser(join(directory, `${client}-profile`), {
+    const browser = await openBrowser(join(directory, `${client}-profile`), {
       launcher,
       more: [
         '--disable-gpu',
@@ -99,5 +110,7 @@ export class WanRig {
         '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 198.51.100.*, EXCLUDE *.local',
       ],
     });
+    await this.#prepare?.(browser);
+    return browser;
   }
 }
