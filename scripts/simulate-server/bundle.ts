@@ -1,15 +1,7 @@
-/**
- * Bundles the worker of the server simulation. In a single file, `import()` resolves without reading from the disk,
- * which would take real time and change the order of events. A mutant is applied to the sources on the way.
- */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build, type Plugin } from 'vite';
+/** Bundles the worker of the server simulation, and applies a mutant to its sources. */
+import type { Plugin } from 'vite';
 import type { ServerMutant } from '../../test/server-simulation/mutants/server-mutant.ts';
-import type { Bundle } from '../simulate/bundle.ts';
-import { fastSpread } from '../simulate/fast-spread.ts';
+import { type Bundle, bundleWorker } from '../simulate/bundle.ts';
 
 function mutate({ name, edits }: ServerMutant): Plugin {
   const missing = new Set(edits);
@@ -34,29 +26,9 @@ function mutate({ name, edits }: ServerMutant): Plugin {
 }
 
 /** @param entry the worker's main module */
-export async function bundleServerWorker(
+export function bundleServerWorker(
   mutant: ServerMutant | null,
   entry: URL = new URL('./worker.ts', import.meta.url),
 ): Promise<Bundle> {
-  const directory = mkdtempSync(join(tmpdir(), 'flotilla-simulate-server-'));
-  const remove = (): void => rmSync(directory, { recursive: true, force: true });
-  await build({
-    configFile: false,
-    logLevel: 'error',
-    plugins: mutant === null ? [fastSpread] : [mutate(mutant), fastSpread],
-    // The simulation never loads the optional packages.
-    ssr: { noExternal: true, external: ['classic-level', 'node-datachannel', 'ws'] },
-    build: {
-      ssr: fileURLToPath(entry),
-      outDir: directory,
-      emptyOutDir: false,
-      minify: false,
-      target: 'node20',
-      rolldownOptions: { output: { codeSplitting: false, entryFileNames: 'worker.mjs' } },
-    },
-  }).catch((error: unknown) => {
-    remove();
-    throw error;
-  });
-  return { path: join(directory, 'worker.mjs'), remove };
+  return bundleWorker(entry, { plugins: mutant === null ? [] : [mutate(mutant)] });
 }

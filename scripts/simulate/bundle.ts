@@ -1,12 +1,13 @@
 /**
- * Bundles the simulator's worker into one plain script. Under tsx, the name-preserving wrapper around each function
- * costs a sixth of the speed, and each worker would load a hundred files.
+ * Bundles the worker of either simulation into one plain script. Under tsx, the name-preserving wrapper around each
+ * function costs a sixth of the speed, and each worker would load a hundred files. In a single file, `import()` also
+ * resolves without reading from the disk, which would take real time and change the order of events.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build } from 'vite';
+import { build, type Plugin } from 'vite';
 import { fastSpread } from './fast-spread.ts';
 
 export interface Bundle {
@@ -15,23 +16,33 @@ export interface Bundle {
   remove(): void;
 }
 
-/** Bundles `worker.ts`, with a source map. */
-export async function bundleWorker(): Promise<Bundle> {
+interface BundleOptions {
+  readonly plugins?: readonly Plugin[];
+  readonly sourcemap?: boolean;
+}
+
+/** @param entry the worker's main module */
+export async function bundleWorker(entry: URL, { plugins = [], sourcemap = false }: BundleOptions): Promise<Bundle> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-simulate-'));
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
   await build({
     configFile: false,
-    logLevel: 'warn',
-    plugins: [fastSpread],
-    ssr: { noExternal: true },
+    logLevel: 'error',
+    plugins: [...plugins, fastSpread],
+    // A simulation never loads the optional packages.
+    ssr: { noExternal: true, external: ['classic-level', 'node-datachannel', 'ws'] },
     build: {
-      ssr: fileURLToPath(new URL('./worker.ts', import.meta.url)),
+      ssr: fileURLToPath(entry),
       outDir: directory,
       emptyOutDir: false,
       minify: false,
-      sourcemap: true,
+      sourcemap,
       target: 'node20',
-      rolldownOptions: { checks: { bundlerTimings: false } },
+      rolldownOptions: { output: { codeSplitting: false, entryFileNames: 'worker.mjs' } },
     },
+  }).catch((error: unknown) => {
+    remove();
+    throw error;
   });
-  return { path: join(directory, 'worker.js'), remove: () => rmSync(directory, { recursive: true, force: true }) };
+  return { path: join(directory, 'worker.mjs'), remove };
 }

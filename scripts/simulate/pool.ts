@@ -14,7 +14,7 @@ export async function performAll(
   workers: number | null,
   done: (result: JobResult) => void,
 ): Promise<void> {
-  const bundle = await bundleWorker();
+  const bundle = await bundleWorker(new URL('./worker.ts', import.meta.url), { sourcemap: true });
   await runInWorkers({ bundle, workers, options: { execArgv: ['--enable-source-maps'] } }, jobs, (result) => {
     done(result as JobResult);
     return 'continue';
