@@ -3,7 +3,7 @@
  * votes. Users come and go independently and write at an even rate while online. Every connection succeeds, the server
  * never fails, and no user returns because another one asked.
  */
-import { blockedMeetings, meetings } from './meetings.ts';
+import { blockedMeetings } from './meetings.ts';
 import type { Measure } from './measure.ts';
 
 /** All times are in seconds. */
@@ -31,7 +31,6 @@ const usages: Readonly<Record<string, Usage>> = {
   'online-80': { users: 5, meanVisit: 7200, meanAbsence: 1800, closes: 0.2, hoursPerDay: 8 },
 };
 
-const days = 2000;
 /** Assumed delays: connecting a new page and a resumed one, an election, and a silent voter losing its vote. */
 const delay = { open: 2, resume: 4, election: 2, silentVoter: 2, demotion: 4 };
 /** Users do not notice a shorter pause. */
@@ -40,7 +39,12 @@ const noticeable = 2;
 const settling = 12;
 
 /** Returns the percentages of writes that pause for some seconds, and that wait for another user. */
-function simulate(usage: Usage, hasServer: boolean, random: () => number): { paused: number; blocked: number } {
+function simulate(
+  usage: Usage,
+  hasServer: boolean,
+  days: number,
+  random: () => number,
+): { paused: number; blocked: number } {
   const duration = (mean: number): number => Math.ceil(-mean * Math.log(random()));
   const newUser = (): User => ({
     isOnline: true,
@@ -104,18 +108,20 @@ function simulate(usage: Usage, hasServer: boolean, random: () => number): { pau
   return { paused: (100 * seconds.paused) / seconds.online, blocked: (100 * seconds.blocked) / seconds.online };
 }
 
-export const availability: Measure = (report) => {
+export const availability: Measure = (report, { isSmallest }) => {
+  const days = isSmallest ? 10 : 2000;
+  const meetings = isSmallest ? 10 : 20_000;
   let seed = 1;
   const random = (): number => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647;
   for (const [name, usage] of Object.entries(usages)) {
-    const { blocked } = simulate(usage, false, random);
-    const { paused } = simulate(usage, true, random);
+    const { blocked } = simulate(usage, false, days, random);
+    const { paused } = simulate(usage, true, days, random);
     report({ name: `availability.${name}.blocked`, value: blocked, unit: '% of writes, no server', n: days });
     report({ name: `availability.${name}.paused`, value: paused, unit: '% of writes, with a server', n: days });
   }
   for (const team of [5, 8]) {
     for (const minVoters of [undefined, 3, 5]) {
-      const value = blockedMeetings({ team, attendance: 0.8, minVoters }, random);
+      const value = blockedMeetings({ team, attendance: 0.8, minVoters }, meetings, random);
       const name = `availability.meetings-${team}.min-voters-${minVoters ?? 'none'}`;
       report({ name, value, unit: '% of meetings that cannot write', n: meetings });
     }

@@ -2,36 +2,26 @@
  * Measures the load of a classroom group on the teacher's page. The live page runs in its own browser; the students'
  * phones are members in this process, which connect and publish presence as pages do. One writes a command per second.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { CDPSession, Frame, Page } from 'playwright';
 import { ClassMember } from '../demo/live/class-member.ts';
 import { type ClassPresence, classOptions } from '../demo/live/class-presence.ts';
 import type { Command, Table } from '../demo/live/machine.ts';
-import { openBrowser } from '../scripts/shared/chromium.ts';
-import { progress } from '../scripts/shared/figures.ts';
-import { serve } from '../scripts/shared/pages.ts';
+import { residentMegabytes } from '../scripts/shared/process-usage.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
 import type { Group } from '../src/group/group.ts';
-import type { Host } from '../src/host/host.ts';
 import { openNodeHost } from '../src/node/index.ts';
+import { launch, servePages } from './browsers.ts';
 import type { Measure } from './measure.ts';
+import { atEnd, step, until, wait } from './watchdog.ts';
 
-const sizes = [10, 30];
 /** The members in the page's own frames. */
 const frames = 3;
-const measuredMs = 10_000;
 /** The warm-up period, in which new members are promoted and connect to each other. */
 const settledMs = 8000;
-const timeoutMs = 300_000;
 /** The number of phones that join at once. */
 const atOnce = 10;
 
 type Phone = Group<Table, Command, string, ClassPresence>;
-
-const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
 declare const connections: RTCPeerConnection[];
 
@@ -93,86 +83,71 @@ interface Cost {
   readonly megabytes: number;
 }
 
-async function costOf(page: Page, browser: CDPSession, writer: Phone | undefined): Promise<Cost> {
+async function costOf(page: Page, browser: CDPSession, measuredMs: number, writer?: Phone): Promise<Cost> {
   const before = await rendererOf(browser);
   const bytes = await bytesOf(page);
   const start = performance.now();
   for (let at = start; at < start + measuredMs; at += 1000) {
+    step('a command of a phone');
     await writer?.propose({ op: 'add', key: 'boats', amount: 1 });
-    await pause(at + 1000 - performance.now());
+    await wait('the next second', Math.max(0, at + 1000 - performance.now()));
   }
   const after = await rendererOf(browser);
   const now = await bytesOf(page);
   const seconds = (performance.now() - start) / 1000;
-  const kilobytes = Number(execFileSync('ps', ['-o', 'rss=', '-p', String(after.id)], { encoding: 'utf8' }));
   return {
     load: (100 * (after.cpuTime - before.cpuTime)) / seconds,
     sent: (now.sent - bytes.sent) / seconds / 1000,
     received: (now.received - bytes.received) / seconds / 1000,
-    megabytes: kilobytes / 1024,
+    megabytes: residentMegabytes(after.id),
   };
 }
 
 const countShown = (page: Page): Promise<number> =>
   page.locator('[data-role="leader"], [data-role="follower"]').count();
 
-async function untilShown(page: Page, count: number): Promise<void> {
-  const end = performance.now() + timeoutMs;
-  while ((await countShown(page)) !== count) {
-    await pause(500);
-    if (performance.now() > end) throw new Error(`the page shows ${await countShown(page)} of ${count} members`);
-  }
-}
+const untilShown = (page: Page, count: number): Promise<void> =>
+  until(`the page to show ${count} members`, async () => (await countShown(page)) === count, 500);
 
-export const ofTheClass: Measure = async (report) => {
-  const profile = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
-  const [site, signaling, context] = await Promise.all([
-    serve('demo'),
-    createSignalingServer({ port: 0 }),
-    openBrowser(profile, { kind: 'full' }),
-  ]);
-  const hosts: Host[] = [];
-  try {
-    const browser = await context.browser()?.newBrowserCDPSession();
-    if (browser === undefined) throw new Error('this browser tells nothing of its processes');
-    const page = await context.newPage();
-    await page.addInitScript({ content: watchConnections });
-    await page.goto(`${site.url}live/?signaling=${encodeURIComponent(signaling.url)}`);
-    await untilShown(page, frames);
-    const invite = await page.evaluate(() => location.hash);
-    const phones: Phone[] = [];
-    const floor = await costOf(page, browser, undefined);
-    for (const size of sizes) {
-      while (phones.length < size) {
-        progress(`class: ${phones.length} of ${size} phones`);
-        const added = Array.from({ length: Math.min(atOnce, size - phones.length) }, async (_, i) => {
-          const host = await openNodeHost();
-          hosts.push(host);
-          const phone = await host.join(classOptions.machine, invite, { ...classOptions, guest: true });
-          new ClassMember(phone, { name: `Phone ${phones.length + i + 1}`, namedAt: Date.now() });
-          return phone;
-        });
-        phones.push(...(await Promise.all(added)));
-        await untilShown(page, frames + phones.length);
-      }
-      await pause(settledMs);
-      if ((await page.locator('.window.leads').count()) === 0)
-        throw new Error('the page leads no more: the machine is too busy');
-      const cost = await costOf(page, browser, phones[0]);
-      const figure = (name: string, part: keyof Cost, unit: string): void => {
-        report({ name: `class.${size}.${name}`, value: cost[part], floor: floor[part], unit, n: 1 });
-      };
-      report({ name: `class.${size}.shown`, value: (await countShown(page)) - frames, unit: 'phones', n: 1 });
-      figure('load', 'load', '% of a core');
-      figure('memory', 'megabytes', 'MB');
-      report({ name: `class.${size}.sent`, value: cost.sent, unit: 'kB/s', n: 1 });
-      report({ name: `class.${size}.received`, value: cost.received, unit: 'kB/s', n: 1 });
+export const classroom: Measure = async (report, { isSmallest }) => {
+  const measuredMs = isSmallest ? 1000 : 10_000;
+  const site = await servePages('demo');
+  const signaling = await createSignalingServer({ port: 0 });
+  atEnd(() => signaling.close());
+  const context = await launch();
+  const browser = await context.browser()?.newBrowserCDPSession();
+  if (browser === undefined) throw new Error('the profile has no browser');
+  const page = await context.newPage();
+  step('the live page to load');
+  await page.addInitScript({ content: watchConnections });
+  await page.goto(`${site}live/?signaling=${encodeURIComponent(signaling.url)}`, { timeout: 0 });
+  await untilShown(page, frames);
+  const invite = await page.evaluate(() => location.hash);
+  const phones: Phone[] = [];
+  const floor = await costOf(page, browser, measuredMs);
+  for (const size of isSmallest ? [1] : [10, 30]) {
+    while (phones.length < size) {
+      step(`more than ${phones.length} of ${size} phones to join`);
+      const added = Array.from({ length: Math.min(atOnce, size - phones.length) }, async (_, i) => {
+        const host = await openNodeHost();
+        atEnd(() => host.close());
+        const phone = await host.join(classOptions.machine, invite, { ...classOptions, guest: true });
+        new ClassMember(phone, { name: `Phone ${phones.length + i + 1}`, namedAt: Date.now() });
+        return phone;
+      });
+      phones.push(...(await Promise.all(added)));
+      await untilShown(page, frames + phones.length);
     }
-  } finally {
-    for (const host of hosts) host.close();
-    await context.close();
-    await site.close();
-    await signaling.close();
-    rmSync(profile, { recursive: true, force: true, maxRetries: 5 });
+    await wait('the group to settle', isSmallest ? 0 : settledMs);
+    await until('a member of the page to lead', async () => (await page.locator('.window.leads').count()) > 0);
+    const cost = await costOf(page, browser, measuredMs, phones[0]);
+    const figure = (name: string, part: keyof Cost, unit: string): void => {
+      report({ name: `class.${size}.${name}`, value: cost[part], floor: floor[part], unit, n: 1 });
+    };
+    report({ name: `class.${size}.shown`, value: (await countShown(page)) - frames, unit: 'phones', n: 1 });
+    figure('load', 'load', '% of a core');
+    figure('memory', 'megabytes', 'MB');
+    report({ name: `class.${size}.sent`, value: cost.sent, unit: 'kB/s', n: 1 });
+    report({ name: `class.${size}.received`, value: cost.received, unit: 'kB/s', n: 1 });
   }
 };

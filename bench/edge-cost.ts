@@ -8,9 +8,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { countingPage } from '../test/server/edge/counting-page.ts';
 import { list } from '../test/server/edge/machines.ts';
-import { Workerd } from '../test/server/edge/workerd.ts';
-import type { Measure } from './measure.ts';
+import type { Workerd } from '../test/server/edge/workerd.ts';
+import type { Measure, Report } from './measure.ts';
 import type { Usage } from './metered-worker.ts';
+import { startWorker } from './start-worker.ts';
+import { atEnd, step, until } from './watchdog.ts';
 
 /** The dollars for one of each on the paid plan. Twenty messages count as a request, and an object as 128 MB. */
 const prices = {
@@ -23,8 +25,9 @@ const prices = {
 const commandEveryMs = 8000;
 /** In 22 working days of 8 hours. */
 const commandsPerMonth = (22 * 8 * 3_600_000) / commandEveryMs;
-const burst = 100;
-const limitMs = 90_000;
+
+/** The longest event is a visit in `hosting-cost.ts`. */
+const longestEventMs = 60_000;
 
 const config = {
   durable_objects: {
@@ -36,8 +39,13 @@ const config = {
   migrations: [{ tag: 'v1', new_sqlite_classes: ['GroupObject', 'PlainObject'] }],
 };
 
-type Report = Parameters<Measure>[0];
-type AtEnd = (close: () => unknown) => void;
+interface Plan {
+  readonly rounds: number;
+  /** The number of events in a burst. */
+  readonly burst: number;
+  /** Scales the pauses between events. */
+  readonly pace: number;
+}
 
 export class Meter {
   readonly workerd: Workerd;
@@ -50,22 +58,21 @@ export class Meter {
     this.#benchmark = benchmark;
   }
 
-  async until(holds: (usage: Usage) => boolean): Promise<void> {
-    const end = performance.now() + limitMs;
-    while (!holds(await this.workerd.act('usage'))) {
-      if (performance.now() > end) throw new Error(`timed out until ${String(holds)}\n${this.workerd.log}`);
-      await pause(500);
-    }
+  until(awaited: string, holds: (usage: Usage) => boolean): Promise<void> {
+    return until(awaited, async () => holds(await this.workerd.act('usage')), 500);
   }
 
   asleep(): Promise<void> {
-    return this.until(({ timers }) => timers === 0);
+    return this.until('the object to hibernate', ({ timers }) => timers === 0);
   }
 
   /** Reports the usage of one event, on average over `n`, and returns its price. */
   async count(name: string, n: number, event: () => Promise<unknown>): Promise<number> {
     const before = await this.workerd.act<Usage>('usage');
-    for (let i = 0; i < n; i++) await event();
+    for (let i = 0; i < n; i++) {
+      step(`event ${i + 1} of ${n} of "${name}"`, longestEventMs);
+      await event();
+    }
     const after = await this.workerd.act<Usage>('usage');
     let dollars = 0;
     for (const [unit, price] of Object.entries(prices) as [keyof Usage, number][]) {
@@ -90,12 +97,13 @@ export class Meter {
 }
 
 /** Returns the price of a command in a room of three pages that has one every `commandEveryMs`. */
-async function measureRoom(meter: Meter, rounds: number, atEnd: AtEnd): Promise<number> {
+async function measureRoom(meter: Meter, { rounds, burst, pace }: Plan): Promise<number> {
   const open = (): Promise<string> => meter.workerd.act('open');
   await meter.countAlone('create', open);
   await meter.countAlone('open', open);
   const invite = await open();
   const join = async () => {
+    step('a page to join');
     const { host } = await countingPage();
     atEnd(() => host.close());
     const group = await host.join(list, invite);
@@ -107,8 +115,10 @@ async function measureRoom(meter: Meter, rounds: number, atEnd: AtEnd): Promise<
   await meter.countAlone('join', join);
   await meter.countAlone('waking-command', () => page.propose('item'));
   await page.propose('item');
-  await pause(2000);
-  const price = await meter.count('steady', rounds, () => Promise.all([page.propose('item'), pause(commandEveryMs)]));
+  await pause(pace * 2000);
+  const price = await meter.count('steady', rounds, () =>
+    Promise.all([page.propose('item'), pause(pace * commandEveryMs)]),
+  );
   await meter.count('relayed-presence', burst, () => {
     page.presence.set(performance.now());
     return pause(100);
@@ -116,13 +126,13 @@ async function measureRoom(meter: Meter, rounds: number, atEnd: AtEnd): Promise<
   page.presence.set(null);
   await meter.count('command', burst, () => Promise.all([page.propose('item'), pause(50)]));
   await meter.asleep();
-  await meter.count('idle', 1, () => pause(35_000));
+  await meter.count('idle', 1, () => pause(pace * 35_000));
   // A later compaction deletes the command's row, which counts as a write.
   return price + prices.rowsWritten;
 }
 
 /** Returns the price of a command. */
-function measurePlain(meter: Meter, atEnd: AtEnd): Promise<number> {
+function measurePlain(meter: Meter, { burst }: Plan): Promise<number> {
   const socket = new WebSocket(meter.workerd.at('/plain'));
   atEnd(() => socket.terminate());
   const command = (): Promise<unknown> => {
@@ -136,21 +146,19 @@ async function measureRetry(meter: Meter): Promise<void> {
   await meter.workerd.act('open');
   await meter.asleep();
   const before = await meter.workerd.act<Usage>('usage');
-  await meter.countAlone('failed-retry', () => meter.until(({ requests }) => requests > before.requests));
+  await meter.countAlone('failed-retry', () =>
+    meter.until('an alarm to retry', ({ requests }) => requests > before.requests),
+  );
 }
 
-export const edgeCost: Measure = async (report, rounds = 5) => {
-  const closers: (() => unknown)[] = [];
-  const atEnd: AtEnd = (close) => void closers.unshift(close);
+export const edgeCost: Measure = async (report, { rounds = 5, isSmallest }) => {
+  const plan = isSmallest ? { rounds, burst: 2, pace: 0.01 } : { rounds, burst: 100, pace: 1 };
+  const common = isSmallest ? { HIBERNATE_AFTER_MS: '500' } : {};
   const start = async (vars = {}): Promise<Meter> =>
-    new Meter(await Workerd.start({ entry: 'bench/metered-worker.ts', config, vars }, atEnd), report);
-  try {
-    const meter = await start();
-    const floor = commandsPerMonth * (await measurePlain(meter, atEnd));
-    const value = commandsPerMonth * (await measureRoom(meter, rounds, atEnd));
-    await measureRetry(await start({ ON_OPEN: 'throws' }));
-    report({ name: 'edge-cost.month', value, floor, unit: '$', n: rounds });
-  } finally {
-    for (const close of closers) await close();
-  }
+    new Meter(await startWorker({ entry: 'bench/metered-worker.ts', config, vars: { ...common, ...vars } }), report);
+  const meter = await start();
+  const floor = commandsPerMonth * (await measurePlain(meter, plan));
+  const value = commandsPerMonth * (await measureRoom(meter, plan));
+  await measureRetry(await start({ ON_OPEN: 'throws' }));
+  report({ name: 'edge-cost.month', value, floor, unit: '$', n: rounds });
 };

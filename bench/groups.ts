@@ -8,6 +8,7 @@ import type { Host } from '../src/host/host.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
 import { openNodeHost } from '../src/node/index.ts';
 import type { Measure } from './measure.ts';
+import { step, until, wait } from './watchdog.ts';
 
 const machine = defineMachine({
   name: 'rest',
@@ -16,11 +17,6 @@ const machine = defineMachine({
 });
 
 type AnyGroup = Group<number, number, null>;
-
-const restMs = 10_000;
-const patienceMs = 120_000;
-
-const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
 /** Whether a replica knows its leader, and all three members vote. */
 function isSettled(group: AnyGroup): boolean {
@@ -45,14 +41,13 @@ interface Rest {
   readonly kilobytesPerSecond: number;
   /** Processor time in percent of one core. */
   readonly load: number;
-  /** The share of the replicas that know a leader, in percent. */
-  readonly led: number;
 }
 
-async function restOf(hosts: readonly Host[], signaling: string, count: number): Promise<Rest> {
+async function restOf(hosts: readonly Host[], signaling: string, count: number, isSmallest: boolean): Promise<Rest> {
   const [founder, ...others] = hosts;
   const groups: AnyGroup[][] = hosts.map(() => []);
   for (let i = 0; i < count; i++) {
+    step(`three hosts to open group ${i + 1} of ${count}`);
     const first = await founder?.create(machine, signaling);
     if (first === undefined) throw new Error('there are no hosts');
     groups[0]?.push(first);
@@ -60,14 +55,12 @@ async function restOf(hosts: readonly Host[], signaling: string, count: number):
     joined.forEach((group, at) => groups[at + 1]?.push(group));
   }
   const all = groups.flat();
-  const deadline = performance.now() + patienceMs;
-  while (performance.now() < deadline && !all.every(isSettled)) await pause(250);
-  // Wait for the last reports and voter changes, which are still in flight.
-  await pause(3000);
+  await until('every group to have a leader and three voters', () => all.every(isSettled), 250);
+  await wait('the last reports and voter changes', isSmallest ? 0 : 3000);
   // Any one group of a host reports all of that host's links.
   const watched = groups.flatMap((opened) => opened.slice(0, 1));
   const before = { at: performance.now(), ...(await sentBy(watched)), cpu: process.cpuUsage() };
-  await pause(restMs);
+  await wait('the end of the measurement', isSmallest ? 200 : 10_000);
   const { user, system } = process.cpuUsage(before.cpu);
   const seconds = (performance.now() - before.at) / 1000;
   const { frames, bytes } = await sentBy(watched);
@@ -75,16 +68,15 @@ async function restOf(hosts: readonly Host[], signaling: string, count: number):
     framesPerSecond: (frames - before.frames) / seconds,
     kilobytesPerSecond: (bytes - before.bytes) / seconds / 1000,
     load: (user + system) / seconds / 10_000,
-    led: (100 * all.filter(isSettled).length) / all.length,
   };
 }
 
-export const groups: Measure = async (report) => {
+export const groups: Measure = async (report, { isSmallest }) => {
   let one: Rest | null = null;
-  for (const count of [1, 20, 100]) {
+  for (const count of isSmallest ? [1] : [1, 20, 100]) {
     const signaling = await createSignalingServer({ port: 0 });
     const hosts = await Promise.all([1, 2, 3].map(() => openNodeHost()));
-    const rest = await restOf(hosts, signaling.url, count);
+    const rest = await restOf(hosts, signaling.url, count, isSmallest);
     one ??= rest;
     const figure = (name: string, part: keyof Rest, unit: string): void => {
       report({ name: `groups.${count}.${name}`, value: rest[part], floor: one?.[part] ?? rest[part], unit, n: 1 });
@@ -92,7 +84,6 @@ export const groups: Measure = async (report) => {
     figure('frames', 'framesPerSecond', '1/s');
     figure('bytes', 'kilobytesPerSecond', 'kB/s');
     figure('load', 'load', '% of a core');
-    report({ name: `groups.${count}.led`, value: rest.led, unit: '%', n: 3 * count });
     for (const host of hosts) host.close();
     await signaling.close();
   }

@@ -3,11 +3,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { signalingOf } from '../src/identity/invite.ts';
 import { countingPage } from '../test/server/edge/counting-page.ts';
 import { list } from '../test/server/edge/machines.ts';
-import { Workerd } from '../test/server/edge/workerd.ts';
 import { Meter } from './edge-cost.ts';
 import type { Measure } from './measure.ts';
+import { startWorker } from './start-worker.ts';
+import { atEnd, until, wait } from './watchdog.ts';
 
-const minuteMs = 60_000;
 const commandsPerVisit = 3;
 
 const config = {
@@ -15,18 +15,17 @@ const config = {
   migrations: [{ tag: 'v1', new_sqlite_classes: ['HostingObject'] }],
 };
 
-export const hostingCost: Measure = async (report, rounds = 1) => {
-  const closers: (() => unknown)[] = [];
-  const atEnd = (close: () => unknown): void => void closers.unshift(close);
+export const hostingCost: Measure = async (report, { rounds = 1, isSmallest }) => {
+  const minuteMs = isSmallest ? 300 : 60_000;
 
   /** Starts a Worker with one list, so that the scenarios can run at the same time. */
   async function startList() {
-    const workerd = await Workerd.start({ entry: 'bench/metered-worker.ts', config }, atEnd);
+    const workerd = await startWorker({ entry: 'bench/metered-worker.ts', config });
     const meter = new Meter(workerd, report, 'hosting-cost');
     const { host } = await countingPage();
     atEnd(() => host.close());
     const group = await host.create(list, signalingOf(await workerd.address('/signaling')));
-    await meter.until(() => ![null, group.memberId].includes(group.status().member.leader));
+    await until('the server to lead', () => ![null, group.memberId].includes(group.status().member.leader));
     await group.propose('item');
     return { meter, host, group };
   }
@@ -50,15 +49,11 @@ export const hostingCost: Measure = async (report, rounds = 1) => {
 
   async function measureOpenPage(): Promise<void> {
     const { meter, group } = await startList();
-    await meter.count('command', 100, () => Promise.all([group.propose('item'), pause(100)]));
+    await meter.count('command', isSmallest ? 2 : 100, () => Promise.all([group.propose('item'), pause(100)]));
     // A group sends fewer heartbeats after a minute without use.
-    await pause(minuteMs);
+    await wait('the group to rest', minuteMs);
     await meter.count('idle-minute', rounds, () => pause(minuteMs));
   }
 
-  try {
-    await Promise.all([measureVisit(), measureOpenPage()]);
-  } finally {
-    for (const close of closers) await close();
-  }
+  await Promise.all([measureVisit(), measureOpenPage()]);
 };

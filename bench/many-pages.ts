@@ -4,15 +4,19 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Page } from 'playwright';
-import { type Figure, middleOf, progress } from '../scripts/shared/figures.ts';
+import { type Figure, middleOf } from '../scripts/shared/figures.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
-import { onLoopback, withBrowsers } from './browsers.ts';
+import { benchPage, launch } from './browsers.ts';
 import type { Measure } from './measure.ts';
 import type { ManyPagesBench } from './pages/many-pages.ts';
+import { atEnd, step, wait } from './watchdog.ts';
+import { watchPages } from './watched-pages.ts';
 
 declare const bench: ManyPagesBench;
 
-const waiting = { timeout: 300_000, polling: 500 };
+const waiting = { polling: 500 };
+/** Thirty pages can saturate a machine, and the benchmark should then report the delay instead of failing. */
+const patienceMs = 300_000;
 /** The time in which the last arrivals become voters, and their reports are delivered. */
 const settledMs = 10_000;
 
@@ -27,10 +31,12 @@ async function measureCommands(pages: readonly Page[], commands: number): Promis
   const latencies: number[] = [];
   let count = 0;
   for (const writer of writers) {
+    step(`command ${latencies.length + 1} of ${commands}`, patienceMs);
     const [commit] = await Promise.all([writer.evaluate(() => bench.commit()), pause(1000)]);
     latencies.push(commit.milliseconds);
     count = commit.count;
   }
+  step('all pages to have the last command', patienceMs);
   for (const page of pages) await page.waitForFunction((last) => bench.count() === last, count, waiting);
   const name = `many-pages.${pages.length}`;
   return [
@@ -40,27 +46,27 @@ async function measureCommands(pages: readonly Page[], commands: number): Promis
   ];
 }
 
-export const manyPages: Measure = async (report, rounds = 30, { sizes = [10, 30] } = {}) => {
+export const manyPages: Measure = async (report, { rounds = 30, isSmallest, sizes = isSmallest ? [2] : [10, 30] }) => {
   const signaling = await createSignalingServer({ port: 0 });
-  await withBrowsers({ name: 'many-pages', more: onLoopback }, async (openTab, [profile]) => {
-    const browser = profile?.browser();
-    if (!browser) throw new Error('the profile has no browser');
-    const pages: Page[] = [];
-    let invite: string | null = null;
-    for (const size of sizes.toSorted((a, b) => a - b)) {
-      while (pages.length < size) {
-        progress(`page ${pages.length + 1} of ${size}`);
-        const context = await browser.newContext();
-        context.setDefaultTimeout(waiting.timeout);
-        const page = await openTab(context);
-        const opening: Parameters<ManyPagesBench['open']> = [signaling.url, invite];
-        invite = await page.evaluate((given) => bench.open(...given), opening);
-        pages.push(page);
-      }
-      for (const page of pages) await page.waitForFunction((count) => bench.members() === count, size, waiting);
-      await pause(settledMs);
-      for (const figure of await measureCommands(pages, rounds)) report(figure);
+  atEnd(() => signaling.close());
+  const openTab = await benchPage('many-pages');
+  const browser = (await launch()).browser();
+  if (!browser) throw new Error('the profile has no browser');
+  const pages: Page[] = [];
+  let invite: string | null = null;
+  for (const size of sizes.toSorted((a, b) => a - b)) {
+    while (pages.length < size) {
+      const context = await browser.newContext();
+      await watchPages(context);
+      const page = await openTab(context);
+      step(`page ${pages.length + 1} of ${size} to open the group`, patienceMs);
+      const opening: Parameters<ManyPagesBench['open']> = [signaling.url, invite];
+      invite = await page.evaluate((given) => bench.open(...given), opening);
+      pages.push(page);
     }
-  });
-  await signaling.close();
+    step(`all pages to list ${size} members`, patienceMs);
+    for (const page of pages) await page.waitForFunction((count) => bench.members() === count, size, waiting);
+    await wait('the group to settle', isSmallest ? 0 : settledMs);
+    for (const figure of await measureCommands(pages, rounds)) report(figure);
+  }
 };

@@ -2,22 +2,20 @@ import { type Figure, quantile } from '../scripts/shared/figures.ts';
 
 export type Report = (figure: Figure) => void;
 
-/**
- * A benchmark, which reports each figure as soon as it is measured. `rounds` is the number of repetitions, where
- * applicable.
- */
-export type Measure = (
-  report: (figure: Figure) => void,
-  rounds?: number,
-  options?: {
-    readonly rooms?: number | undefined;
-    readonly only?: string | undefined;
-    readonly sizes?: readonly number[] | undefined;
-    readonly seconds?: number | undefined;
-    readonly against?: string | undefined;
-    readonly quietSeconds?: number | undefined;
-  },
-) => Promise<void> | void;
+/** The options of the command line. A benchmark has its own default for each that is undefined. */
+export interface MeasureOptions {
+  /** Whether to use the smallest sizes and durations. `rounds`, `rooms` and `seconds` then default to 1. */
+  readonly isSmallest: boolean;
+  readonly rounds: number | undefined;
+  readonly rooms: number | undefined;
+  readonly seconds: number | undefined;
+  readonly sizes: readonly number[] | undefined;
+  readonly against: string | undefined;
+  readonly quietSeconds: number | undefined;
+}
+
+/** A benchmark, which reports each figure as soon as it is measured. It runs under `watchdog.ts`. */
+export type Measure = (report: Report, options: MeasureOptions) => Promise<void> | void;
 
 /**
  * Measures the milliseconds per call of each action, as the median over rounds. The actions alternate, so that

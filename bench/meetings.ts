@@ -14,10 +14,12 @@ interface Habits {
   readonly minVoters: number | undefined;
 }
 
-export const meetings = 20_000;
-
 /** Returns the percentage of meetings that lack a majority of the voters. Everybody has attended the first. */
-export function blockedMeetings({ team, attendance, minVoters }: Habits, random: () => number): number {
+export function blockedMeetings(
+  { team, attendance, minVoters }: Habits,
+  meetings: number,
+  random: () => number,
+): number {
   const policy = { ...defaultVoterPolicy, minVoters };
   const users = Array.from({ length: team }, (_, i) => String(i) as NodeId);
   const voters = new Set(users.slice(0, 1));

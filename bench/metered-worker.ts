@@ -10,6 +10,7 @@ export type Usage = Record<'requests' | 'messages' | 'rowsWritten' | 'rowsRead' 
 interface Env {
   readonly PLAIN: ObjectNamespace;
   readonly ON_OPEN?: 'throws';
+  readonly HIBERNATE_AFTER_MS?: string;
 }
 
 const usage: Usage = { requests: 0, messages: 0, rowsWritten: 0, rowsRead: 0, seconds: 0, timers: 0 };
@@ -56,14 +57,20 @@ function counted<Result>(key: keyof Usage, result: Result, count = 1): Result {
 }
 
 const flotilla: EdgeServer<Env> = edgeServer();
-const failing: EdgeServer<Env> = edgeServer({ onOpen: () => Promise.reject(new Error('the database is down')) });
+
+function serverOf({ ON_OPEN, HIBERNATE_AFTER_MS }: Env): EdgeServer<Env> {
+  return edgeServer({
+    ...(ON_OPEN === 'throws' && { onOpen: () => Promise.reject(new Error('the database is down')) }),
+    ...(HIBERNATE_AFTER_MS !== undefined && { hibernateAfterMs: Number(HIBERNATE_AFTER_MS) }),
+  });
+}
 
 export class GroupObject implements EdgeObject {
   readonly #object: EdgeObject;
 
   constructor(context: ObjectContext, env: Env) {
     meterRows(context.storage, usage);
-    this.#object = new (env.ON_OPEN === 'throws' ? failing : flotilla).GroupObject(context, env);
+    this.#object = new (serverOf(env).GroupObject)(context, env);
   }
 
   fetch(request: Request): Promise<Response> {

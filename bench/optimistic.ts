@@ -16,7 +16,7 @@ const setCard = (cards: Cards, i: number): Applied<Cards, number> => ({
   result: i,
 });
 
-export const optimistic: Measure = (report, rounds = 7) => {
+export const optimistic: Measure = (report, { rounds = 7 }) => {
   const initial: Cards = new Table(Array.from({ length: keys }, (_, i) => [`card ${i}`, i]));
   const definition = defineMachine({ name: 'cards', initial, apply: setCard });
   for (const pending of [1, 10, 100]) {

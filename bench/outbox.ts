@@ -9,29 +9,33 @@
  */
 import type { Page } from 'playwright';
 import { quantile } from '../scripts/shared/figures.ts';
-import { withBrowsers } from './browsers.ts';
+import { benchPage, launch } from './browsers.ts';
 import type { Measure } from './measure.ts';
 import type { OutboxBench } from './pages/outbox.ts';
+import { step } from './watchdog.ts';
 
 declare const bench: OutboxBench;
 
-export const outbox: Measure = (report, rounds = 1000) =>
-  withBrowsers({ name: 'outbox' }, async (openTab, [browser]) => {
-    if (browser === undefined) return;
-    for (const durability of ['strict', 'relaxed'] as const) {
-      const measure = async (name: string, page: Page): Promise<void> => {
-        const { ours, floor } = await page.evaluate((count) => bench.measure(count), rounds);
-        const value = quantile(ours, 0.5);
-        const least = quantile(floor, 0.5);
-        report({ name: `outbox.${name}.${durability}`, value, floor: least, unit: 'ms', n: rounds });
-      };
-      const first = await openTab(browser);
-      const invite = await first.evaluate((asked) => bench.open(asked, null), durability);
-      await measure('first-tab', first);
-      const other = await openTab(browser);
-      await other.evaluate((given) => bench.open(...given), [durability, invite] as const);
-      await measure('other-tab', other);
-      await first.close();
-      await other.close();
-    }
-  });
+export const outbox: Measure = async (report, { rounds = 1000 }) => {
+  const openTab = await benchPage('outbox');
+  const browser = await launch();
+  for (const durability of ['strict', 'relaxed'] as const) {
+    const measure = async (name: string, page: Page): Promise<void> => {
+      step(`the commands of the ${name} with ${durability} durability`);
+      const { ours, floor } = await page.evaluate((count) => bench.measure(count), rounds);
+      const value = quantile(ours, 0.5);
+      const least = quantile(floor, 0.5);
+      report({ name: `outbox.${name}.${durability}`, value, floor: least, unit: 'ms', n: rounds });
+    };
+    const first = await openTab(browser);
+    step('the first tab to create a group');
+    const invite = await first.evaluate((asked) => bench.open(asked, null), durability);
+    await measure('first-tab', first);
+    const other = await openTab(browser);
+    step('the other tab to open the group');
+    await other.evaluate((given) => bench.open(...given), [durability, invite] as const);
+    await measure('other-tab', other);
+    await first.close();
+    await other.close();
+  }
+};

@@ -1,37 +1,29 @@
 /**
  * Measures the CPU time of three visible pages in Chromium: resting, at one command a second, and awake without
- * commands. The baselines are Yjs with y-webrtc and y-indexeddb, blank pages, and optionally another release. All run
+ * commands. The baselines are Yjs with y-webrtc and y-indexeddb, and optionally another release. All run
  * at once, so that background load affects them equally.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Page } from 'playwright';
 import { WebSocketServer } from 'ws';
-import { type Figure, progress } from '../scripts/shared/figures.ts';
+import type { Figure } from '../scripts/shared/figures.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
-import { onLoopback, withBrowsers } from './browsers.ts';
+import { benchPage, launch } from './browsers.ts';
 import type { Measure } from './measure.ts';
 import type { Library, PageCpuBench } from './pages/page-cpu.ts';
+import { atEnd, step, wait } from './watchdog.ts';
 
 declare const bench: PageCpuBench;
 
 const size = 3;
-/** The commands before the measurement, which end a group's rest. */
-const warmUpCommands = 6;
-const waiting = { timeout: 120_000, polling: 250 };
+const waiting = { polling: 250 };
 /** The awake phase starts when the reports and writes of the last command are over, and ends before the rest. */
 const awakeAfterMs = 8000;
 const maxAwakeSeconds = 45;
 
-/** CPU time in percent of one core. */
-interface Usage {
-  readonly all: number;
-  readonly renderers: number;
-}
-
-type Trios<Value> = Readonly<Record<Library | 'blank' | 'release', Value>>;
+type Trios<Value> = Readonly<Record<Library | 'release', Value>>;
 
 /** The signaling protocol of y-webrtc for one room. The server in its package cannot be limited to loopback. */
 async function startYjsSignaling(): Promise<WebSocketServer> {
@@ -49,6 +41,7 @@ async function startYjsSignaling(): Promise<WebSocketServer> {
 }
 
 async function gather(pages: readonly Page[], library: Library, signaling: string): Promise<void> {
+  step(`the pages of ${library} to connect`);
   let invite: string | null = null;
   for (const page of pages) {
     const opening: Parameters<PageCpuBench['open']> = [library, signaling, invite];
@@ -67,99 +60,73 @@ async function startCommands(pages: readonly Page[], commands: number): Promise<
 }
 
 async function untilApplied(pages: readonly Page[], commands: number): Promise<void> {
+  step(`all pages to have ${commands} commands`);
   for (const page of pages) await page.waitForFunction((sum) => bench.sum() === sum, commands, waiting);
 }
 
-/** Measures the browser of a page. A process that ends meanwhile is left out. */
-async function usageOfBrowser(page: Page, seconds: number): Promise<Usage> {
+/** Measures all processes of a page's browser, in percent of one core. A process that ends meanwhile is left out. */
+async function usageOfBrowser(page: Page, seconds: number): Promise<number> {
   const session = await page.context().browser()?.newBrowserCDPSession();
   if (session === undefined) throw new Error('the page has no browser');
   const { processInfo: before } = await session.send('SystemInfo.getProcessInfo');
   const start = performance.now();
-  await pause(1000 * seconds);
+  await wait('the end of a phase', 1000 * seconds);
   const { processInfo: after } = await session.send('SystemInfo.getProcessInfo');
   const elapsedSeconds = (performance.now() - start) / 1000;
   await session.detach();
-  const usage = { all: 0, renderers: 0 };
-  for (const { id, type, cpuTime } of after) {
-    const used = cpuTime - (before.find((earlier) => earlier.id === id)?.cpuTime ?? 0);
-    const percent = (100 * used) / elapsedSeconds;
-    usage.all += percent;
-    if (type === 'renderer') usage.renderers += percent;
-  }
-  return usage;
+  let usedSeconds = 0;
+  for (const { id, cpuTime } of after) usedSeconds += cpuTime - (before.find((one) => one.id === id)?.cpuTime ?? 0);
+  return (100 * usedSeconds) / elapsedSeconds;
 }
 
-async function usageOf(trios: Trios<readonly Page[]>, seconds: number): Promise<Trios<Usage>> {
-  const sumOf = async (pages: readonly Page[]): Promise<Usage> => {
+async function measurePhase(phase: string, trios: Trios<readonly Page[]>, seconds: number): Promise<Figure[]> {
+  const sumOf = async (pages: readonly Page[]): Promise<number> => {
     const usages = await Promise.all(pages.map((page) => usageOfBrowser(page, seconds)));
-    const none = { all: 0, renderers: 0 };
-    return usages.reduce(
-      (sum, { all, renderers }) => ({ all: sum.all + all, renderers: sum.renderers + renderers }),
-      none,
-    );
+    return usages.reduce((sum, usage) => sum + usage, 0);
   };
-  const [flotilla, yjs, blank, release] = await Promise.all([
-    sumOf(trios.flotilla),
-    sumOf(trios.yjs),
-    sumOf(trios.blank),
-    sumOf(trios.release),
-  ]);
-  return { flotilla, yjs, blank, release };
+  const [value, yjs, release] = await Promise.all([sumOf(trios.flotilla), sumOf(trios.yjs), sumOf(trios.release)]);
+  const figure = { name: `page-cpu.${phase}`, value, floor: yjs, unit: '% of a core', n: 1 };
+  if (trios.release.length === 0) return [figure];
+  return [figure, { ...figure, name: `${figure.name}.against`, floor: release }];
 }
 
-function figuresOf(phase: string, { flotilla, yjs, blank, release }: Trios<Usage>): Figure[] {
-  const common = { unit: '% of a core', n: 1 };
-  return (['all', 'renderers'] as const).flatMap((part) => {
-    const name = `page-cpu.${phase}${part === 'all' ? '' : '.renderers'}`;
-    const against = { ...common, name: `${name}.against`, value: flotilla[part], floor: release[part] };
-    return [
-      { ...common, name, value: flotilla[part], floor: yjs[part] },
-      { ...common, name: `${name}.blank`, value: blank[part] },
-      { ...common, name: `${name}.net`, value: flotilla[part] - blank[part], floor: yjs[part] - blank[part] },
-      ...(release.all > 0 ? [against] : []),
-    ];
-  });
-}
-
-export const pageCpu: Measure = async (report, _rounds, { seconds = 60, quietSeconds = 70, against } = {}) => {
+export const pageCpu: Measure = async (report, options) => {
+  const { isSmallest, seconds = 60, quietSeconds = isSmallest ? 0 : 70, against } = options;
+  // These commands come before the measurement, and end a group's rest.
+  const warmUpCommands = isSmallest ? 1 : 6;
   const release = against === undefined ? null : readFileSync(against, 'utf8');
-  const count = (release === null ? 3 : 4) * size;
+  const count = (release === null ? 2 : 3) * size;
   const signaling = await createSignalingServer({ port: 0 });
+  atEnd(() => signaling.close());
   const yjsSignaling = await startYjsSignaling();
+  atEnd(() => yjsSignaling.close());
   const { port } = yjsSignaling.address() as AddressInfo;
-  await withBrowsers({ name: 'page-cpu', count, more: onLoopback }, async (openTab, browsers) => {
-    const pages: Page[] = [];
-    for (const browser of browsers) pages.push(await openTab(browser));
-    const trioAt = (place: number): Page[] => pages.slice(place * size, (place + 1) * size);
-    const trios = { flotilla: trioAt(0), yjs: trioAt(1), blank: trioAt(2), release: trioAt(3) };
-    const writing = [trios.flotilla, trios.yjs, trios.release];
-    if (release !== null) {
-      for (const page of trios.release) await page.evaluate((source) => bench.useRelease(source), release);
-      await gather(trios.release, 'flotilla', signaling.url);
-    }
-    await gather(trios.flotilla, 'flotilla', signaling.url);
-    await gather(trios.yjs, 'yjs', `ws://127.0.0.1:${port}`);
-    for (const trio of writing) await startCommands(trio, size);
-    for (const trio of writing) await untilApplied(trio, size);
+  const openTab = await benchPage('page-cpu');
+  const pages: Page[] = [];
+  while (pages.length < count) pages.push(await openTab(await launch()));
+  const trioAt = (place: number): Page[] => pages.slice(place * size, (place + 1) * size);
+  const trios = { flotilla: trioAt(0), yjs: trioAt(1), release: trioAt(2) };
+  const writing = [trios.flotilla, trios.yjs, trios.release];
+  if (release !== null) {
+    for (const page of trios.release) await page.evaluate((source) => bench.useRelease(source), release);
+    await gather(trios.release, 'flotilla', signaling.url);
+  }
+  await gather(trios.flotilla, 'flotilla', signaling.url);
+  await gather(trios.yjs, 'yjs', `ws://127.0.0.1:${port}`);
+  for (const trio of writing) await startCommands(trio, size);
+  for (const trio of writing) await untilApplied(trio, size);
 
-    // The idle phase comes first, so that the browsers finish their own startup work while it waits.
-    progress('idle');
-    await pause(1000 * quietSeconds);
-    for (const figure of figuresOf('idle', await usageOf(trios, seconds))) report(figure);
+  // The idle phase comes first, so that the browsers finish their own startup work while it waits.
+  await wait('the groups to rest', 1000 * quietSeconds);
+  for (const figure of await measurePhase('idle', trios, seconds)) report(figure);
 
-    progress('one command a second');
-    const commands = warmUpCommands + seconds + 1;
-    for (const trio of writing) await startCommands(trio, commands);
-    await pause(1000 * warmUpCommands - 500);
-    const busy = await usageOf(trios, seconds);
-    for (const trio of writing) await untilApplied(trio, size + commands);
-    for (const figure of figuresOf('busy', busy)) report(figure);
+  const commands = warmUpCommands + seconds + 1;
+  for (const trio of writing) await startCommands(trio, commands);
+  await wait('the warm-up commands', 1000 * warmUpCommands - 500);
+  const busy = await measurePhase('busy', trios, seconds);
+  for (const trio of writing) await untilApplied(trio, size + commands);
+  for (const figure of busy) report(figure);
 
-    progress('awake');
-    await pause(awakeAfterMs);
-    for (const figure of figuresOf('awake', await usageOf(trios, Math.min(seconds, maxAwakeSeconds)))) report(figure);
-  });
-  yjsSignaling.close();
-  await signaling.close();
+  await wait('the last reports and writes', isSmallest ? 0 : awakeAfterMs);
+  for (const figure of await measurePhase('awake', trios, Math.min(seconds, maxAwakeSeconds))) report(figure);
 };

@@ -11,8 +11,8 @@ import type { Measure } from './measure.ts';
 const partBytes = 60 * 1024;
 const text = 'x'.repeat(400);
 
-export const snapshots: Measure = (report) => {
-  for (const megabytes of [1, 10, 50]) {
+export const snapshots: Measure = (report, { isSmallest }) => {
+  for (const megabytes of isSmallest ? [1] : [1, 10, 50]) {
     const cards = new Table(
       Array.from(
         { length: megabytes * 2400 },

@@ -6,6 +6,7 @@ import { defineMachine } from '../src/machine/reducer.ts';
 import { quantile } from '../scripts/shared/figures.ts';
 import type { Measure } from './measure.ts';
 import { ThreeMembers } from './three-members.ts';
+import { step } from './watchdog.ts';
 
 const inFlight = 256;
 
@@ -33,7 +34,7 @@ const bytes = defineByteMachine({
   create: () => ({ state: null, apply: firstBytes, snapshot: () => [], restore: () => undefined }),
 });
 
-export const throughput: Measure = async (report, rounds = 7) => {
+export const throughput: Measure = async (report, { rounds = 7, isSmallest }) => {
   /**
    * @param alone the baseline, which does only the unavoidable work of three members: encodes once, and decodes and
    *   applies three times
@@ -44,11 +45,12 @@ export const throughput: Measure = async (report, rounds = 7) => {
     make: (i: number) => Command,
     alone: (command: Command) => void,
   ): Promise<void> => {
-    const commands = Array.from({ length: 20_000 }, (_, i) => make(i));
+    const commands = Array.from({ length: isSmallest ? inFlight : 20_000 }, (_, i) => make(i));
     const members: number[] = [];
     const floors: number[] = [];
     const group = await ThreeMembers.found(machine);
     for (let round = 0; round <= rounds; round++) {
+      step(`the commands of round ${round} of ${rounds}`);
       const member = await processorTime(commands.length, () => group.commit(commands, inFlight));
       const floor = await processorTime(commands.length, () => commands.forEach(alone));
       // The first round warms up the JIT compiler.
@@ -81,7 +83,7 @@ const shelf = (): MachineDefinition<Table<number, Note>, Note, number> =>
  * Measures the cost of state comparison. The baseline is the same run minus the time spent on digests, which is timed
  * directly because it is smaller than the noise between rounds.
  */
-export const digests: Measure = async (report, rounds = 15) => {
+export const digests: Measure = async (report, { rounds = 15, isSmallest }) => {
   const machine = shelf();
   const create = machine.create.bind(machine);
   let spent = 0;
@@ -105,11 +107,12 @@ export const digests: Measure = async (report, rounds = 15) => {
       },
     });
   };
-  const commands = Array.from({ length: 20_000 }, (_, i) => makeNote(i));
+  const commands = Array.from({ length: isSmallest ? inFlight : 20_000 }, (_, i) => makeNote(i));
   const group = await ThreeMembers.found(machine);
   const times: number[] = [];
   const floors: number[] = [];
   for (let round = 0; round <= rounds; round++) {
+    step(`the commands of round ${round} of ${rounds}`);
     spent = 0;
     const time = await processorTime(commands.length, () => group.commit(commands, inFlight));
     if (round === 0) continue;
@@ -123,11 +126,12 @@ export const digests: Measure = async (report, rounds = 15) => {
 /**
  * Measures the cost per command when 100,000 are proposed at once. The baseline is the same number in a steady stream.
  */
-export const burst: Measure = async (report, rounds = 3) => {
-  const commands = Array.from({ length: 100_000 }, makeBytes);
+export const burst: Measure = async (report, { rounds = 3, isSmallest }) => {
+  const commands = Array.from({ length: isSmallest ? 1000 : 100_000 }, makeBytes);
   const atOnce: number[] = [];
   const steady: number[] = [];
   for (let round = 0; round <= rounds; round++) {
+    step(`the commands of round ${round} of ${rounds}`);
     for (const [times, together] of [
       [steady, inFlight],
       [atOnce, commands.length],
@@ -138,5 +142,11 @@ export const burst: Measure = async (report, rounds = 3) => {
       if (round > 0) times.push(time);
     }
   }
-  report({ name: 'burst.100000', value: quantile(atOnce, 0.5), floor: quantile(steady, 0.5), unit: 'µs', n: rounds });
+  report({
+    name: `burst.${commands.length}`,
+    value: quantile(atOnce, 0.5),
+    floor: quantile(steady, 0.5),
+    unit: 'µs',
+    n: rounds,
+  });
 };

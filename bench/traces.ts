@@ -1,26 +1,28 @@
 /** The time and memory that `flotilla check` and the visualizer need for large traces. Reads memory as on Linux. */
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { chromium } from 'playwright';
 import { ensureChromium } from '../scripts/shared/chromium.ts';
-import { serve } from '../scripts/shared/pages.ts';
 import { compileProgram } from '../scripts/shared/serve-process.ts';
 import { maxTraceMegabytes } from '../toolkit/trace/formats/trace-files.ts';
+import { servePages } from './browsers.ts';
 import type { Measure } from './measure.ts';
+import { step, temporaryFolder } from './watchdog.ts';
+import { watchPages } from './watched-pages.ts';
 
 const processes = ['a', 'b', 'c'];
 
 /** Returns the fields that the loggers in `examples/loggers` write, for a log of `length` entries. */
-function loggerFields(step: number, length: number): object {
-  const role = step % processes.length === 0 ? 'leader' : 'follower';
+function loggerFields(index: number, length: number): object {
+  const role = index % processes.length === 0 ? 'leader' : 'follower';
   const log = Array<number>(length).fill(1);
   return {
-    time: 1_800_000_000_000 + 10 * step,
+    time: 1_800_000_000_000 + 10 * index,
     role,
     votedFor: 'a',
-    commit: step < processes.length ? 0 : length - 1,
+    commit: index < processes.length ? 0 : length - 1,
     log,
     first: 1,
     voters: processes,
@@ -28,20 +30,20 @@ function loggerFields(step: number, length: number): object {
 }
 
 /** The optional fields of each event, by the kind of trace. */
-const shapes: Readonly<Record<string, (step: number) => object>> = {
+const shapes: Readonly<Record<string, (index: number) => object>> = {
   'terms only': () => ({}),
-  'short logs': (step) => loggerFields(step, 10),
-  'growing logs': (step) => loggerFields(step, Math.floor(step / processes.length)),
+  'short logs': (index) => loggerFields(index, 10),
+  'growing logs': (index) => loggerFields(index, Math.floor(index / processes.length)),
 };
 
 /** Returns a trace in which each event receives a message from the one before it. */
-function traceOf(megabytes: number, fieldsAt: (step: number) => object): string {
+function traceOf(megabytes: number, fieldsAt: (index: number) => object): string {
   const clock: Record<string, number> = {};
   let text = '';
-  for (let step = 0; ; step++) {
-    const process = processes[step % processes.length] ?? '';
+  for (let index = 0; ; index++) {
+    const process = processes[index % processes.length] ?? '';
     clock[process] = (clock[process] ?? 0) + 1;
-    const line = `${JSON.stringify({ process, event: 'sends', clock, term: 1, ...fieldsAt(step) })}\n`;
+    const line = `${JSON.stringify({ process, event: 'sends', clock, term: 1, ...fieldsAt(index) })}\n`;
     if (text.length + line.length > megabytes * 1e6) return text;
     text += line;
   }
@@ -54,57 +56,51 @@ interface Cost {
 }
 
 /** Adds up the peaks of the command's process and its child. */
-function inNode(cli: string, file: string): Cost {
+async function inNode(cli: string, file: string): Promise<Cost> {
+  step('flotilla check to finish');
   const peaks = `${file}.peaks`;
   const hook = `import { appendFileSync, readFileSync } from 'node:fs';
     process.on('exit', () => appendFileSync(${JSON.stringify(peaks)}, readFileSync('/proc/self/status')));`;
   writeFileSync(peaks, '');
   const args = ['--import', `data:text/javascript,${encodeURIComponent(hook)}`, cli, 'check', file];
   const start = performance.now();
-  const run = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  if (run.status !== 0) throw new Error(`flotilla check failed: ${run.stdout}${run.stderr}`);
+  await promisify(execFile)(process.execPath, args);
   const each = [...readFileSync(peaks, 'utf8').matchAll(/VmHWM:\s*(\d+)/g)].map(([, peak]) => Number(peak));
   return { seconds: (performance.now() - start) / 1000, kilobytes: each.reduce((sum, peak) => sum + peak) };
 }
 
 async function inChromium(site: string, file: string): Promise<Cost> {
+  step('the visualizer to show that no rule is broken', 60_000);
   const browser = await chromium.launch({ executablePath: ensureChromium() });
-  try {
-    const page = await browser.newPage({ reducedMotion: 'reduce' });
-    await page.goto(`${site}lab/`);
-    const start = performance.now();
-    await page.locator('input[type=file]').setInputFiles(file);
-    await page.getByText('No rule is broken').first().waitFor({ timeout: 180_000 });
-    const seconds = (performance.now() - start) / 1000;
-    const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
-    const peakOf = (id: number): number =>
-      Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${id}/status`, 'utf8'))?.[1]);
-    const renderers = processInfo.filter(({ type }) => type === 'renderer');
-    return { seconds, kilobytes: Math.max(...renderers.map(({ id }) => peakOf(id))) };
-  } finally {
-    await browser.close();
-  }
+  const context = await browser.newContext({ reducedMotion: 'reduce' });
+  await watchPages(context);
+  const page = await context.newPage();
+  await page.goto(`${site}lab/`);
+  const start = performance.now();
+  await page.locator('input[type=file]').setInputFiles(file);
+  await page.getByText('No rule is broken').first().waitFor({ timeout: 0 });
+  const seconds = (performance.now() - start) / 1000;
+  const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
+  const peakOf = (id: number): number => Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${id}/status`, 'utf8'))?.[1]);
+  const renderers = processInfo.filter(({ type }) => type === 'renderer');
+  const kilobytes = Math.max(...renderers.map(({ id }) => peakOf(id)));
+  await browser.close();
+  return { seconds, kilobytes };
 }
 
-export const traces: Measure = async (report, _rounds, { sizes = [maxTraceMegabytes] } = {}) => {
+export const traces: Measure = async (report, { isSmallest, sizes = [isSmallest ? 0.01 : maxTraceMegabytes] }) => {
   const cli = await compileProgram('toolkit/bin/cli.ts');
-  const site = await serve('demo');
-  const folder = mkdtempSync(join(tmpdir(), 'flotilla-traces-'));
-  const file = join(folder, 'trace.jsonl');
+  const site = await servePages('demo');
+  const file = join(temporaryFolder(), 'trace.jsonl');
   const reportCost = (name: string, { seconds, kilobytes }: Cost): void => {
     report({ name: `${name}: time`, value: seconds, unit: 's', n: 1 });
     report({ name: `${name}: memory`, value: (kilobytes * 1024) / 1e6, unit: 'MB', n: 1 });
   };
-  try {
-    for (const megabytes of sizes) {
-      for (const [shape, fieldsAt] of Object.entries(shapes)) {
-        writeFileSync(file, traceOf(megabytes, fieldsAt));
-        reportCost(`${megabytes} MB, ${shape}, Node`, inNode(cli, file));
-        reportCost(`${megabytes} MB, ${shape}, Chromium`, await inChromium(site.url, file));
-      }
+  for (const megabytes of sizes) {
+    for (const [shape, fieldsAt] of Object.entries(shapes)) {
+      writeFileSync(file, traceOf(megabytes, fieldsAt));
+      reportCost(`${megabytes} MB, ${shape}, Node`, await inNode(cli, file));
+      reportCost(`${megabytes} MB, ${shape}, Chromium`, await inChromium(site, file));
     }
-  } finally {
-    await site.close();
-    rmSync(folder, { recursive: true });
   }
 };

@@ -1,8 +1,8 @@
 /** Counts the messages, synced writes and WebRTC connections of groups of several sizes, in virtual time. */
-import { progress } from '../scripts/shared/figures.ts';
 import { commandIntervalMs, type Counts } from '../test/server-simulation/tests/crowd/counts.ts';
 import { Crowd } from '../test/server-simulation/tests/crowd/crowd.ts';
 import type { Measure } from './measure.ts';
+import { atEnd, step } from './watchdog.ts';
 
 type Tell = (name: string, value: number, unit: string) => void;
 
@@ -19,6 +19,8 @@ const restAfterMs = 70_000;
 /** Long enough for several periods of every keep-alive. */
 const idleSeconds = 20;
 const arrivalMs = 2000;
+/** The real time that a phase may take for each simulated browser. */
+const msPerBrowser = 5000;
 
 /** Adds the messages from the server, which no page sends. */
 const messagesOf = ({ sent, socketSent, socketReceived }: Counts): number =>
@@ -100,21 +102,22 @@ async function measureServer(crowd: Crowd, size: number, tell: Tell): Promise<vo
   tell('server.command', messages / commands, 'messages beyond the idle traffic');
 }
 
-export const traffic: Measure = async (report, _rounds, { sizes = defaultSizes } = {}) => {
+export const traffic: Measure = async (report, { isSmallest, sizes = isSmallest ? [3] : defaultSizes }) => {
   const crowd = await Crowd.start();
-  try {
-    for (const size of sizes) {
-      const tell: Tell = (name, value, unit) => report({ name: `traffic.${size}.${name}`, value, unit, n: 1 });
-      progress(`${size} browsers`);
-      await crowd.begin();
-      await measureArrival(crowd, size, tell);
-      await crowd.sleep(settledMs);
-      await measureCommands(crowd, tell);
-      await measureIdle(crowd, size, tell);
-      if (size === Math.min(...sizes)) await measurePaces(crowd, size, tell);
-      await measureServer(crowd, size, tell);
-    }
-  } finally {
-    await crowd.stop();
+  atEnd(() => crowd.stop());
+  for (const size of sizes) {
+    const tell: Tell = (name, value, unit) => {
+      report({ name: `traffic.${size}.${name}`, value, unit, n: 1 });
+      step(`the figure after ${name}, for ${size} browsers`, size * msPerBrowser);
+    };
+    step(`the simulation of ${size} browsers`, size * msPerBrowser);
+    await crowd.begin();
+    await measureArrival(crowd, size, tell);
+    await crowd.sleep(settledMs);
+    await measureCommands(crowd, tell);
+    await measureIdle(crowd, size, tell);
+    if (size === Math.min(...sizes)) await measurePaces(crowd, size, tell);
+    step(`the simulation of ${size} browsers with a server`, size * msPerBrowser);
+    await measureServer(crowd, size, tell);
   }
 };

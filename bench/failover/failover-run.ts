@@ -1,7 +1,7 @@
 import type { Figure } from '../../scripts/shared/figures.ts';
 import type { ServerFleet } from '../../scripts/shared/server-fleet.ts';
 
-/** What the cases of the failover benchmark share. Each case leaves all processes running. */
+/** What the cases of the failover benchmark share. */
 export interface FailoverRun {
   readonly fleet: ServerFleet;
   readonly databaseUrl: string;
@@ -10,4 +10,5 @@ export interface FailoverRun {
   readonly report: (figure: Figure) => void;
   readonly rounds: number;
   readonly rooms: number;
+  readonly isSmallest: boolean;
 }

@@ -5,8 +5,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { middleOf, progress } from '../../scripts/shared/figures.ts';
+import { middleOf } from '../../scripts/shared/figures.ts';
 import { BusyRoom } from '../busy-room.ts';
+import { step } from '../watchdog.ts';
 import type { FailoverRun } from './failover-run.ts';
 
 const betweenCommandsMs = 50;
@@ -55,14 +56,16 @@ async function ownerOf(name: string, databaseUrl: string): Promise<number> {
 export async function measurePauses(run: FailoverRun, fault: 'sigterm' | 'sigkill' | 'sigstop'): Promise<void> {
   const { fleet, databaseUrl, address, report, rounds } = run;
   const pauses = { first: [] as number[], repeated: [] as number[] };
+  step('the first room to open');
   const veterans = new Writers(await BusyRoom.open({ address, name: fault }));
   for (let round = 0; round < rounds; round++) {
-    progress(`${fault}: round ${round + 1} of ${rounds}`);
+    step(`the new room of round ${round + 1} of ${rounds} to open`);
     const owner = await ownerOf(fault, databaseUrl);
     const newcomers = new Writers(await BusyRoom.open({ address, name: `${fault}-${round}`, owner }));
     await sleep(calmMs + 1000 * Math.random());
     newcomers.reset();
     veterans.reset();
+    step(`all pages to write again after ${fault}`);
     const server = fleet.at(owner);
     if (fault === 'sigstop') server.freeze();
     else await server.end(fault === 'sigterm' ? 'SIGTERM' : 'SIGKILL');

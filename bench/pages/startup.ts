@@ -2,14 +2,11 @@
 import { createGroup, defineMachine, joinGroup, type MachineDefinition } from '../../src/index.ts';
 
 export interface StartupBench {
-  /** Creates a group with this many commands, and leaves it idle for a while. Returns its invite. */
-  store(isSigned: boolean, commands: number): Promise<string>;
+  /** Creates a group with this many commands, and leaves it idle for `idleMs`. Returns its invite. */
+  store(isSigned: boolean, commands: number, idleMs: number): Promise<string>;
   /** Opens a stored group. Returns the number of commands in its first state. */
   open(isSigned: boolean, invite: string): Promise<number>;
 }
-
-/** How long the page stays open after its last command, as a user's would. */
-const idleMs = 4000;
 
 const definition = {
   name: 'bench startup',
@@ -26,7 +23,7 @@ const machineOf = (isSigned: boolean): MachineDefinition<typeof definition.initi
 const options = { iceServers: [], requestPersistence: false };
 
 const bench: StartupBench = {
-  async store(isSigned, commands) {
+  async store(isSigned, commands, idleMs) {
     const group = await createGroup({ ...options, machine: machineOf(isSigned) });
     const text = 'x'.repeat(100);
     await Promise.all(Array.from({ length: commands }, () => group.propose(text, { timeoutMs: 120_000 })));

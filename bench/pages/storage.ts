@@ -2,7 +2,6 @@
 import type { Entry } from '../../src/core/types.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
-import type { Storage } from '../../src/storage/storage.ts';
 import { founding, Store } from '../../toolkit/testing/acceptance.ts';
 import { openBare, transact } from './bare-database.ts';
 
@@ -15,19 +14,11 @@ export interface Samples {
   readonly floor: number[];
 }
 
-export interface Saturation {
-  /** Entries per second. */
-  readonly ours: number;
-  readonly floor: number;
-}
-
 export interface StorageBench {
   /**
    * Measures flushes of a given number of entries, alternating with a plain one-record transaction of the same size.
    */
   flush(entries: number, rounds: number): Promise<Samples>;
-  /** Writes entries with 1024 in flight at any time. */
-  saturate(entries: number): Promise<Saturation>;
   /** Loads a log of `entries`, with `together` in each flush, in turns with plain reads of the same records. */
   load(entries: number, together: number, rounds: number): Promise<Samples>;
 }
@@ -76,24 +67,6 @@ async function time(action: () => Promise<unknown>): Promise<number> {
   return performance.now() - start;
 }
 
-/** Writes entries with `inFlight` at a time; resolves when all are durable. */
-function pump(storage: Storage, entries: readonly Entry[], inFlight: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    let issued = 0;
-    let durable = 0;
-    const issue = (): void => {
-      const entry = entries[issued++];
-      if (entry === undefined) return;
-      storage.write({ hardState: null, truncateFrom: null, entries: [entry] }, (error) => {
-        if (error !== null) reject(error);
-        if (++durable === entries.length) resolve();
-        issue();
-      });
-    };
-    for (let i = 0; i < inFlight; i++) issue();
-  });
-}
-
 const warmUps = 20;
 
 const bench: StorageBench = {
@@ -121,21 +94,6 @@ const bench: StorageBench = {
     bare.close();
     await database.close();
     return samples;
-  },
-
-  async saturate(count) {
-    const { store, database } = await openStore();
-    const entries = entriesFrom(1, count);
-    const ours = await time(() => pump(store.storage, entries, 1024));
-    await database.close();
-    const bare = await openBare(`bare-${databases}-${Date.now()}`);
-    const together = 512;
-    const bytes = randomBytes(together * entryBytes);
-    const floor = await time(async () => {
-      for (let at = 0; at < count; at += together) await transact(bare, (records) => records.put(bytes, at));
-    });
-    bare.close();
-    return { ours: (count / ours) * 1000, floor: (count / floor) * 1000 };
   },
 
   async load(count, together, rounds) {

@@ -1,8 +1,6 @@
 /** `npm run bench -- wan [CASE]`: measures Chromium behind NATs on the WAN rig, beside Yjs or a plain server. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type Figure, middleOf, progress } from '../../scripts/shared/figures.ts';
+import { middleOf } from '../../scripts/shared/figures.ts';
 import type { Connection } from '../../scripts/shared/wan/group-page.ts';
-import { missingRequirements } from '../../scripts/shared/wan/requirements.ts';
 import { WanRig } from '../../scripts/shared/wan/rig.ts';
 import {
   createHostedGroup,
@@ -12,7 +10,9 @@ import {
   measureTransfer,
 } from '../../scripts/shared/wan/scenarios.ts';
 import { stunServers } from '../../scripts/shared/wan/servers.ts';
-import type { Measure } from '../measure.ts';
+import type { Measure, Report } from '../measure.ts';
+import { atEnd, step, wait } from '../watchdog.ts';
+import { watchPages } from '../watched-pages.ts';
 import { commandLatencies } from './command-latency.ts';
 import { roundTripsToState } from './round-trips.ts';
 
@@ -21,45 +21,62 @@ interface Setup {
   readonly server: Connection;
   readonly webrtc: Connection;
   readonly rounds: number;
-  readonly report: (figure: Figure) => void;
+  readonly isSmallest: boolean;
+  readonly report: Report;
 }
 
 const roundTripMs = 80;
 
-async function serverTrips({ rig, server, rounds, report }: Setup): Promise<void> {
-  report({ name: 'wan.first-state.server', ...(await roundTripsToState(rig, server, 'y-websocket', rounds)) });
+function onRig(measure: (setup: Setup) => Promise<void>): Measure {
+  return async (report, { rounds = 3, isSmallest }) => {
+    step('the WAN rig and its servers to start');
+    const rig = await WanRig.open(watchPages);
+    atEnd(() => rig.close());
+    const [address, signaling] = await Promise.all([rig.servers.startServe(), rig.servers.startSignaling()]);
+    const server = { server: address, iceServers: stunServers };
+    const webrtc = { signaling, iceServers: stunServers };
+    await measure({ rig, server, webrtc, rounds, isSmallest, report });
+  };
 }
 
-async function webrtcTrips({ rig, webrtc, rounds, report }: Setup): Promise<void> {
-  report({ name: 'wan.first-state.webrtc', ...(await roundTripsToState(rig, webrtc, 'y-webrtc', rounds)) });
-}
+export const serverTrips: Measure = onRig(async ({ rig, server, report, ...size }) => {
+  report({ name: 'wan.first-state.server', ...(await roundTripsToState(rig, server, 'y-websocket', size)) });
+});
 
-async function commandLatency({ rig, server, webrtc, rounds, report }: Setup): Promise<void> {
+export const webrtcTrips: Measure = onRig(async ({ rig, webrtc, report, ...size }) => {
+  report({ name: 'wan.first-state.webrtc', ...(await roundTripsToState(rig, webrtc, 'y-webrtc', size)) });
+});
+
+export const commandLatency: Measure = onRig(async ({ rig, server, webrtc, report, ...size }) => {
   for (const [path, connection] of Object.entries({ webrtc, server })) {
-    for await (const figure of commandLatencies(rig, connection, rounds)) {
+    for await (const figure of commandLatencies(rig, connection, size)) {
       report({ ...figure, name: `wan.command.${path}.${figure.name}` });
     }
   }
-}
+});
 
-async function networkSwitch({ rig, server, rounds, report }: Setup): Promise<void> {
+export const networkSwitch: Measure = onRig(async ({ rig, server, rounds, report }) => {
+  step('the server to host a group');
   const group = await createHostedGroup(rig, server);
   await rig.network.setPaths({ roundTripMs });
   const seconds: number[] = [];
   for (let round = 0; round < rounds; round++) {
     // Chromium merges network changes that follow each other closely.
-    await sleep(3000);
+    await wait('the previous network change to pass', 3000);
+    step('a commit on the new network');
     seconds.push((await measureNetworkSwitch(rig, group)) / 1000);
   }
   // A new connection needs three round trips for TCP, TLS and the WebSocket upgrade, and the command needs one.
   report({ name: 'wan.network-switch', ...middleOf(seconds), unit: 's', floor: (4 * roundTripMs) / 1000 });
-}
+});
 
-async function largeJoin({ rig, server, webrtc, report }: Setup): Promise<void> {
-  const bytes = 5_000_000;
+export const largeJoin: Measure = onRig(async ({ rig, server, webrtc, isSmallest, report }) => {
+  const bytes = isSmallest ? 1000 : 5_000_000;
   const conditions = { roundTripMs, loss: 0.01, kbitPerSecond: 2000 };
+  step('the HTTPS request of the baseline');
   const floor = await measureTransfer(rig, { upBytes: 0, downBytes: bytes }, conditions);
   for (const [path, connection] of Object.entries({ server, webrtc })) {
+    step(`a page to join ${bytes} bytes by the route "${path}"`);
     const { durationMs, downBytes } = await measureJoin(
       rig,
       await createHostedGroup(rig, connection, bytes),
@@ -69,12 +86,14 @@ async function largeJoin({ rig, server, webrtc, report }: Setup): Promise<void> 
     report({ name: `${name}.time`, value: durationMs / 1000, floor: floor.durationMs / 1000, unit: 's', n: 1 });
     report({ name: `${name}.bytes`, value: downBytes / 1e6, floor: floor.downBytes / 1e6, unit: 'MB', n: 1 });
   }
-}
+});
 
-async function slowCommand({ rig, server, report }: Setup): Promise<void> {
-  const bytes = 200_000;
+export const slowCommand: Measure = onRig(async ({ rig, server, isSmallest, report }) => {
+  const bytes = isSmallest ? 1000 : 200_000;
   const conditions = { roundTripMs, kbitPerSecond: 128 };
+  step('the HTTPS request of the baseline');
   const floor = await measureTransfer(rig, { upBytes: bytes, downBytes: 0 }, conditions);
+  step(`a command of ${bytes} bytes`);
   const { durationMs, upBytes, downBytes } = await measureCommand(
     rig,
     await createHostedGroup(rig, server),
@@ -85,42 +104,4 @@ async function slowCommand({ rig, server, report }: Setup): Promise<void> {
   report({ name: `${name}.time`, value: durationMs / 1000, floor: floor.durationMs / 1000, unit: 's', n: 1 });
   report({ name: `${name}.sent`, value: upBytes / 1000, floor: floor.upBytes / 1000, unit: 'kB', n: 1 });
   report({ name: `${name}.received`, value: downBytes / 1000, floor: floor.downBytes / 1000, unit: 'kB', n: 1 });
-}
-
-export const wanCases: Readonly<Record<string, readonly [about: string, run: (setup: Setup) => Promise<void>]>> = {
-  'server-trips': ['round trips to the first state through a server; floor: y-websocket', serverTrips],
-  'webrtc-trips': ['the same over WebRTC; floor: y-webrtc', webrtcTrips],
-  'command-latency': [
-    "a follower's result with and without earlyCommit; floor: a plain WebSocket server",
-    commandLatency,
-  ],
-  'network-switch': ['from Wi-Fi to mobile data, until the next commit; floor: four round trips', networkSwitch],
-  'large-join': ['joining 5 MB at 2 Mbit/s with 1 % loss; floor: an HTTPS download', largeJoin],
-  'slow-command': ['a command of 200 kB at 128 kbit/s; floor: an HTTPS upload', slowCommand],
-};
-
-/** Runs one case, or all of them. A failed case does not stop the others. */
-export const wan: Measure = async (report, rounds = 3, { only } = {}) => {
-  const missing = missingRequirements();
-  if (missing !== null) {
-    console.error(missing);
-    process.exitCode = 2;
-    return;
-  }
-  const rig = await WanRig.open();
-  try {
-    const [address, signaling] = await Promise.all([rig.servers.startServe(), rig.servers.startSignaling()]);
-    const server = { server: address, iceServers: stunServers };
-    const webrtc = { signaling, iceServers: stunServers };
-    for (const [name, [, run]] of Object.entries(wanCases)) {
-      if (only !== undefined && only !== name) continue;
-      progress(`wan ${name}`);
-      await run({ rig, server, webrtc, rounds, report }).catch((error: unknown) => {
-        console.error(`wan ${name} failed:`, error);
-        process.exitCode = 1;
-      });
-    }
-  } finally {
-    await rig.close();
-  }
-};
+});

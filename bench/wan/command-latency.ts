@@ -4,24 +4,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright';
-import { type Figure, middleOf, progress, quantile } from '../../scripts/shared/figures.ts';
+import { type Figure, middleOf, quantile } from '../../scripts/shared/figures.ts';
 import type { Connection } from '../../scripts/shared/wan/group-page.ts';
 import type { WanRig } from '../../scripts/shared/wan/rig.ts';
-import { withTimeout } from '../../scripts/shared/wan/scenarios.ts';
 import type { GroupStatus } from '../../src/index.ts';
-import type { LatencyOptions } from './latency-page.ts';
-
-const roundTrips = [80, 400];
-const commandsPerRound = 10;
-/** The commands that are not counted, because timeouts still adapt to the new delay. */
-const warmUps = 3;
-const settleTimeoutMs = 60_000;
-
-const statusOf = (page: Page): Promise<GroupStatus> =>
-  withTimeout(
-    'Reading the status',
-    page.evaluate(() => latencyPage.status()),
-  );
+import { step } from '../watchdog.ts';
+import type { LatencyOptions, LatencyPage } from './latency-page.ts';
+import type { Size } from './round-trips.ts';
 
 /** Returns `leader`, `voter` or `learner`; null until the group has its two voters and a leader. */
 function partOf({ phase, member, server }: GroupStatus): string | null {
@@ -32,18 +21,11 @@ function partOf({ phase, member, server }: GroupStatus): string | null {
   return voters.some(({ id }) => id === member.id) ? 'voter' : 'learner';
 }
 
-/** @throws Error with the page's status, if the group does not settle in time */
 async function settledPart(page: Page): Promise<string> {
-  const deadline = performance.now() + settleTimeoutMs;
+  step('the group to have two voters and a leader');
   for (;;) {
-    const status = await statusOf(page);
-    const part = partOf(status);
+    const part = partOf(await page.evaluate(() => latencyPage.status()));
     if (part !== null) return part;
-    if (performance.now() > deadline) {
-      throw new Error(
-        `The group has no two voters and a leader after ${settleTimeoutMs} ms: ${JSON.stringify(status)}`,
-      );
-    }
     await sleep(100);
   }
 }
@@ -54,22 +36,25 @@ async function openPages(rig: WanRig, options: LatencyOptions): Promise<readonly
   const pages: Page[] = [];
   let invite: string | null = null;
   for (const client of ['host', 'guest'] as const) {
+    step(`the ${client} to open the group`);
     const page = await rig.openPage(client, 'bench/wan/latency-page.ts');
-    const opening: Promise<string> = page.evaluate((given) => latencyPage.open(...given), [options, invite] as const);
-    invite = await withTimeout('Opening a group', opening);
+    const opening: Parameters<LatencyPage['open']> = [options, invite];
+    invite = await page.evaluate((given) => latencyPage.open(...given), opening);
     pages.push(page);
   }
-  // The joining page is first, because its status has the cause if the browsers cannot connect.
-  for (const page of pages.toReversed()) await settledPart(page);
+  for (const page of pages) await settledPart(page);
   return pages;
 }
 
-async function measurePage(page: Page, count: number): Promise<Omit<Figure, 'name'>> {
+/** @param warmUps the commands that are not counted, because timeouts still adapt to the new delay */
+async function measurePage(page: Page, warmUps: number, count: number): Promise<Omit<Figure, 'name'>> {
   const commands: number[] = [];
   const requests: number[] = [];
   for (let i = 0; i < warmUps + count; i++) {
-    const pair = page.evaluate(async () => [await latencyPage.propose(), await latencyPage.request()] as const);
-    const [command, request] = await withTimeout('A command and a plain request', pair);
+    step(`command ${i + 1} of ${warmUps + count}, and a plain request`);
+    const [command, request] = await page.evaluate(
+      async () => [await latencyPage.propose(), await latencyPage.request()] as const,
+    );
     if (i < warmUps) continue;
     commands.push(command);
     requests.push(request);
@@ -78,17 +63,22 @@ async function measurePage(page: Page, count: number): Promise<Omit<Figure, 'nam
 }
 
 /** Yields a figure for each following page, named like `400ms.early.voter`. */
-export async function* commandLatencies(rig: WanRig, connection: Connection, rounds: number): AsyncGenerator<Figure> {
+export async function* commandLatencies(
+  rig: WanRig,
+  connection: Connection,
+  { rounds, isSmallest }: Size,
+): AsyncGenerator<Figure> {
+  const warmUps = isSmallest ? 0 : 3;
+  const commands = rounds * (isSmallest ? 1 : 10);
   for (const earlyCommit of [false, true]) {
     const pages = await openPages(rig, { ...connection, earlyCommit });
-    for (const roundTripMs of roundTrips) {
+    for (const roundTripMs of isSmallest ? [80] : [80, 400]) {
       await rig.network.setPaths({ roundTripMs });
       for (const page of pages) {
         const part = await settledPart(page);
         if (part === 'leader') continue;
         const name = `${roundTripMs}ms.${earlyCommit ? 'early' : 'default'}.${part}`;
-        progress(name);
-        const figure = await measurePage(page, rounds * commandsPerRound);
+        const figure = await measurePage(page, warmUps, commands);
         const partAfter = await settledPart(page);
         if (partAfter !== part) throw new Error(`The page became a ${partAfter} while ${name} was measured`);
         yield { name, ...figure };

@@ -6,19 +6,24 @@ import { randomUUID } from 'node:crypto';
 import type { Figure } from '../../scripts/shared/figures.ts';
 import type { Connection } from '../../scripts/shared/wan/group-page.ts';
 import type { WanRig } from '../../scripts/shared/wan/rig.ts';
-import { createHostedGroup, measureJoin, withTimeout } from '../../scripts/shared/wan/scenarios.ts';
+import { createHostedGroup, measureJoin } from '../../scripts/shared/wan/scenarios.ts';
 import { stunServers } from '../../scripts/shared/wan/servers.ts';
+import { step } from '../watchdog.ts';
 import type { YjsRoom } from './yjs-page.ts';
 
-const shortMs = 80;
-const longMs = 400;
+export interface Size {
+  readonly rounds: number;
+  readonly isSmallest: boolean;
+}
 
 const yjsServers = {
   'y-websocket': 'node_modules/y-websocket/bin/server.cjs',
   'y-webrtc': 'node_modules/y-webrtc/bin/server.js',
 };
 
-async function slopeOf(rounds: number, join: (roundTripMs: number) => Promise<number>): Promise<number> {
+async function slopeOf({ rounds, isSmallest }: Size, join: (roundTripMs: number) => Promise<number>): Promise<number> {
+  const shortMs = isSmallest ? 0 : 80;
+  const longMs = isSmallest ? 40 : 400;
   let short = Infinity;
   let long = Infinity;
   for (let round = 0; round < rounds; round++) {
@@ -30,33 +35,31 @@ async function slopeOf(rounds: number, join: (roundTripMs: number) => Promise<nu
 }
 
 async function joinWithYjs(rig: WanRig, room: YjsRoom, roundTripMs: number): Promise<number> {
+  step(`a page to create a room with ${room.provider}`);
   await rig.reset();
   const host = await rig.openPage('host', 'bench/wan/yjs-page.ts');
-  await withTimeout(
-    `Creating a room with ${room.provider}`,
-    host.evaluate((given) => yjsPage.create(given), room),
-  );
+  await host.evaluate((given) => yjsPage.create(given), room);
+  step(`a page to join with ${room.provider}`);
   const guest = await rig.openPage('guest', 'bench/wan/yjs-page.ts');
   await rig.network.setPaths({ roundTripMs });
-  return withTimeout(
-    `Joining with ${room.provider}`,
-    guest.evaluate((given) => yjsPage.join(given), room),
-  );
+  return guest.evaluate((given) => yjsPage.join(given), room);
 }
 
 export async function roundTripsToState(
   rig: WanRig,
   connection: Connection,
   provider: YjsRoom['provider'],
-  rounds: number,
+  size: Size,
 ): Promise<Omit<Figure, 'name'>> {
-  const value = await slopeOf(rounds, async (roundTripMs) => {
+  const value = await slopeOf(size, async (roundTripMs) => {
+    step('a page to create a group');
     const group = await createHostedGroup(rig, connection);
+    step('a page to join');
     return (await measureJoin(rig, group, { roundTripMs })).durationMs;
   });
   const url = await rig.servers.startBehindTls(yjsServers[provider], /running/);
-  const floor = await slopeOf(rounds, (roundTripMs) =>
+  const floor = await slopeOf(size, (roundTripMs) =>
     joinWithYjs(rig, { provider, url, name: randomUUID(), iceServers: stunServers }, roundTripMs),
   );
-  return { value, floor, unit: 'round trips', n: rounds };
+  return { value, floor, unit: 'round trips', n: size.rounds };
 }
