@@ -8,8 +8,6 @@ import type { HostId } from '../../ids.ts';
 
 /** The neighbours on each side. A ring of up to 21 hosts is a full mesh. */
 const neighboursPerSide = 10;
-/** Hellos are not acknowledged, and paths change when a server returns, so the limit is then announced twice. */
-const repeatAfterUpdates = 10;
 
 /** Returns `hosts` in the order in which they follow `self` on the ring of ids. */
 export function ringAfter<Host>(self: HostId, hosts: readonly Host[], idOf: (host: Host) => HostId): Host[] {
@@ -22,11 +20,13 @@ export class LinkLimit {
   /** The hosts whose last hello announced that they limit their links. */
   readonly #limiting = new Set<HostId>();
   #omitted: ReadonlySet<HostId> = new Set();
-  /** Whether `isEnabled` has changed since all hosts were last told. */
+  /** Whether `isEnabled` has changed since its last announcement began. */
   #isUnannounced = false;
-  /** The updates until the limit is announced a second time; 0 if that is not due. */
-  #updatesToRepeat = 0;
-  #hasBeenLifted = false;
+  /**
+   * The hosts that the announcement has not been sent to yet. When a server returns, a host can have no signaling path
+   * for a moment, although a hello with the old value is already in transit to it.
+   */
+  readonly uninformed: Set<HostId> = new Set();
   isEnabled: boolean;
 
   constructor(self: HostId, isEnabled: boolean) {
@@ -47,23 +47,23 @@ export class LinkLimit {
   }
 
   /**
-   * Forgets the hosts that have left, and returns whether all others must now be sent a hello. In a small topic, that
-   * waits until it matters.
+   * Forgets the hosts that have left, and returns whether any of the others must be sent a hello. The caller removes
+   * those from `uninformed` to which it sends one. In a small topic, the announcement waits until it matters.
    * @param present returns the hosts of the topic
    */
   update(isEnabled: boolean, present: () => ReadonlySet<HostId>): boolean {
     this.#isUnannounced ||= isEnabled !== this.isEnabled;
-    this.#hasBeenLifted ||= this.isEnabled && !isEnabled;
     this.isEnabled = isEnabled;
-    if (this.#limiting.size === 0 && !this.#isUnannounced) return false;
+    if (this.#limiting.size === 0 && !this.#isUnannounced && this.uninformed.size === 0) return false;
     const hosts = present();
     for (const host of this.#limiting) if (!hosts.has(host)) this.#limiting.delete(host);
     this.#computeOmitted();
-    if (hosts.size <= 2 * neighboursPerSide) return false;
-    if (!this.#isUnannounced) return this.#updatesToRepeat > 0 && --this.#updatesToRepeat === 0;
-    this.#isUnannounced = false;
-    this.#updatesToRepeat = isEnabled && this.#hasBeenLifted ? repeatAfterUpdates : 0;
-    return true;
+    for (const host of this.uninformed) if (!hosts.has(host)) this.uninformed.delete(host);
+    if (this.#isUnannounced && hosts.size > 2 * neighboursPerSide) {
+      this.#isUnannounced = false;
+      for (const host of hosts) this.uninformed.add(host);
+    }
+    return this.uninformed.size > 0;
   }
 
   #computeOmitted(): void {

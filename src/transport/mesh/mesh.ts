@@ -218,9 +218,9 @@ export class Mesh implements Connector {
     const isEnabled = this.#limitsLinks(entry);
     if (linkLimit.isEnabled && !isEnabled) this.#signalRelay.greetAgain(group);
     if (!linkLimit.update(isEnabled, () => new Set(this.#peersIn(group).map(({ id }) => id)))) return;
-    for (const { paths, run } of this.#peersIn(group)) {
+    for (const { id, paths, run } of this.#peersIn(group)) {
       const path = paths.best((known) => known.discovery.group === group && this.#isUsable(known));
-      if (path !== undefined) this.#sendHello(path, run, { answerMe: false });
+      if (path !== undefined && linkLimit.uninformed.delete(id)) this.#sendHello(path, run, { answerMe: false });
     }
   }
 

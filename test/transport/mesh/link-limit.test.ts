@@ -46,8 +46,21 @@ describe('N8 the link limit', () => {
     const present = (): ReadonlySet<HostId> => new Set(hosts.slice(1));
     const limit = limitOf(self, hosts, false);
     expect(omittedBy(limit, hosts)).toEqual([]);
-    expect([limit.update(true, present), limit.update(true, present)]).toEqual([true, false]);
+    expect(limit.update(true, present)).toBe(true);
+    expect(limit.uninformed).toEqual(present());
+    limit.uninformed.clear();
+    expect(limit.update(true, present)).toBe(false);
     expect(omittedBy(limit, hosts)).toHaveLength(9);
+  });
+
+  test('continues its announcement until each host has been sent a hello or has left', () => {
+    const others = hostsOf(30).slice(1);
+    const limit = new LinkLimit(self, false);
+    limit.update(true, () => new Set(others));
+    for (const host of others.slice(1)) limit.uninformed.delete(host);
+    expect(limit.update(true, () => new Set(others))).toBe(true);
+    expect([...limit.uninformed]).toEqual(others.slice(0, 1));
+    expect(limit.update(true, () => new Set(others.slice(1)))).toBe(false);
   });
 
   test('postpones its announcement until the topic is large', () => {
