@@ -1,6 +1,7 @@
 /** Tracks every process that a benchmark starts, directly or through a library, for `watchdog.ts`. */
 import type { ChildProcess } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 
 const retainedOutputLength = 4000;
 
@@ -13,9 +14,24 @@ function signalGroup(pid: number, signal: 'SIGKILL' | 0): boolean {
   }
 }
 
+/**
+ * Whether a process has its own process group. That is a browser, whose pages report a crash, or a script that removes
+ * a database or network namespaces when its input closes.
+ */
+const isDetached = (pid: number): boolean => signalGroup(pid, 0);
+
+function endProcess(child: ChildProcess): Promise<unknown> {
+  // A process that could not start has no id, and never exits.
+  if (child.pid === undefined) return Promise.resolve();
+  child.ref();
+  if (!isDetached(child.pid)) child.kill('SIGKILL');
+  else if (child.stdin === null) signalGroup(child.pid, 'SIGKILL');
+  else child.stdin.end();
+  return once(child, 'exit');
+}
+
 export class ChildProcesses {
-  /** The running processes, each with a function that ends it and resolves when it has exited. */
-  readonly #running = new Set<() => Promise<unknown>>();
+  readonly #running = new Set<ChildProcess>();
   readonly #crashed: (description: string) => void;
 
   /** @param crashed called if a process fails, or is ended by a signal that this process has not sent */
@@ -27,27 +43,12 @@ export class ChildProcesses {
   /** Node publishes a process before it starts it. One that cannot start emits an error for its owner instead. */
   readonly #created = (message: unknown): void => {
     const { process: child } = message as { readonly process: ChildProcess };
+    this.#running.add(child);
+    child.once('exit', () => this.#running.delete(child));
     child.once('spawn', () => {
-      if (child.pid !== undefined) this.#track(child, child.pid);
+      if (child.pid !== undefined && !isDetached(child.pid)) this.#reportCrash(child);
     });
   };
-
-  #track(child: ChildProcess, pid: number): void {
-    // A detached process is a browser, whose pages report a crash, or a script that removes a database or network
-    // namespaces when its input closes.
-    const isDetached = signalGroup(pid, 0);
-    const exited = new Promise((resolve) => child.once('exit', resolve));
-    const end = (): Promise<unknown> => {
-      child.ref();
-      if (!isDetached) child.kill('SIGKILL');
-      else if (child.stdin === null) signalGroup(pid, 'SIGKILL');
-      else child.stdin.end();
-      return exited;
-    };
-    this.#running.add(end);
-    child.once('exit', () => this.#running.delete(end));
-    if (!isDetached) this.#reportCrash(child);
-  }
 
   #reportCrash(child: ChildProcess): void {
     let output = '';
@@ -61,7 +62,7 @@ export class ChildProcesses {
 
   /** Ends all running processes, and resolves when they have exited. */
   async end(): Promise<void> {
-    await Promise.all([...this.#running].map((end) => end()));
+    await Promise.all([...this.#running].map(endProcess));
   }
 
   stopWatching(): void {

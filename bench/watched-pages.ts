@@ -29,6 +29,7 @@ function watchPage(page: Page): void {
   const title = `Page ${++openedPages}`;
   const messages: string[] = [];
   page.on('console', (message) => {
+    if (message.location().url.endsWith('/favicon.ico')) return;
     if (['error', 'warning'].includes(message.type())) messages.push(`console: ${message.text()}`);
     if (messages.length > retainedMessages) messages.shift();
   });
