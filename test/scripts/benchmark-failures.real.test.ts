@@ -48,7 +48,11 @@ test.for([
   ['stalls', `startServer(); stall('a reply'); await forever;`, /waiting for a reply\.\nNo progress in 1 s/],
   ['has an empty event loop', `step('a reply'); await forever;`, /waiting for a reply\.\n.*event loop is empty/],
   ['throws', `startServer(); step('a reply'); throw new Error('refused');`, /a reply\.\nError: refused/],
-  ['ignores a rejection', `startServer(); Promise.reject(new Error('refused')); await forever;`, /Error: refused/],
+  [
+    'ignores a rejection',
+    `startServer(); Promise.reject(new Error('refused')); await forever;`,
+    /setup\.\nError: refused/,
+  ],
   ['lacks a program', `spawn('no-such-program'); await forever;`, /spawn no-such-program ENOENT/],
   [
     'loses a child process',
