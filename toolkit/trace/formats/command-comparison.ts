@@ -4,7 +4,8 @@
  * differ in a value.
  */
 import type { LoggedCommand } from './command-store.ts';
-import { areSameBytes, bytesIn, compareTexts, encodingOf, type Likeness, textIn } from './command-texts.ts';
+import { areSameBytes, bytesIn, compareTexts, encodingOf, type Likeness } from './command-texts.ts';
+import { textIn } from './utf8.ts';
 import { isObject, jsonOf } from './lines.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -2,6 +2,7 @@
 import { ListColumn, type NumberList } from './columns.ts';
 import { lettersOf } from './json-fields.ts';
 import { isObject } from './lines.ts';
+import { textIn, utf8Encoder } from './utf8.ts';
 
 /** What a log entry says about its command. It has at least one of `command` and `hash`. */
 export interface LoggedCommand {
@@ -47,9 +48,6 @@ export const noCommand = 0;
 const cacheBytes = 8_000_000;
 const itemBytes = 64;
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
 /**
  * A process repeats its whole log in each event, so a recent command keeps its id. Equal ids mean equal commands, but
  * not the reverse. The texts are stored outside the heap, and need about as much memory as they have in the files.
@@ -82,7 +80,7 @@ export class CommandStore {
     const stored = this.#texts.get(id) ?? [];
     const bytes = new Uint8Array(stored.length);
     for (let i = 0; i < bytes.length; i++) bytes[i] = stored.at(i) ?? 0;
-    return JSON.parse(decoder.decode(bytes)) as LoggedCommand;
+    return JSON.parse(textIn(bytes)) as LoggedCommand;
   }
 
   #idOf(command: LoggedCommand | null): number {
@@ -99,7 +97,7 @@ export class CommandStore {
     this.#recentBytes += text.length + itemBytes;
     // Allocating bytes for each command would take most of the time.
     if (this.#buffer.length < 3 * text.length) this.#buffer = new Uint8Array(3 * text.length);
-    const { written } = encoder.encodeInto(text, this.#buffer);
+    const { written } = utf8Encoder().encodeInto(text, this.#buffer);
     this.#texts.set(id, this.#buffer.subarray(0, written));
     return id;
   }

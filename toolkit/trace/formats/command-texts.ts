@@ -1,10 +1,8 @@
 /** Decodes and compares the text forms of commands, for `command-comparison.ts`. */
+import { utf8Encoder } from './utf8.ts';
 
 /** `unclear` if the values differ in a way that serialization can explain. */
 export type Likeness = 'same' | 'unclear' | 'different';
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 const isByte = (value: unknown): value is number =>
   typeof value === 'number' && Number.isInteger(value) && value >= -128 && value <= 255;
@@ -13,7 +11,7 @@ const isByte = (value: unknown): value is number =>
 export function bytesIn(value: unknown): Uint8Array[] {
   if (Array.isArray(value)) return value.every(isByte) ? [Uint8Array.from(value)] : [];
   if (typeof value !== 'string') return [];
-  const readings: Uint8Array[] = [encoder.encode(value)];
+  const readings: Uint8Array[] = [utf8Encoder().encode(value)];
   const base64 = value.replace(/={1,2}$/, '');
   if (/^[\w+/-]+$/.test(base64) && base64.length % 4 !== 1) {
     const binary = atob(base64.replaceAll('-', '+').replaceAll('_', '/'));
@@ -31,14 +29,12 @@ export function bytesIn(value: unknown): Uint8Array[] {
   }
   // Go and Java print bytes as a list, and Python as a literal.
   if (/^\[[-\d, ]+\]$/.test(value)) readings.push(...bytesIn(value.match(/-?\d+/g)?.map(Number)));
-  if (/^b(['"]).*\1$/s.test(value)) readings.push(encoder.encode(value.slice(2, -1)));
+  if (/^b(['"]).*\1$/s.test(value)) readings.push(utf8Encoder().encode(value.slice(2, -1)));
   return readings;
 }
 
 export const areSameBytes = (one: Uint8Array, other: Uint8Array): boolean =>
   one.length === other.length && one.every((byte, i) => byte === other[i]);
-
-export const textIn = (bytes: Uint8Array): string => decoder.decode(bytes);
 
 /** Returns the encoding of a text that is evidently not meant to be read, such as a digest. */
 export function encodingOf(text: string): 'hex' | 'base64' | null {
