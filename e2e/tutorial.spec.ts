@@ -1,6 +1,6 @@
 /** Follows the tutorial and the other recipes for a deployment as written, using the packed package. */
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright/test';
 import { openBrowser } from '../scripts/shared/chromium.ts';
@@ -235,7 +235,9 @@ test('a list from the signaling Worker of 0.6.0 is hosted after three lines and 
   await steps.follow(1, 1);
   const update = installRelease(steps);
   await steps.follow(2, 6);
-  appendFileSync(join(steps.folder, 'public/main.js'), 'globalThis.group = group;\n');
+  // A page that was written for 0.6.0 lacks this option, which that release refuses as unknown.
+  const main = join(steps.folder, 'public/main.js');
+  writeFileSync(main, `${readFileSync(main, 'utf8').replace('earlyCommit: true,', '')}globalThis.group = group;\n`);
   await deploy();
   const ann = await visitor();
   const ben = await visitor();
