@@ -88,13 +88,10 @@ test('a phone joins the members in the frames of the published live view @long',
 
 test("the published landing page's story offers a phone, which gets the boats @long", async ({ browser }) => {
   const laptop = await openWatched(browser, site);
-  const offer = laptop.page.getByRole('button', { name: 'Add your phone' });
-  const nextStep = laptop.page.locator('.prompt .primary', { hasNotText: 'Break a rule' });
-  await expect(async () => {
-    if (await nextStep.isVisible()) await nextStep.click({ timeout: 5000 });
-    expect(await offer.isVisible()).toBe(true);
-  }).toPass({ timeout: 200_000 });
-  await offer.click();
+  const prompt = laptop.page.locator('.prompt');
+  for (const name of [/Add a boat/, /Claim/, /Cut off/, /Reconnect/, /Close the/, /Reopen/, /Add your phone/]) {
+    await prompt.getByRole('button', { name }).click();
+  }
   const phone = await openWatched(browser, await scan(laptop.page));
   await expect(phone.page.getByRole('button', { name: /boat$/ }).nth(2)).toBeVisible();
   expectOnlyTheWorker(laptop, phone);
