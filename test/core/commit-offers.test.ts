@@ -167,6 +167,19 @@ describe('a commit offer', () => {
     expect(offeredTo(cluster)).toEqual(['b', 'c']);
   });
 
+  test('R28 is not made in the notice to a removed voter, whose copy completes no quorum', () => {
+    const cluster = group();
+    cluster.member('a').slowMachine = true;
+    cluster.change('a', 'remove c');
+    cluster.settle();
+    propose(cluster);
+    cluster.member('a').apply();
+    cluster.work('a');
+    expect(cluster.member('a').raft.configuration.voters).toEqual(['a', 'b']);
+    expect(cluster.wire.filter(({ to, kind }) => to === 'c' && kind === 'AppendEntries')).toHaveLength(2);
+    expect(offeredTo(cluster)).toEqual(['b']);
+  });
+
   const ignoresBacklog: Broken = { mayOffer: (of) => standard.mayOffer({ ...of, backlogBytes: 0 }) };
   testCondition('R28 is not made behind a large transfer, for which reads would wait', ignoresBacklog, (rules) => {
     const cluster = group({}, requests('abc'), rules);
