@@ -12,7 +12,7 @@ import type { Progress } from './progress.ts';
 import { isQuorum } from './quorum.ts';
 import type { RaftState } from './raft-state.ts';
 import type { Leader } from './role-state.ts';
-import { hasUnappliedChange, isSecondCopy } from './two-voters.ts';
+import { isSecondCopy } from './two-voters.ts';
 import type { Index, NodeId } from './types.ts';
 
 /**
@@ -28,7 +28,7 @@ export function offerFor(replica: RaftState, to: NodeId, progress: Progress, las
   const mayOffer = offerRules.mayOffer({
     completesCommit: isQuorumWithLeader || isSecondCopy(replica, leader, to),
     knowsCommit: knowsCommit(replica, replica.untracedRules),
-    hasUnappliedChange: hasUnappliedChange(replica, leader),
+    hasUnappliedChange: leader.pendingChangeIndex > log.applied,
     backlogBytes: Math.max(leader.uncommittedBytes, progress.inflights.bytes),
   });
   return mayOffer ? index : 0;

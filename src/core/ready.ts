@@ -206,7 +206,6 @@ export function applied(replica: RaftState, index: Index, peerProtocol: PeerProt
   for (let i = before + 1; i <= index; i++) {
     const entry = log.entryAt(i);
     if (entry?.kind !== 'configuration') continue;
-    if (replica.role.name === 'leader') replica.role.passedChangeIndex = lastChangeIn(replica, i, index);
     applyChange(replica, entry, peerProtocol?.notifyRemoved);
     endQuiet(replica);
   }
@@ -214,11 +213,4 @@ export function applied(replica: RaftState, index: Index, peerProtocol: PeerProt
   const { role } = replica;
   if (role.name === 'leader') leaveJointIfDue(replica, role);
   else campaignIfLeaderLeft(replica);
-}
-
-/** Returns the index of the last membership change up to `to`, given that there is one at `from`. */
-function lastChangeIn({ log }: RaftState, from: Index, to: Index): Index {
-  let last = to;
-  while (last > from && log.entryAt(last)?.kind !== 'configuration') last--;
-  return last;
 }

@@ -72,10 +72,10 @@ function maySend(progress: Progress): boolean {
 }
 
 /**
- * Why an append is sent even without entries: to probe how far the logs match, or to announce a new commit index or a
- * commit offer.
+ * Why an append is sent even without entries: to probe how far the logs match, to announce a new commit index or a
+ * commit offer, or to notify a member of its removal.
  */
-type Purpose = 'probe' | 'commit';
+type Purpose = 'probe' | 'commit' | 'removal';
 
 function purposeOf(replica: RaftState, to: NodeId, progress: Progress): Purpose | null {
   if (progress.mustProbe) return 'probe';
@@ -135,7 +135,7 @@ function batchFor(replica: RaftState, first: Index, built: Batch | null): Batch 
  */
 export function notifyRemoved(replica: RaftState, to: NodeId, progress: Progress): void {
   progress.allowNext();
-  sendAppend(replica, to, progress, 'probe', null);
+  sendAppend(replica, to, progress, 'removal', null);
 }
 
 /**
@@ -170,7 +170,9 @@ function sendAppend(
   // Only pure commit notifications need no response; a probe always does.
   const isHeld = progress.state === 'probe' && prevIndex > 0 && prevIndex === progress.match;
   const needsNoAnswer = entries.length === 0 && purpose === 'commit' && progress.state === 'replicate';
-  const offered = makeOffer(replica, to, progress, prevIndex + entries.length);
+  // A removed member's copy completes no quorum. `makeOffer` cannot tell, because the member is notified just before
+  // the configuration switches (R28).
+  const offered = purpose === 'removal' ? 0 : makeOffer(replica, to, progress, prevIndex + entries.length);
   replica.send({
     kind: 'AppendEntries',
     from: replica.id,

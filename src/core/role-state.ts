@@ -59,8 +59,6 @@ export interface Leader {
    * (M1).
    */
   pendingChangeIndex: Index;
-  /** The last membership change that the state machine has passed under this leader; 0 if there is none. */
-  passedChangeIndex: Index;
   /** The highest index offered to any member, which may have committed it before this leader (R28). */
   offered: Index;
   readonly reads: ReadRounds;

@@ -104,7 +104,6 @@ export function becomeLeader(replica: RaftState): void {
     // M1: any entry in the log may be a pending membership change, so allow no new change until all of them are
     // applied.
     pendingChangeIndex: log.lastIndex,
-    passedChangeIndex: 0,
     offered: 0,
     reads: new ReadRounds(),
     transfer: null,

@@ -88,24 +88,16 @@ export function decidesAlone(
 }
 
 /**
- * Returns whether the leader's log may have a newer configuration than the one that it uses. The applied index alone
- * does not show that: it advances first, and the leader notifies removed members before it switches (M12).
- */
-export function hasUnappliedChange({ log, configuration }: RaftState, leader: Leader): boolean {
-  return leader.pendingChangeIndex > log.applied || leader.passedChangeIndex > configuration.version;
-}
-
-/**
  * Returns whether a learner's copy counts like that of the other voter (W9). A server that may commit alone waits for
  * that voter only to have a second copy, which a page that asks for commit offers can hold as well.
  */
 export function isSecondCopy(replica: RaftState, leader: Leader, id: NodeId): boolean {
-  const { options, configuration, offerRequests } = replica;
+  const { options, configuration, log, offerRequests } = replica;
   if (!offerRequests.asksForOffers(id) || !configuration.learners.includes(id)) return false;
   return replica.offerRules.countsLearner({
     isServer: !options.leavesVote,
     mayCommitAlone: decidesAlone(replica, leader, replica.untracedRules, true),
-    hasUnappliedChange: hasUnappliedChange(replica, leader),
+    hasUnappliedChange: leader.pendingChangeIndex > log.applied,
     isRecoverySource: !configuration.readers.includes(id) && offerRequests.isRecoverySource(id),
   });
 }
