@@ -5,7 +5,7 @@ import type { MachineDefinition } from '../src/machine/machine.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
 import { quantile } from '../scripts/shared/figures.ts';
 import type { Measure } from './measure.ts';
-import { ThreeMembers } from './three-members.ts';
+import { ThreeMembers } from '../test/member/three-members.ts';
 import { step } from './watchdog.ts';
 
 const inFlight = 256;

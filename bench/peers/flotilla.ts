@@ -7,7 +7,7 @@ import type { GroupId } from '../../src/ids.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { decodeFrame, encodeFrame } from '../../src/transport/wire/frame-codec.ts';
-import { type Commands, ThreeMembers } from '../three-members.ts';
+import { type Commands, ThreeMembers } from '../../test/member/three-members.ts';
 import { ThreeCores } from './three-cores.ts';
 
 const noResult = new Uint8Array(0);

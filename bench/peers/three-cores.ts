@@ -3,7 +3,7 @@
  * in memory, messages are not encoded, and all commands that are due are proposed in one call.
  */
 import { emptyState, type Message, type NodeId, peerProtocol, Raft, seededRandom } from '../../src/core/index.ts';
-import type { Commands } from '../three-members.ts';
+import type { Commands } from '../../test/member/three-members.ts';
 
 class Core {
   readonly raft: Raft;

@@ -1,17 +1,17 @@
 /** Three real members in one process, with stores that persist nothing. */
-import { emptyState } from '../src/core/initial-state.ts';
-import { seededRandom } from '../src/core/random.ts';
-import type { NodeId } from '../src/core/types.ts';
-import { type HostSigner, hostSigner, makeIdentity } from '../src/identity/host-keys.ts';
-import { memberId } from '../src/ids.ts';
-import type { MachineDefinition } from '../src/machine/machine.ts';
-import { Member } from '../src/member/member.ts';
-import { newProposals } from '../src/member/commands/proposals.ts';
-import type { ProposalOutcome } from '../src/member/commands/proposal.ts';
-import { defaultProposalLimits } from '../src/member/member-options.ts';
-import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
-import { systemClock } from '../src/system-clock.ts';
-import type { MemberMessage } from '../src/transport/messages.ts';
+import { emptyState } from '../../src/core/initial-state.ts';
+import { seededRandom } from '../../src/core/random.ts';
+import type { NodeId } from '../../src/core/types.ts';
+import { type HostSigner, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
+import { memberId } from '../../src/ids.ts';
+import type { MachineDefinition } from '../../src/machine/machine.ts';
+import { Member } from '../../src/member/member.ts';
+import { newProposals } from '../../src/member/commands/proposals.ts';
+import type { ProposalOutcome } from '../../src/member/commands/proposal.ts';
+import { defaultProposalLimits } from '../../src/member/member-options.ts';
+import { emptyOutbox, type Storage } from '../../src/storage/storage.ts';
+import { systemClock } from '../../src/system-clock.ts';
+import type { MemberMessage } from '../../src/transport/messages.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
