@@ -23,6 +23,10 @@ export class RoomNaming {
     const cancelled = new AbortController();
     let outcome: Outcome = 'not-done';
     const change = async (): Promise<undefined> => {
+      // The derivation is slow and delays the calls behind it, so skip it if this call can no longer succeed.
+      cancelled.signal.throwIfAborted();
+      const { stopped } = group.control.replica().member;
+      if (stopped !== null) throw stopped;
       const key = await deriveRoomKey(normalizeRoomName(name), password);
       const index = await group.barrier({ signal: cancelled.signal, timeoutMs: Infinity });
       cancelled.signal.throwIfAborted();

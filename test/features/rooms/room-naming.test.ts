@@ -1,5 +1,5 @@
 /** `group.setRoomName`, in virtual time. */
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
 import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
@@ -157,6 +157,23 @@ test('an aborted call changes nothing later, and does not block the next one', a
   await expect(aborted).rejects.toMatchObject({ code: 'ABORTED', outcome: 'not-done' });
   await party.outcome(owner.setRoomName('NEW2'));
   expect(await party.databases[0]?.groups()).toMatchObject([{ rooms: [newKey, oldKey] }]);
+});
+
+test.each(['ABORTED', 'CLOSED'])('queued calls that fail with %s derive no key', async (code) => {
+  const party = new Party();
+  const owner = await party.start();
+  const importKey = vi.spyOn(crypto.subtle, 'importKey');
+  onTestFinished(() => importKey.mockRestore());
+  const derivations = (): number => importKey.mock.calls.filter((call) => call[2] === 'PBKDF2').length;
+  const cancel = new AbortController();
+  const calls = ['a', 'ab', 'abc'].map((name) => owner.setRoomName(name, { signal: cancel.signal }));
+  await party.until(() => derivations() > 0, 'the first derivation');
+  if (code === 'ABORTED') cancel.abort();
+  else owner.close();
+  const notDone = { reason: { code, outcome: 'not-done' } };
+  expect(await party.outcome(Promise.allSettled(calls))).toMatchObject([notDone, notDone, notDone]);
+  await party.pass(500);
+  expect(derivations()).toBe(1);
 });
 
 test('a call that is aborted after it has begun has an unknown outcome, and completes', async () => {
