@@ -2,16 +2,18 @@
  * Changes the group's `minDurableCopies` during a run, and checks that no command is acknowledged on fewer disks (S25).
  * The check reads the simulated disks, and none of the counts that the members keep.
  */
+import { membersOf } from '../../src/core/configuration.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Index } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
+import { hostOf } from '../../src/ids.ts';
 import { maxMinimum } from '../../src/machine/compatibility.ts';
 import type { AnyGroup } from './faults/fault-context.ts';
 import type { Plan } from './plan.ts';
 
 const minimumStream = 31;
 const retryMs = 500;
-/** The minimum after the faults, which every repaired group has the disks for. */
+/** The minimum after the faults, unless they have removed all hosts but one. */
 const finalMinimum = 2;
 
 export class MinimumDurability {
@@ -28,9 +30,11 @@ export class MinimumDurability {
     const first = Math.min(maxMinimum, finalMinimum + this.#random.below(members + learners));
     let wanted = first;
     let confirmed = 0;
-    this.#required = first;
     const repeat = (): void => {
-      if (group.queue.now >= chaosMs / 2) this.#required = wanted = finalMinimum;
+      if (group.queue.now >= chaosMs / 2) wanted = Math.min(wanted, finalMinimum);
+      // No repair replaces a removed member, so the last host would wait for a second disk forever.
+      if (group.queue.now >= chaosMs && this.#hasOneHost) wanted = 1;
+      this.#required = wanted;
       const copies = wanted;
       // A change whose outcome was lost can take effect late, and raise the minimum again.
       const isCurrent = confirmed === copies && group.leader?.member?.disks.required === copies;
@@ -38,6 +42,11 @@ export class MinimumDurability {
       group.queue.after(retryMs, repeat);
     };
     repeat();
+  }
+
+  get #hasOneHost(): boolean {
+    const { configuration } = this.#group.watcher.invariants;
+    return configuration !== null && new Set(membersOf(configuration).map(hostOf)).size === 1;
   }
 
   #propose(copies: number, done: () => void): void {
