@@ -31,6 +31,8 @@ interface Causes {
   readonly appends: number;
   /** The number of snapshot chunks, each of which may be acknowledged like an append. */
   readonly parts: number;
+  /** The number of snapshot chunks sent to subscribers, which acknowledge each with a `Fetch`. */
+  readonly fetchedParts: number;
   /** The number of late or replayed messages. Each causes a response, which may cause one more message. */
   readonly late: number;
   /** The number of appends that a link refused. Each may have carried a commit index, which the leader then resends. */
@@ -146,6 +148,7 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
     answers: counts.get('HeartbeatResponse') ?? 0,
     appends: counts.get('AppendEntries') ?? 0,
     parts: counts.get('InstallSnapshot') ?? 0,
+    fetchedParts: counts.get('CommittedSnapshot') ?? 0,
     late: network.late - before.late,
     refused: watcher.refusedAppends - before.refused,
     unnotified: before.unnotified,
@@ -236,8 +239,12 @@ function groupsOf({ group }: LivenessGroup): Groups {
     // One request and one response per batch of entries, and per election timeout when there are no entries.
     'fetch messages': {
       kinds: ['Fetch', 'FetchRefused', 'CommittedEntries'],
-      most: ({ outsiders, fetched, entries, ticks, late }) =>
-        2 * Math.max(0, outsiders) * (entries + 2 * Math.ceil(ticks / electionTicks) + 2) + 2 * (fetched + late),
+      most: ({ outsiders, fetched, fetchedParts, snapshots, entries, ticks, late }) => {
+        const batches = Math.max(0, outsiders) * (entries + 2 * Math.ceil(ticks / electionTicks) + 2);
+        // As for a member, only a new snapshot justifies a transfer.
+        const acknowledgements = snapshots > 0 ? fetchedParts : 0;
+        return 2 * (batches + fetched + late) + acknowledgements;
+      },
     },
     votes: {
       kinds: ['RequestVote', 'RequestVoteResponse', 'RequestPreVote', 'RequestPreVoteResponse', 'TimeoutNow'],

@@ -81,6 +81,18 @@ function underLoad(isDuplicated: (message: Message) => boolean): string | null {
   });
 }
 
+/** Adds a subscriber, which the short log leaves behind, so that it fetches snapshots in many small chunks. */
+function withSubscriber(isDuplicated: (message: Message) => boolean): string | null {
+  const { workload, healed } = groupThatRepeats(isDuplicated, (plan) => ({
+    ...plan,
+    options: { raft: { trailingEntries: 0, snapshotPartBytes: 1 }, snapshots: { entries: 5, bytes: 1_000_000 } },
+  }));
+  const { group } = healed;
+  group.addProcess(group.nameOf(4)).start();
+  group.pass(2_000);
+  return violationOf(() => checkTraffic(healed, workload));
+}
+
 function atRest(isDuplicated: (message: Message) => boolean): string | null {
   const { workload, healed } = groupThatRepeats(isDuplicated);
   workload.stop();
@@ -126,6 +138,11 @@ describe('the traffic checker', () => {
     };
     expect(violationOf(() => checkTraffic(healed, workload))).toBeNull();
     expect(group.watcher.refusedAppends).toBeGreaterThan(0);
+  });
+
+  it('invariant L7 accepts a subscriber that acknowledges each snapshot chunk once, but not twice', () => {
+    expect(withSubscriber(() => false)).toBeNull();
+    expect(withSubscriber(({ kind }) => kind === 'Fetch')).toMatch(/L7 under load: \d+ fetch messages/);
   });
 
   it('invariant L7 catches an idle group that sends every heartbeat twice', () => {
