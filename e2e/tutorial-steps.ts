@@ -12,6 +12,7 @@ import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { certificateOfOne } from '../test/signaling-server/certificates.ts';
 import { expect } from './fixtures.ts';
+import { releaseHeldRequests } from './wrangler-dev.ts';
 
 type Ports = Readonly<Record<'files' | 'signaling' | 'turn' | 'tls' | 'site', number>>;
 
@@ -87,6 +88,7 @@ export class TutorialSteps {
     });
     child.stdout.resume();
     this.#servers.push({ child, closed: once(child, 'close') });
+    if (/wrangler\S* dev /.test(command)) releaseHeldRequests(child);
     await expect.poll(() => isListening(port), { message: command, timeout: 120_000 }).toBe(true);
   }
 
