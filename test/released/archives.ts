@@ -4,8 +4,11 @@ import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { decode } from '@msgpack/msgpack';
 
-export const releases = ['9e36701', '3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d'] as const;
+export const releases = ['9e36701', '3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d', 'fece9267'] as const;
 export type Release = (typeof releases)[number];
+
+/** Whether a leader of this release makes commit offers (R28), which came with wire format 1.10. */
+export const makesOffers = (release: Release): boolean => releases.indexOf(release) >= releases.indexOf('fece9267');
 
 const read = (release: Release, name: string): Buffer => readFileSync(new URL(`${release}/${name}`, import.meta.url));
 

@@ -74,6 +74,8 @@ test.each([
   ['b5a8a54a', 'today'],
   ['today', '29316d1d'],
   ['29316d1d', 'today'],
+  ['today', 'fece9267'],
+  ['fece9267', 'today'],
 ] as const)('a leader of %s and a follower of %s exchange compressed batches', async (first, second) => {
   const tabs = new Tabs();
   const ofLeader = builds[first];

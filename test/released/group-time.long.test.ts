@@ -39,6 +39,8 @@ test.each([
   ['b5a8a54a', 'today'],
   ['today', '29316d1d'],
   ['29316d1d', 'today'],
+  ['today', 'fece9267'],
+  ['fece9267', 'today'],
 ] as const)('a leader of %s continues the time that a follower of %s has measured', async (ofLeader, ofFollower) => {
   const tabs = new Tabs();
   const options = { autopilot: false };

@@ -87,6 +87,8 @@ test('a renamed room reopens by its old name, and is listed under the new one', 
 test.each([
   ['today', '29316d1d'],
   ['29316d1d', 'today'],
+  ['today', 'fece9267'],
+  ['fece9267', 'today'],
 ] as const)('V15 a leader of %s gives no vote to a guest of %s', async (ofLeader, ofOthers) => {
   const tabs = new Tabs();
   const host = openHost(tabs, 0, builds[ofLeader]);

@@ -1,4 +1,4 @@
-/** Opens hosts of 0.5.0, of 0.6.0 and of today's code on `Tabs`, for mixed groups in virtual time. */
+/** Opens hosts of 0.5.0 to 0.7.0 and of today's code on `Tabs`, for mixed groups in virtual time. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { features } from '../../src/features/index.ts';
@@ -9,6 +9,8 @@ import { wireMinor } from '../../src/transport/wire-minors.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';
 import { unpackModules } from './released-package.ts';
 
+type VirtualRelease = 'b5a8a54a' | '29316d1d' | 'fece9267';
+
 interface Build {
   readonly Host: typeof Host;
   readonly features: typeof features;
@@ -17,7 +19,7 @@ interface Build {
 }
 
 /** Merges the exports of a release's main entry point with those of the named chunks. */
-async function load(release: 'b5a8a54a' | '29316d1d', minor: number, chunks: readonly string[]): Promise<Build> {
+async function load(release: VirtualRelease, minor: number, chunks: readonly string[]): Promise<Build> {
   const source = unpackModules(release);
   const build = {};
   for (const path of [...chunks.map((chunk) => `../chunks/${chunk}.js`), 'index.js'])
@@ -25,10 +27,11 @@ async function load(release: 'b5a8a54a' | '29316d1d', minor: number, chunks: rea
   return { ...(build as Build), wireMinor: minor };
 }
 
-export const builds: Readonly<Record<'today' | 'b5a8a54a' | '29316d1d', Build>> = {
+export const builds: Readonly<Record<'today' | VirtualRelease, Build>> = {
   today: { Host, features, defineMachine, wireMinor },
   b5a8a54a: await load('b5a8a54a', 8, ['base-CQ93lDr-', 'features-BikScvlZ']),
   '29316d1d': await load('29316d1d', 9, ['base-CBV3yJem', 'features-CVtkNvN8']),
+  fece9267: await load('fece9267', 10, ['base-D3KJfz3N', 'features-CkY86QIc']),
 };
 
 /** Opens the host of tab `number`. Its links and its database run today's code. */
