@@ -27,5 +27,7 @@ export function localValue<Value>(key: string, initial: Value) {
   }
   load();
   addEventListener('storage', (event) => event.key === key && load()); // another tab has changed it
-  return { get: () => value, set, use: () => useSyncExternalStore(subscribe, () => value) };
+  const get = () => value;
+  // React Compiler recognizes a hook by its name, and would cache the call of any other function.
+  return { get, set, useValue: () => useSyncExternalStore(subscribe, get) };
 }

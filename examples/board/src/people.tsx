@@ -24,7 +24,7 @@ function cursorAt({ type, x, y }: PointerEvent) {
 
 export function People() {
   const group = useGroup();
-  const name = myName.use();
+  const name = myName.useValue();
   const others = usePresence(({ others }) => others.map(({ member, value }) => ({ member, name: value.name })));
 
   useEffect(() => {

@@ -21,7 +21,7 @@ export function keepRefused(board: string, command: Command, reason: string): bo
 
 export function RefusedCards({ change }: { change: (command: Command) => boolean }) {
   const group = useGroup();
-  const cards = refused.use().filter(({ board }) => board === group.id);
+  const cards = refused.useValue().filter(({ board }) => board === group.id);
   // A change that waits leaves the optimistic state as soon as it conflicts, which can be long before it is refused.
   useReplicated();
   const unlikely = usePending().flatMap((entry) => {

@@ -4,7 +4,7 @@ import { ContinueWithout } from './dialogs.tsx';
 import { copies, useGroup, usePending } from './group.ts';
 
 export function StatusLine({ reopen }: { reopen: () => void }) {
-  const isCopy = copies.use().includes(useGroup().id);
+  const isCopy = copies.useValue().includes(useGroup().id);
   const problem = useConnection((status) => status.problem ?? (isCopy && 'This copy is not shared with anybody'));
   const missing = useConnection(({ cause }) => cause?.kind === 'no-quorum' && cause.missing.map(({ name }) => name));
   const unsaved = usePending().length;
