@@ -38,6 +38,7 @@ import {
   type SomeOptions,
   stillOpening,
 } from '../bindings/open-attempt.ts';
+import { type PredictedCommand, predictionStore } from '../bindings/prediction-store.ts';
 import { hasSameContent } from '../bindings/same-content.ts';
 import type { Group } from '../group/group.ts';
 import type { Presence, PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
@@ -46,7 +47,7 @@ import type { GroupStatus } from '../group/status.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { useSyncExternalStore } from './external-store.ts';
 
-export type { OpenGroup, OpenGroupResult, OpeningProgress, UsersView };
+export type { OpenGroup, OpenGroupResult, OpeningProgress, PredictedCommand, UsersView };
 
 const GroupContext = createContext<AnyGroup | null>(null);
 
@@ -181,6 +182,25 @@ export function usePending<Command, Result = unknown>(): readonly PendingCommand
   return pending as readonly PendingCommand<Command, Result>[];
 }
 
+/**
+ * Returns a part of the pending commands and their predictions, such as the reason why one will be refused, and
+ * re-renders when its content changes. The selector may be inline, and may build a new list or object.
+ * @throws RaftError INVALID_ARGUMENT; NOT_SUPPORTED for a pending command of a byte machine without `fork`
+ */
+export function usePredictions<Command, Result, Part>(
+  selector: (commands: readonly PredictedCommand<Command, Result>[]) => Part,
+): Part;
+/**
+ * Returns the pending commands, each with the result of `group.predict`. Re-renders when the list changes, and after
+ * each commit while it is not empty, because another user's command can change a prediction.
+ */
+export function usePredictions<Command, Result = unknown>(): readonly PredictedCommand<Command, Result>[];
+export function usePredictions(
+  selector?: (commands: readonly PredictedCommand<unknown, unknown>[]) => unknown,
+): unknown {
+  return useStore(predictionStore, selector);
+}
+
 /** The current presence of all members, with referentially stable functions to change this member's value. */
 export type PresenceView<Value> = PresenceSnapshot<Value> & Pick<Presence<Value>, 'set' | 'update'>;
 
@@ -242,7 +262,7 @@ function presenceViewStore(group: AnyGroup): Store<PresenceView<unknown>> {
   };
 }
 
-/** The result of `hooksFor`. Each hook throws WRONG_MACHINE if the provided group runs another machine. */
+/** The hooks that `hooksFor` returns. Each hook throws WRONG_MACHINE if the provided group runs another machine. */
 export interface MachineHooks<State, Command, Result, Value = unknown> {
   readonly GroupProvider: (props: GroupProviderProps<State, Command, Result, Value>) => ReactElement;
   readonly useGroup: () => Group<State, Command, Result, Value>;
@@ -254,6 +274,19 @@ export interface MachineHooks<State, Command, Result, Value = unknown> {
   readonly usePresence: {
     <Part>(selector: (presence: PresenceView<Value>) => Part): Part;
     (): PresenceView<Value>;
+  };
+}
+
+/** The result of `hooksFor`. It is a separate type, so that a stub of `MachineHooks` needs no further member. */
+export interface MachineHooksWithPredictions<State, Command, Result, Value = unknown> extends MachineHooks<
+  State,
+  Command,
+  Result,
+  Value
+> {
+  readonly usePredictions: {
+    <Part>(selector: (commands: readonly PredictedCommand<Command, Result>[]) => Part): Part;
+    (): readonly PredictedCommand<Command, Result>[];
   };
 }
 
@@ -270,7 +303,7 @@ export interface MachineHooks<State, Command, Result, Value = unknown> {
 export function hooksFor<State, Command, Result, Value = unknown>(
   machine: MachineDefinition<State, Command, Result>,
   presence?: PresenceDefinition<Value>,
-): MachineHooks<State, Command, Result, Value> {
+): MachineHooksWithPredictions<State, Command, Result, Value> {
   const check = machineCheck(machine, presence);
   function useMachineGroup(): Group<State, Command, Result, Value> {
     const group = useGroup<State, Command, Result, Value>();
@@ -287,6 +320,13 @@ export function hooksFor<State, Command, Result, Value = unknown>(
     usePending() {
       useMachineGroup();
       return usePending<Command, Result>();
+    },
+    usePredictions<Part>(selector?: (commands: readonly PredictedCommand<Command, Result>[]) => Part): Part {
+      useMachineGroup();
+      return useStore(
+        predictionStore as (group: AnyGroup) => Store<readonly PredictedCommand<Command, Result>[]>,
+        selector,
+      );
     },
     usePresence<Part>(selector?: (presence: PresenceView<Value>) => Part): Part {
       useMachineGroup();

@@ -4,6 +4,7 @@ import { invalid } from '../arguments.ts';
 import { noUsers, pendingStore, usersStore, type UsersView, statusStore } from '../bindings/group-stores.ts';
 import { machineCheck } from '../bindings/machine-check.ts';
 import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
+import { type PredictedCommand, predictionStore } from '../bindings/prediction-store.ts';
 import {
   type MaybeGroup,
   type PresenceActions,
@@ -18,7 +19,16 @@ import type { GroupStatus } from '../group/status.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { ReactiveValue, reactivity } from './reactivity.ts';
 
-export type { MaybeGroup, OpenGroup, OpenGroupResult, OpeningProgress, UsersView, PresenceActions, StateOptions };
+export type {
+  MaybeGroup,
+  OpenGroup,
+  OpenGroupResult,
+  OpeningProgress,
+  UsersView,
+  PredictedCommand,
+  PresenceActions,
+  StateOptions,
+};
 
 /** A reactive value, like those of `svelte/reactivity`. */
 export interface Current<Value> {
@@ -159,6 +169,22 @@ export function usePending<State, Command, Result, Value>(
   source: GroupSource<State, Command, Result, Value>,
 ): Current<readonly PendingCommand<Command, Result>[]> {
   return new ReactiveValue(hooks.follow(source, pendingStore, []) as () => readonly PendingCommand<Command, Result>[]);
+}
+
+/**
+ * Returns a part of the pending commands and their predictions. It changes only with its content.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function usePredictions<State, Command, Result, Value, Part>(
+  source: GroupSource<State, Command, Result, Value>,
+  selector: (commands: readonly PredictedCommand<Command, Result>[]) => Part,
+): Current<Part>;
+/** Returns the pending commands, each with the current result of `group.predict`. */
+export function usePredictions<State, Command, Result, Value>(
+  source: GroupSource<State, Command, Result, Value>,
+): Current<readonly PredictedCommand<Command, Result>[]>;
+export function usePredictions(source: unknown, selector?: Selector): Current<unknown> {
+  return new ReactiveValue(hooks.selected(source, hooks.follow(source, predictionStore, []), selector));
 }
 
 /** Returns the users and invites. They are empty until the group admits this browser, and without access control. */

@@ -23,7 +23,10 @@ export const options = {
   ...network,
 };
 
-export const { GroupProvider, useGroup, usePending, usePresence, useReplicated } = hooksFor(machine, presence);
+export const { GroupProvider, useGroup, usePending, usePredictions, usePresence, useReplicated } = hooksFor(
+  machine,
+  presence,
+);
 
 /** The ids of the boards in which Flotilla has kept changes that were lost when others continued without this browser. */
 export const copies = localValue<string[]>('copies', []);

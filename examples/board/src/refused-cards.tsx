@@ -1,6 +1,6 @@
 /** Keeps the text of cards that the board has refused, until the user adds it again or discards it. */
 import type { Command } from './board.ts';
-import { useGroup, usePending, useReplicated } from './group.ts';
+import { useGroup, usePredictions } from './group.ts';
 import { localValue } from './local-value.ts';
 
 type Refused = { board: string; id: string; text: string; reason: string };
@@ -23,11 +23,11 @@ export function RefusedCards({ change }: { change: (command: Command) => boolean
   const group = useGroup();
   const cards = refused.useValue().filter(({ board }) => board === group.id);
   // A change that waits leaves the optimistic state as soon as it conflicts, which can be long before it is refused.
-  useReplicated();
-  const unlikely = usePending().flatMap((entry) => {
-    const reason = group.predict(entry).error?.userMessage;
-    return reason && 'text' in entry.command ? { key: entry.id, text: entry.command.text, reason } : [];
-  });
+  const unlikely = usePredictions((changes) =>
+    changes.flatMap(({ id, command, prediction: { error } }) =>
+      error && 'text' in command ? { key: id, text: command.text, reason: error.userMessage } : [],
+    ),
+  );
 
   function addAgain({ id, text }: Refused) {
     if (change({ op: 'add', id: crypto.randomUUID(), text, to: 'todo', before: null })) discardRefused(group.id, id);
