@@ -41,6 +41,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   state: (group) => group.state,
   optimistic: (group) => group.optimistic,
   pending: (group) => group.pending,
+  pendingInOtherTabs: (group) => group.pendingInOtherTabs.subscribe(() => undefined)(),
   predict: (group) => group.pending.map((entry) => group.predict(entry)),
   restored: (group) => group.restored,
   changedAt: (group) => group.changedAt,

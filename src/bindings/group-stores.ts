@@ -50,6 +50,8 @@ export const pendingStore = (group: AnyGroup): Store<readonly PendingCommand<unk
   subscribe: (changed) => group.on('pending', changed),
 });
 
+export const otherTabsStore = (group: AnyGroup): Store<number> => group.pendingInOtherTabs;
+
 export const presenceStore = (group: AnyGroup): Store<PresenceSnapshot<unknown>> =>
   eager(group.presence.select((snapshot) => snapshot));
 

@@ -18,6 +18,7 @@ import {
 import { validateFunction, callOptions, flag, invalid } from '../arguments.ts';
 import {
   type AnyGroup,
+  otherTabsStore,
   pendingStore,
   usersStore,
   type UsersView,
@@ -180,6 +181,14 @@ export function useUsers(): UsersView {
 export function usePending<Command, Result = unknown>(): readonly PendingCommand<Command, Result>[] {
   const pending = useStore(pendingStore);
   return pending as readonly PendingCommand<Command, Result>[];
+}
+
+/**
+ * Returns the number of commands that wait in the outboxes of this browser's other tabs, which `usePending` and the
+ * optimistic state lack. Re-renders when the number changes.
+ */
+export function usePendingInOtherTabs(): number {
+  return useStore(otherTabsStore);
 }
 
 /**

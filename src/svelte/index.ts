@@ -1,7 +1,14 @@
 /** `flotilla/svelte`: reactive values for reading and changing a group. Create them while a component initializes. */
 import { getContext, setContext } from 'svelte';
 import { invalid } from '../arguments.ts';
-import { noUsers, pendingStore, usersStore, type UsersView, statusStore } from '../bindings/group-stores.ts';
+import {
+  noUsers,
+  otherTabsStore,
+  pendingStore,
+  usersStore,
+  type UsersView,
+  statusStore,
+} from '../bindings/group-stores.ts';
 import { machineCheck } from '../bindings/machine-check.ts';
 import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
 import { type PredictedCommand, predictionStore } from '../bindings/prediction-store.ts';
@@ -169,6 +176,16 @@ export function usePending<State, Command, Result, Value>(
   source: GroupSource<State, Command, Result, Value>,
 ): Current<readonly PendingCommand<Command, Result>[]> {
   return new ReactiveValue(hooks.follow(source, pendingStore, []) as () => readonly PendingCommand<Command, Result>[]);
+}
+
+/**
+ * Returns the number of commands that wait in the outboxes of this browser's other tabs, which `usePending` and the
+ * optimistic state lack. It is 0 until the group is open.
+ */
+export function usePendingInOtherTabs<State, Command, Result, Value>(
+  source: GroupSource<State, Command, Result, Value>,
+): Current<number> {
+  return new ReactiveValue(hooks.follow(source, otherTabsStore, 0));
 }
 
 /**

@@ -1,7 +1,14 @@
 /** `flotilla/vue`: composables for reading and changing a group. Call them in `setup`, or in an effect scope. */
 import { computed, type ComputedRef, inject, type MaybeRefOrGetter, provide, type Ref } from 'vue';
 import { invalid } from '../arguments.ts';
-import { noUsers, pendingStore, usersStore, type UsersView, statusStore } from '../bindings/group-stores.ts';
+import {
+  noUsers,
+  otherTabsStore,
+  pendingStore,
+  usersStore,
+  type UsersView,
+  statusStore,
+} from '../bindings/group-stores.ts';
 import { machineCheck } from '../bindings/machine-check.ts';
 import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
 import { type PredictedCommand, predictionStore } from '../bindings/prediction-store.ts';
@@ -166,6 +173,16 @@ export function usePending<State, Command, Result, Value>(
   source: GroupSource<State, Command, Result, Value>,
 ): ComputedRef<readonly PendingCommand<Command, Result>[]> {
   return computed(hooks.follow(source, pendingStore, []) as () => readonly PendingCommand<Command, Result>[]);
+}
+
+/**
+ * Returns the number of commands that wait in the outboxes of this browser's other tabs, which `usePending` and the
+ * optimistic state lack. It is 0 until the group is open.
+ */
+export function usePendingInOtherTabs<State, Command, Result, Value>(
+  source: GroupSource<State, Command, Result, Value>,
+): ComputedRef<number> {
+  return computed(hooks.follow(source, otherTabsStore, 0));
 }
 
 /**

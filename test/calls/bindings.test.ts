@@ -20,6 +20,7 @@ const calls: Readonly<Record<string, Call>> = {
   useGroup: { right: [] },
   useOpenGroup: { right: [open, { token: () => '' }, 'key'] },
   usePending: { right: [group] },
+  usePendingInOtherTabs: { right: [group] },
   usePredictions: { right: [group, () => 1] },
   usePresence: { right: [group, () => 1] },
   useReplicated: { right: [group, { select: () => 1, isEqual: Object.is, optimistic: true, initial: [] }] },

@@ -17,6 +17,7 @@ const ofHooks: Readonly<Record<string, Call>> = {
   useGroup: { right: [] },
   useOpenGroup: { right: [() => Promise.resolve(group), 'key'] },
   usePending: { right: [] },
+  usePendingInOtherTabs: { right: [] },
   usePeople: { right: [] },
   usePredictions: { right: [() => 1] },
   usePresence: { right: [] },
