@@ -4,8 +4,8 @@
  * or acknowledgement from the old generation can reach the new one.
  *
  * A generation is identified by the list of recoveries that produced it. If one list is a prefix of another, the older
- * generation steps down for the newer one. Lists that diverge result from independent recoveries, which are reported
- * and never merged.
+ * generation steps down for the newer one. Lists that diverge result from independent recoveries. Such a split is
+ * reported and never merged; it ends when the users of one side yield to the other.
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
@@ -44,13 +44,18 @@ export function recoveryBefore(generation: Generation, index: number): string {
   return generation.findLast((recovery) => recovery.index > 0 && recovery.index < index)?.id ?? '';
 }
 
+/** Returns the number of recoveries with which both generations begin. */
+export function sharedLength(one: Generation, other: Generation): number {
+  const fork = one.findIndex(({ id }, place) => id !== other[place]?.id);
+  return fork < 0 ? one.length : fork;
+}
+
 /**
  * Compares `theirs` with `ours`. Returns `same` if they are equal, `later` if theirs extends ours, `earlier` if ours
  * extends theirs, and `apart` if they have diverged.
  */
 export function relationOf(ours: Generation, theirs: Generation): 'same' | 'earlier' | 'later' | 'apart' {
-  const shared = Math.min(ours.length, theirs.length);
-  for (let i = 0; i < shared; i++) if (ours[i]?.id !== theirs[i]?.id) return 'apart';
+  if (sharedLength(ours, theirs) < Math.min(ours.length, theirs.length)) return 'apart';
   if (ours.length === theirs.length) return 'same';
   return theirs.length > ours.length ? 'later' : 'earlier';
 }

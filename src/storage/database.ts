@@ -13,7 +13,8 @@ import type { GroupRoom } from '../identity/group-room.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
-import type { RetainedLog } from './retained-log.ts';
+import type { LostEntries, RetainedLog } from './retained-log.ts';
+import type { Rival } from './rival.ts';
 import type { Storage, WriteOptions } from './storage.ts';
 
 /** What a host remembers about the last time it was connected to another member. */
@@ -104,6 +105,14 @@ export interface GroupRecord {
    */
   readonly staleLog?: { readonly member: NodeId; readonly recoveries: number };
   /**
+   * The generation in which the store of `member` was written, if this host has since yielded to another side of a
+   * split. It takes the place of `staleLog`, and is ignored once the member has been replaced.
+   * @internal
+   */
+  readonly yielded?: { readonly member: NodeId; readonly generation: Generation };
+  /** The peers that were last seen on another side of a split, and the servers that decide it (M24). @internal */
+  readonly rivals?: readonly Rival[];
+  /**
    * The logs of members that a recovery has replaced, whose losses the application has yet to learn of.
    * @internal
    */
@@ -112,6 +121,8 @@ export interface GroupRecord {
   readonly reportedRecoveries?: number;
   /** For a retained log, the group that has lost it and that group's server, whose sign-out deletes it. @internal */
   readonly origin?: { readonly group: GroupId; readonly serverKey: string | null };
+  /** For a retained log, what the group lacked when it was compared with it. @internal */
+  readonly lost?: LostEntries;
   /**
    * Whether the member started empty and may not have finished its first download. Earlier releases do not set it.
    * @internal

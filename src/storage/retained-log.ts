@@ -12,6 +12,13 @@ export interface RetainedLog {
   readonly sessions: readonly (readonly [session: string, last: number])[];
 }
 
+/** The commands of a retained log that its group lacks. */
+export interface LostEntries {
+  readonly indexes: readonly Index[];
+  /** False if further lost commands have been compacted. */
+  readonly isComplete: boolean;
+}
+
 const isSessionId = (text: string): text is string => text.length <= 64;
 
 export function retainedLogFields({ group, applied, commit, sessions }: RetainedLog): unknown[] {

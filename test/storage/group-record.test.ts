@@ -1,5 +1,5 @@
 /** Every `Database` implementation persists every field of a `GroupRecord`. */
-import type { PersonId } from '../../src/ids.ts';
+import { hostOf, type PersonId } from '../../src/ids.ts';
 import 'fake-indexeddb/auto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,6 +44,9 @@ const full: Required<GroupRecord> = {
   ...record(group),
   account: 'auth0|zoë' as PersonId,
   staleLog: { member: record(group).member, recoveries: 1 },
+  yielded: { member: record(group).member, generation: [{ id: otherGroup, index: 24, term: 25 }] },
+  rivals: [{ host: hostOf(record(group).member), isFixed: true, generation: [{ id: group, index: 26, term: 27 }] }],
+  lost: { indexes: [28, 30], isComplete: true },
   isIncomplete: true,
   origin: { group: otherGroup, serverKey: 'K'.repeat(43) },
   timeOffset: -90_000_000_000,

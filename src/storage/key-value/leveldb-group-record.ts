@@ -12,6 +12,7 @@ import type { GroupRecord, Sighting } from '../database.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
 import { encodeRecord } from '../record-format.ts';
 import { readRetainedLog, retainedLogFields } from '../retained-log.ts';
+import { readRival, rivalFields } from '../rival.ts';
 
 const maxTextLength = 4096;
 
@@ -50,6 +51,10 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   const electedTerms = Object.values(seen).map(({ electedIn = null }) => electedIn);
   fields.push(electedTerms.some((term) => term !== null) ? electedTerms : null);
   fields.push(record.memberSince === undefined ? null : Object.entries(record.memberSince));
+  const { rivals = [], yielded, lost } = record;
+  fields.push(rivals.length === 0 ? null : rivals.map(rivalFields));
+  fields.push(yielded === undefined ? null : [yielded.member, ...generationFields(yielded.generation)]);
+  fields.push(lost === undefined ? null : [lost.isComplete, lost.indexes]);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -105,6 +110,13 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const memberSince = isAbsent()
     ? undefined
     : fields.list((list) => list.record((of) => [of.text(isText), of.integer()] as const));
+  const rivals = isAbsent() ? [] : fields.list((list) => list.record(readRival));
+  const yielded = isAbsent()
+    ? undefined
+    : fields.record((of) => ({ member: of.text(isMemberId), generation: readGeneration(of) }));
+  const lost = isAbsent()
+    ? undefined
+    : fields.record((of) => ({ isComplete: of.boolean(), indexes: of.list((list) => list.integer()) }));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -141,6 +153,9 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(idleTime && { idleTime }),
     ...(memberSince && { memberSince: Object.fromEntries(memberSince) }),
     ...(signOuts && { signOuts }),
+    ...(rivals.length > 0 && { rivals }),
+    ...(yielded && { yielded }),
+    ...(lost && { lost }),
   };
 }
 
