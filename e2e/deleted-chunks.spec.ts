@@ -5,14 +5,15 @@ import type { DeployedPage } from './pages/deployed.ts';
 
 declare const deployed: DeployedPage;
 
+const healthy = { recover: 'NOT_RECOVERABLE', yieldToSurvivor: 'NOT_RECOVERABLE' };
 /** The calls that are refused by design: a group with a quorum needs no recovery, and access control needs `may`. */
 const cases = [
   {
     kind: 'a group',
     query: '',
-    refusals: { recover: 'NOT_RECOVERABLE', users: 'NOT_SUPPORTED', people: 'NOT_SUPPORTED', invites: 'NOT_SUPPORTED' },
+    refusals: { ...healthy, users: 'NOT_SUPPORTED', people: 'NOT_SUPPORTED', invites: 'NOT_SUPPORTED' },
   },
-  { kind: 'a group with access control', query: '?access-control', refusals: { recover: 'NOT_RECOVERABLE' } },
+  { kind: 'a group with access control', query: '?access-control', refusals: healthy },
 ];
 
 const propose = (page: Page): Promise<number> => page.evaluate(() => deployed.group().propose('+1'));

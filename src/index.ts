@@ -70,6 +70,7 @@ export type { CallOptions } from './group/calls.ts';
 export type { CommandsOptions } from './group/committed-commands.ts';
 export type { GroupEvents } from './group/group-events.ts';
 export type { Group, RecoverOptions, SelectOptions } from './group/group.ts';
+export type { GroupCopy, Split } from './group/split.ts';
 export type { RoomNameOptions } from './group/group-init.ts';
 export type { OneTabContext, OneTabJob } from './group/one-tab-jobs.ts';
 export type { ReadableStore } from './observable.ts';
@@ -519,13 +520,24 @@ export function listOpenGroups(): readonly OpenGroupInfo[] {
   return hosts.opened.flatMap(({ ready }) => (ready === undefined ? [] : openGroupsOn(ready)));
 }
 
+/** Options of `listGroups`. */
+export interface ListOptions extends TabCallOptions {
+  /** Whether to include the copies that `group.listCopies` returns, while their group is stored. Default: true. */
+  readonly copies?: boolean;
+}
+
 /** Lists the groups stored in this browser, most recently used first. */
-export async function listGroups(options: TabCallOptions = {}): Promise<readonly ListedGroup[]> {
-  const read = validateTabCallOptions(options);
+export async function listGroups(options: ListOptions = {}): Promise<readonly ListedGroup[]> {
+  const { copies = true, ...read } = object<ListOptions>({ ...tabValidators, signal: validateSignal, copies: flag })(
+    options,
+  );
   const { signal } = read;
   throwIfAborted(signal);
   const list = useHost(read, async (host) => {
-    const records = await host.groups();
+    const all = await host.groups();
+    const isCopy = ({ origin }: GroupRecord): boolean =>
+      origin !== undefined && all.some(({ group }) => group === origin.group);
+    const records = all.filter((record) => copies || !isCopy(record));
     const listed = await Promise.all(records.map(async (record) => describe(record, await host.waiting(record))));
     return listed.sort((one, other) => (other.usedAt ?? 0) - (one.usedAt ?? 0));
   });

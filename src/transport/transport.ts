@@ -318,9 +318,15 @@ export interface GroupEntry {
   /**
    * Called when a host with a different generation requests admission. That host has been sent our generation, and its
    * request will be refused.
-   * @returns true if the remote generation supersedes ours but this host does not adopt it; the refusal then says so
+   * @param host the peer's id on this link, which differs between the tabs of a browser
+   * @returns true if the remote generation has a recovery that this host rejects; the refusal then says so
    */
-  readonly onOtherGeneration?: (theirs: Generation, kind: AccessKind, host: HostId) => Promise<boolean>;
+  readonly onOtherGeneration?: (
+    theirs: Generation,
+    kind: AccessKind,
+    host: HostId,
+    claim: { readonly member: NodeId; readonly machineVersion?: number },
+  ) => Promise<boolean>;
   /**
    * Returns whether this host wants the topic's bootstrap token, or undefined if it only waits for another host's
    * group. Absent if there is no group to bootstrap.

@@ -4,7 +4,13 @@
  */
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import { type Generation, isDroppedBy, isLostBy, type Recovery } from '../../identity/group-generation.ts';
+import {
+  type Generation,
+  isDroppedBy,
+  isLostBy,
+  type Recovery,
+  sharedLength,
+} from '../../identity/group-generation.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { tableAtLogEndOf, tableOf } from './member/access-policy.ts';
@@ -62,7 +68,7 @@ export class RecoveryPolicy {
   }
 
   /**
-   * Returns whether, according to our table, every recovery between our generation and `theirs` was forced by an owner
+   * Returns whether, according to our table, every recovery in `theirs` but not in ours was forced by an owner
    * or the group's server (P14). A recovery that has entries which we lack is also accepted from any other user whom we
    * do not know to be removed or demoted. A stale store may lack any entry. Always true without access control.
    */
@@ -71,7 +77,7 @@ export class RecoveryPolicy {
     const table = await this.#tableAtLogEnd(stale ?? this.#replica);
     if (table?.isEnabled !== true) return true;
     const [last = null] = this.#replica.member.logTail(1);
-    for (let count = this.#generation().length + 1; count <= theirs.length; count++) {
+    for (let count = sharedLength(this.#generation(), theirs) + 1; count <= theirs.length; count++) {
       const began = theirs.slice(0, count);
       const browser = await recoveredBy(this.#record.group, began);
       const recovery = began.at(-1);

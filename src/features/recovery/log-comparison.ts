@@ -4,7 +4,8 @@ import type { SessionId } from '../../machine/log-command.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { missingIds } from '../../machine/command-ids.ts';
+import { missingIds, proposalIn } from '../../machine/command-ids.ts';
+import type { LostEntries } from '../../storage/retained-log.ts';
 
 /** Returns how far a member has applied its log. */
 export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
@@ -45,6 +46,24 @@ export function lostIds(
   entries: readonly Entry[],
 ): readonly string[] {
   return missingIds({ sessions, entries }, (session) => machine.lastOf(session));
+}
+
+/** Returns the result of `missingCommands` in the form in which the retained log's record stores it. */
+export function lostEntries(
+  { components: { machine } }: Member<unknown, never, unknown>,
+  { sessions }: LogProgress,
+  entries: readonly Entry[],
+  missing: readonly LogEntry<unknown>[],
+): LostEntries {
+  const logged = new Set(
+    entries.flatMap((entry) => proposalIn(entry) ?? []).map((it) => `${it.session}#${it.sequence}`),
+  );
+  // Compaction removes a prefix of the log, so a session that has its first missing proposal has the later ones too.
+  const isComplete = sessions.every(([session, last]) => {
+    const firstMissing = machine.lastOf(session as SessionId) + 1;
+    return firstMissing > last || logged.has(`${session}#${firstMissing}`);
+  });
+  return { indexes: missing.filter(({ command }) => command !== null).map(({ index }) => index), isComplete };
 }
 
 /** An object, so that a mutant of the simulated year can replace the comparison. */

@@ -12,6 +12,7 @@ import { noSnapshot } from '../../storage/new-member.ts';
 import type { LogPart, LogRequest } from '../../transport/messages.ts';
 import type { PeerLink } from '../../transport/transport.ts';
 import { encodeEntries, encodeOutline, endOf, outlineOf, partBytes } from './log-parts.ts';
+import { relationOf } from '../../identity/group-generation.ts';
 import { generationOfLog } from './new-generation.ts';
 import { copyLogOf } from './running-log.ts';
 
@@ -59,7 +60,7 @@ export class LogSource implements GroupFeature {
   async #readStore(): Promise<CommittedState | null> {
     const { database } = this.#context.platform;
     const record = await database.group(this.#context.record.group);
-    if (record === null || generationOfLog(record).length < (record.generation?.length ?? 0)) return null;
+    if (record === null || relationOf(generationOfLog(record), record.generation ?? []) !== 'same') return null;
     // An application's own `Database` cannot be read while its member runs, and a backend stores no log.
     const stored = await database.wholeLog?.(storeOf(record));
     return stored && endOf(outlineOf(stored.state)).index > 0

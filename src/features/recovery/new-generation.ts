@@ -9,15 +9,22 @@ import { emptyState } from '../../core/initial-state.ts';
 import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
-import { copiedFrom, type Generation, type Recovery } from '../../identity/group-generation.ts';
+import {
+  copiedFrom,
+  type Generation,
+  type Recovery,
+  relationOf,
+  sharedLength,
+} from '../../identity/group-generation.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
 import { signGeneration } from '../../identity/recovery-proof.ts';
 import type { GroupId, RandomBytes } from '../../ids.ts';
 import type { CommittedState } from '../../storage/cross-tab-database.ts';
-import { type Database, type GroupRecord, storeOf } from '../../storage/database.ts';
+import { type Database, type GroupChange, type GroupRecord, storeOf } from '../../storage/database.ts';
 import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMember } from '../../storage/new-member.ts';
 import { withAllCommitted } from '../../storage/restore-backup.ts';
+import type { LostEntries } from '../../storage/retained-log.ts';
 import { loadFrom, resultOf } from '../../storage/storage.ts';
 
 /** The state in a backup file or store. Its log may extend beyond its commit index. */
@@ -57,7 +64,9 @@ export async function forceNewGeneration(
 ): Promise<void> {
   // Re-read the record: since the group was opened, access control may have been enabled or the generation changed.
   const latest = (await database.group(record.group)) ?? record;
-  const { keys, generation = [] } = latest;
+  const { keys } = latest;
+  // A host that has yielded in a split, but never reached the survivor, continues its own side again (M25).
+  const generation = yieldedGeneration(latest) ?? latest.generation ?? [];
   await replace(database, latest, random, async (stored, member) => {
     const { state, read } = backup ?? { state: stored };
     const { index, term } = state.entries.at(-1) ?? state.start;
@@ -100,36 +109,52 @@ export function replaceMember(
   return replace(database, record, random, () => Promise.resolve(backup));
 }
 
-/** Returns the generation in which the member's log was written, which for a stale store can precede the record's. */
-export function generationOfLog({ generation = [], member, staleLog }: GroupRecord): Generation {
-  return staleLog?.member === member ? generation.slice(0, staleLog.recoveries) : generation;
+function yieldedGeneration({ member, yielded }: GroupRecord): Generation | undefined {
+  return yielded?.member === member ? yielded.generation : undefined;
 }
 
-/** Returns the fields that move a record to a later generation, while its store stays in the earlier one. */
-export function leavingStoreBehind(
-  record: GroupRecord,
-  generation: Generation,
-): Required<Pick<GroupRecord, 'generation' | 'staleLog'>> {
-  return { generation, staleLog: { member: record.member, recoveries: generationOfLog(record).length } };
+/** Returns the generation in which the member's log was written, which for a stale store is not the record's. */
+export function generationOfLog(record: GroupRecord): Generation {
+  const { generation = [], member, staleLog } = record;
+  return (
+    yieldedGeneration(record) ?? (staleLog?.member === member ? generation.slice(0, staleLog.recoveries) : generation)
+  );
+}
+
+/** Returns the fields that move a record to another generation, while its store stays where it is. */
+export function leavingStoreBehind(record: GroupRecord, generation: Generation): GroupChange {
+  const { member } = record;
+  const ofLog = generationOfLog(record);
+  const staleLog = { member, recoveries: sharedLength(ofLog, generation) };
+  const isApart = relationOf(ofLog, generation) === 'apart';
+  return { generation, staleLog, ...(isApart && { yielded: { member, generation: ofLog } }) };
+}
+
+/** The decision to retain a log. */
+export interface Retention {
+  /** Absent if the log has yet to be compared with the group. */
+  readonly lost?: LostEntries;
+  /** Receives the id of the group that holds the log, before the member is replaced. */
+  stored(kept: GroupId): Promise<void> | void;
 }
 
 /**
  * Replaces this host's member, whose store is cloned or stale, with an empty member that rejoins the group under a new
  * id. Commands that exist only in the old store are retained (rule I4).
  * @param inspectLog receives the old store's log. It returns null if the group already has all of it. Otherwise the old
- *   store is retained as a separate group, and the returned callback receives that group's id before the member is
- *   replaced.
+ *   store is retained as a separate group.
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
 export async function replaceClonedMember(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
-  inspectLog: (entries: readonly Entry[]) => ((kept: GroupId) => Promise<void> | void) | null,
+  inspectLog: (entries: readonly Entry[]) => Retention | null,
 ): Promise<void> {
   const preserve: PreserveStore = async (state, read) => {
-    const notify = inspectLog(state.entries);
-    if (notify === null) return;
+    const retention = inspectLog(state.entries);
+    if (retention === null) return;
+    const { lost } = retention;
     const group = newGroupId(random);
     const member = newMemberId(database.host, random);
     const { machine, name } = record;
@@ -142,11 +167,12 @@ export async function replaceClonedMember(
       machine,
       signaling: null,
       origin: { group: record.group, serverKey: serverKeyOf(record.signaling) },
+      ...(lost && { lost }),
       ...(name !== undefined && { name }),
       ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),
     };
     await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
-    await notify(group);
+    await retention.stored(group);
   };
   const { generation = [] } = record;
   await replace(database, record, random, () => Promise.resolve({ state: emptyState([]), generation }), preserve);

@@ -5,10 +5,11 @@
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import { randomOf } from '../../host/platform.ts';
-import { type Generation, isDroppedBy, type Recovery } from '../../identity/group-generation.ts';
+import { type Generation, isDroppedBy, type Recovery, sharedLength } from '../../identity/group-generation.ts';
+import type { GroupId } from '../../ids.ts';
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { logComparison, lostIds, progressOf } from './log-comparison.ts';
+import { logComparison, lostEntries, lostIds, progressOf } from './log-comparison.ts';
 import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './new-generation.ts';
 import { replaceRecoveredMember, addRetainedLog, settleWhenReceived } from './retained-logs.ts';
 import type { LossReports } from './loss-reports.ts';
@@ -47,7 +48,8 @@ export function stepDown(
   const lost = log.filter((entry) => dropping !== null && entry.command !== null && isDroppedBy(dropping, entry));
   const progress = progressOf(networked.member);
   const losses = dropping === null ? [] : [...(policy?.lostBy(dropping) ?? [])];
-  if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
+  // An outbox sends its commands again, so only the comparison after reopening can tell.
+  if (lost.length > 0) losses.push(`${lost.length} commands from this tab may be lost`);
   const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
   const message = `the group was force-recovered or restored by another member${what}: open it again`;
   const end = (): void => {
@@ -80,6 +82,39 @@ export function stepDown(
   void context.replicas.change(persistGeneration).then(end, end);
 }
 
+/**
+ * Leaves this side of a split for the generation `survivor`, in one write that deletes nothing (M25). The store is only
+ * marked as stale. Like that of a clone, it is replaced once the survivor's majority has confirmed its state, and after
+ * a copy has been stored (I4). Stops the replica, so that the application reopens it.
+ */
+export async function yieldTo(
+  { replicas, platform, record }: FeatureContext,
+  policy: RecoveryPermissions | null,
+  current: Generation,
+  survivor: Generation,
+): Promise<void> {
+  const { database } = platform;
+  const storeLost = policy?.retainLost(forkOf(current, survivor));
+  const yielded = replicas.change(async () => {
+    await storeLost?.();
+    const latest = (await database.group(record.group)) ?? record;
+    await database.updateGroup(record.group, { ...leavingStoreBehind(latest, survivor), isCopy: true });
+  });
+  replicas.networked.stop(new RaftError('RECOVERED', 'this tab has yielded to the other side of a split: reopen it'));
+  await yielded;
+}
+
+/** Returns a log position after which two sides of a split may differ: the lower of those from which they started. */
+function forkOf(ours: Generation, theirs: Generation): Recovery {
+  const fork = sharedLength(ours, theirs);
+  const starts = [...ours.slice(fork), ...theirs.slice(fork)];
+  return starts.reduce((one, other) => ({
+    ...other,
+    index: Math.min(one.index, other.index),
+    term: Math.min(one.term, other.term),
+  }));
+}
+
 /** See `CloneDetection.replaceStaleStore`. */
 export async function replaceStaleStore(
   context: FeatureContext,
@@ -88,12 +123,12 @@ export async function replaceStaleStore(
 ): Promise<void> {
   const { record, platform, replicas } = context;
   const { database } = platform;
-  const stored = (await database.group(record.group)) ?? record;
-  await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
+  const latest = (await database.group(record.group)) ?? record;
+  await replaceClonedMember(database, latest, randomOf(platform), (entries) => {
     const progress = progressOf(replicas.visible.member);
     const missing = logComparison.missingCommands(member, progress, entries);
     if (missing === null) return null;
-    return async (retained) => {
+    const stored = async (retained: GroupId): Promise<void> => {
       // A log-only member has no application to report to.
       if (!isLogOnly(context.machine.version)) {
         await addRetainedLog(database, record.group, { ...progress, group: retained });
@@ -101,5 +136,6 @@ export async function replaceStaleStore(
       }
       losses.report(retained, missing, lostIds(member, progress, entries));
     };
+    return { lost: lostEntries(member, progress, entries, missing), stored };
   });
 }

@@ -13,7 +13,7 @@ import type { LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { type GroupRecord, storeOf, type Database } from '../../storage/database.ts';
 import { loadFrom } from '../../storage/storage.ts';
-import { logComparison, lostIds } from './log-comparison.ts';
+import { logComparison, lostEntries, lostIds } from './log-comparison.ts';
 import { replaceClonedMember } from './new-generation.ts';
 import type { LossReports } from './loss-reports.ts';
 import type { RetainedLog } from '../../storage/retained-log.ts';
@@ -44,7 +44,7 @@ export function settleWhenReceived({ record, platform, group, replicas }: Featur
 }
 
 /** Reads without fencing if the database can, because the application may have opened the retained group. */
-async function entriesOf(database: Database, store: GroupId): Promise<readonly Entry[]> {
+export async function entriesOf(database: Database, store: GroupId): Promise<readonly Entry[]> {
   const whole = await database.wholeLog?.(store);
   if (whole) return whole.state.entries;
   const storage = database.storage(store);
@@ -66,7 +66,7 @@ export function replaceRecoveredMember(
   const { database } = platform;
   const isNeeded = !isLogOnly(machine.version);
   const retain = (group: GroupId): Promise<void> => addRetainedLog(database, record.group, { ...progress, group });
-  return replaceClonedMember(database, record, randomOf(platform), () => (isNeeded ? retain : null));
+  return replaceClonedMember(database, record, randomOf(platform), () => (isNeeded ? { stored: retain } : null));
 }
 
 /**
@@ -89,6 +89,7 @@ export async function compareRetainedLogs(
       if (replicas.isStopped()) return;
       const missing = logComparison.missingCommands(member, log, entries);
       if (missing !== null) {
+        await database.updateGroup(log.group, { lost: lostEntries(member, log, entries, missing) });
         losses.report(log.group, missing, lostIds(member, log, entries));
         settleWhenReceived(context, log.group);
         continue;

@@ -201,7 +201,7 @@ export class GroupAdmissions {
       if (relationOf(entry.generation ?? [], generation) !== 'same') {
         await this.#proveAccess(group);
         const rejectsRecovery =
-          (await entry.onOtherGeneration?.(generation, kind, host)) === true && supports(peer, 'accessControl');
+          (await entry.onOtherGeneration?.(generation, kind, host, claim)) === true && supports(peer, 'accessControl');
         if (rejectsRecovery)
           throw new RefusalError(
             'recovered-twice',

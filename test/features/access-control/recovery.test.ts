@@ -282,7 +282,7 @@ test('I4 the separate group that is retained from a cloned store has all command
   const database = browsers.databases[1] ?? expect.fail();
   const record = (await database.group(first.id)) ?? expect.fail();
   const kept: GroupId[] = [];
-  await replaceClonedMember(database, record, random, () => (group) => void kept.push(group));
+  await replaceClonedMember(database, record, random, () => ({ stored: (group) => void kept.push(group) }));
   const copy = (await database.group(kept[0] ?? first.id)) ?? expect.fail();
   expect(copy.group).not.toBe(first.id);
   const host = await browsers.browser(1);

@@ -1,0 +1,21 @@
+/** The public types for a split, and for the copies that keep what a recovery has dropped. */
+import type { GroupId } from '../ids.ts';
+
+/** Two or more sides have each forced a recovery, and now have separate histories. See `Group.split`. */
+export interface Split {
+  /** Whether this side's history stays. Every side computes the same survivor, and only the others can yield. */
+  readonly isSurvivor: boolean;
+}
+
+/** A local group that keeps a history which this browser has given up. See `Group.listCopies`. */
+export interface GroupCopy<Command> {
+  /** Open it with `openGroup` to read its state, and delete it with `forgetGroup`. */
+  readonly id: GroupId;
+  /**
+   * The commands that the group lacked when the copy was made, in log order, by any user. They include rejected
+   * commands, and those that an outbox has sent again since.
+   */
+  readonly commands: readonly Command[];
+  /** False if `commands` may lack some, for example because they were compacted. The copy's state has their effects. */
+  readonly isComplete: boolean;
+}
