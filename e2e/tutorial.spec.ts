@@ -10,6 +10,7 @@ import { decompress, extract, releases } from '../test/released/archives.ts';
 import { expect, test as base } from './fixtures.ts';
 import { LocalCloudflare } from './local-cloudflare.ts';
 import { TutorialSteps } from './tutorial-steps.ts';
+import { expectWorkerRoutes } from './worker-routes.ts';
 
 const test = base.extend<{ steps: TutorialSteps; visitor: () => Promise<Page> }>({
   async steps({ profile }, use) {
@@ -89,6 +90,7 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
     const ben = await visitor();
     const address = `http://localhost:${steps.ports.files}`;
     await expect.poll(async () => (await fetch(`${address}/main.js`)).status).toBe(200);
+    await expectWorkerRoutes(address);
     await share(`${address}/boards/7`, first, ben);
 
     // The creator leaves, and sees all changes after returning.
@@ -309,6 +311,7 @@ test('the template of the signaling Worker shares its counter at a route @long',
   cpSync(at('examples/signaling-worker'), steps.folder, { recursive: true });
   steps.run(`npm install ${steps.tarball}`);
   await steps.start(`npm start -- --port ${port}`, port);
+  await expectWorkerRoutes(`http://localhost:${port}`);
   const ann = await visitor();
   const ben = await visitor();
   await ann.goto(`http://localhost:${port}/boards/7`);

@@ -33,7 +33,7 @@ const config = {
   compatibility_flags: ['nodejs_compat'],
   // As Wrangler's step, the slow build starts only after the version of Node has been checked.
   build: { command: 'npm run docs -- --worker' },
-  assets: { directory: 'site', not_found_handling: '404-page' },
+  assets: { directory: 'site', binding: 'FLOTILLA_ASSETS', not_found_handling: '404-page' },
   durable_objects: { bindings: [{ name: 'SIGNALING', class_name: 'SignalingObject' }] },
   migrations: [{ tag: 'v1', new_sqlite_classes: ['SignalingObject'] }],
 };

@@ -18,6 +18,21 @@ const missingBinding = 'add {"name":"SIGNALING","class_name":"SignalingObject"} 
 
 export const plain = (status: number, text: string): Response => new Response(`${text}\n`, { status });
 
+interface AssetsEnv {
+  readonly FLOTILLA_ASSETS?: { fetch(request: Request): Promise<Response> };
+}
+
+/**
+ * Returns a request for a page to the site's static files, where `not_found_handling` applies. Cloudflare does that
+ * only for `Sec-Fetch-Mode: navigate`, which Firefox does not send through a service worker. Browsers do not accept
+ * HTML by name when they load a script, so a missing one gets 404. With `run_worker_first`, it would get the page.
+ * The binding is not the usual `ASSETS`, because an application with that one may rely on the 404.
+ */
+function pageFallback(request: Request, { FLOTILLA_ASSETS: assets }: AssetsEnv): Promise<Response> | Response {
+  const wantsPage = request.headers.get('accept')?.includes('text/html') === true;
+  return wantsPage && assets !== undefined ? assets.fetch(request) : plain(404, 'not found');
+}
+
 export class SignalingRouter {
   readonly #config: SignalingConfig;
   /** The access check for each `env`. It outlives a request, because it limits the rate of its warnings. */
@@ -31,7 +46,8 @@ export class SignalingRouter {
     const env = Object(given) as object;
     const path = new URL(request.url).pathname.replace(/\/$/, '');
     if (path === '/signaling') return this.#connect(request, env);
-    if (path !== '/ice-servers') return plain(404, 'not found');
+    if (path.startsWith('/signaling/')) return plain(404, 'not found');
+    if (path !== '/ice-servers') return pageFallback(request, env);
     if (!this.allowsOrigin(request, env)) return plain(403, originRefused.message);
     return this.withCors(await this.#iceServers(request, env), request, env);
   }

@@ -51,6 +51,9 @@ export interface SignalingObject {
 export interface SignalingWorker<Env> {
   /** The Durable Object class. Export it from the Worker's main module, and bind it with SQLite storage. */
   readonly SignalingObject: new (context: object, env: Env) => SignalingObject;
-  /** Handles `/signaling` and `/ice-servers`. Any other path gets the status 404. */
+  /**
+   * Handles `/signaling` and `/ice-servers`. Any other path gets the status 404, except that a request for HTML goes to
+   * the site's static files if those are bound as `FLOTILLA_ASSETS`.
+   */
   readonly fetch: (request: Request, env: Env) => Promise<Response>;
 }
