@@ -1,0 +1,195 @@
+/** The starter's service worker, on a bad network and across deployments. `board-week.spec.ts` has the real board. */
+import { join } from 'node:path';
+import { openBrowser } from '../scripts/shared/chromium.ts';
+import { Firefox, type FirefoxTab } from './firefox.ts';
+import { expect, test as base } from './fixtures.ts';
+import { type Fault, UnreliableSite } from './unreliable-site.ts';
+
+declare const application: { readonly name: string; loadLazily(): Promise<string> };
+
+type Tab = Pick<FirefoxTab, 'go' | 'evaluate'>;
+
+interface Fixtures {
+  readonly engine: 'Chromium' | 'Firefox';
+  readonly site: UnreliableSite;
+  /** Opens a board's address in a new tab of the test's browser. */
+  readonly open: () => Promise<Tab>;
+}
+
+const test = base.extend<Fixtures>({
+  engine: ['Chromium', { option: true }],
+  async site({ profile }, use) {
+    const site = await UnreliableSite.open(join(profile, 'site'));
+    await use(site);
+    site.close();
+  },
+  async open({ engine, profile, site }, use) {
+    const address = `${site.address}/boards/7`;
+    if (engine === 'Firefox') {
+      const firefox = await Firefox.launch(profile);
+      test.skip(firefox === null, 'Firefox is not installed');
+      if (firefox === null) return;
+      await use(() => firefox.open(address));
+      await firefox.close();
+      return;
+    }
+    const context = await openBrowser(join(profile, 'browser'));
+    await use(async () => {
+      const page = await context.newPage();
+      await page.goto(address);
+      return { go: async (url) => void (await page.goto(url)), evaluate: page.evaluate.bind(page) as Tab['evaluate'] };
+    });
+    await context.close();
+  },
+});
+
+const everything = /^/;
+const disconnect: Fault = (response) => response.destroy();
+const faults: Readonly<Record<string, Fault>> = {
+  'the connection is cut': disconnect,
+  'the status is 503': (response) => response.writeHead(503).end('later'),
+  'the status is 429': (response) => response.writeHead(429).end('quota'),
+  'the headers hang': () => undefined,
+  'the body hangs': (response, file) => response.write(file.subarray(0, -5)),
+};
+
+/** Returns the names of the builds that the page's script and its lazy chunk belong to. */
+const buildsIn = (tab: Tab): Promise<string[]> =>
+  tab.evaluate(async () => [application.name, await application.loadLazily()]);
+
+async function expectBuild(tab: Tab, name: string): Promise<void> {
+  expect(await buildsIn(tab)).toEqual([name, name]);
+}
+
+const cachedPaths = (tab: Tab): Promise<string[]> =>
+  tab.evaluate(async () => {
+    const requests = await (await caches.open('application')).keys();
+    return requests.map(({ url }) => new URL(url).pathname).toSorted();
+  });
+
+async function expectCached(tab: Tab, ...builds: readonly string[][]): Promise<void> {
+  await expect.poll(() => cachedPaths(tab)).toEqual(['/', ...builds.flat()].toSorted());
+  await expect
+    .poll(() => tab.evaluate(async () => (await navigator.serviceWorker.ready).active?.state))
+    .toBe('activated');
+}
+
+/** Deploys a build, and opens a tab that caches it. */
+async function firstVisit({ site, open }: Omit<Fixtures, 'engine'>, isReleased = false) {
+  const scripts = await site.deploy('first', { isReleased });
+  const tab = await open();
+  await expectCached(tab, scripts);
+  return { tab, scripts };
+}
+
+for (const engine of ['Chromium', 'Firefox'] as const) {
+  test.describe(engine, () => {
+    test.use({ engine });
+    const short = { tag: engine === 'Firefox' ? ['@long'] : [] };
+
+    test('opens the stored build while the host fails, and the newest afterwards', short, async ({ site, open }) => {
+      await firstVisit({ site, open });
+      for (const [name, fault] of Object.entries(faults)) {
+        site.fail(everything, fault);
+        await test.step(name, async () => expectBuild(await open(), 'first'));
+      }
+      await site.deploy('second');
+      site.heal();
+      await expectBuild(await open(), 'second');
+    });
+
+    for (const paths of [/manifest/, /assets\/lazy/]) {
+      test(`opens the stored build while ${paths} of a new one fails @long`, async ({ site, open }) => {
+        const { tab, scripts } = await firstVisit({ site, open });
+        await site.deploy('second');
+        for (const [name, fault] of Object.entries(faults)) {
+          site.fail(paths, fault);
+          await test.step(name, async () => expectBuild(await open(), 'first'));
+          await expectCached(tab, scripts);
+        }
+        site.heal();
+        await expectBuild(await open(), 'second');
+      });
+    }
+
+    test('neither caches nor serves the page in place of a missing script', short, async ({ site, open }) => {
+      const { scripts } = await firstVisit({ site, open });
+      for (const missing of await site.deploy('second')) {
+        await site.deploy('second');
+        site.remove(missing);
+        const tab = await open();
+        await expectBuild(tab, 'first');
+        await expectCached(tab, scripts);
+        expect(await tab.evaluate(async (path) => (await fetch(String(path))).status, missing)).toBe(404);
+      }
+    });
+
+    test('follows deployments and a rollback, keeps two builds, and breaks no tab', short, async ({ site, open }) => {
+      const { tab: oldest, scripts } = await firstVisit({ site, open });
+      const tabs: [Tab, string][] = [[oldest, 'first']];
+      let previous = scripts;
+      for (const name of ['second', 'third', 'fourth', 'third', 'fifth']) {
+        const current = await site.deploy(name);
+        const tab = await open();
+        expect(await tab.evaluate(() => application.name)).toBe(name);
+        await expectCached(tab, previous, current);
+        tabs.push([tab, name]);
+        previous = current;
+      }
+      for (const [tab, name] of tabs) await expectBuild(tab, name);
+      site.fail(everything, disconnect);
+      await expectBuild(await open(), 'fifth');
+    });
+
+    test('caches a build in the background if the host is too slow to wait for @long', async ({ site, open }) => {
+      const { scripts } = await firstVisit({ site, open });
+      const newer = await site.deploy('second');
+      site.fail(/boards/, () => undefined);
+      const tab = await open();
+      await expectBuild(tab, 'first');
+      await expectCached(tab, scripts, newer);
+    });
+
+    test('gets the newest build although the host refuses its routes @long', async ({ site, open }) => {
+      await firstVisit({ site, open });
+      for (const status of [404, 429]) {
+        await site.deploy(`after ${status}`);
+        site.fail(/boards/, (response) => response.writeHead(status).end());
+        await expectBuild(await open(), `after ${status}`);
+      }
+    });
+
+    test('opens a build that it cannot cache, other pages and redirects @long', async ({ site, open }) => {
+      const { tab, scripts } = await firstVisit({ site, open });
+      site.fail(/sign-in/, (response) => response.writeHead(302, { location: '/about.html' }).end());
+      await tab.go(`${site.address}/sign-in`);
+      expect(await tab.evaluate(() => [location.pathname, document.title])).toEqual(['/about.html', 'About']);
+
+      await site.deploy('second');
+      site.remove('/build-manifest.json');
+      await expectBuild(await open(), 'second');
+      await expectCached(tab, scripts);
+      site.fail(everything, disconnect);
+      await expectBuild(await open(), 'first');
+    });
+
+    test('takes over from the service worker of 0.7.0, and its open tab still works @long', async ({ site, open }) => {
+      const { scripts } = await firstVisit({ site, open }, true);
+      const old = await open();
+      await old.evaluate(() => {
+        navigator.serviceWorker.addEventListener('controllerchange', () => (document.title = 'replaced'));
+      });
+      const second = await site.deploy('second');
+      await expectBuild(await open(), 'second');
+      await expect.poll(() => old.evaluate(() => document.title)).toBe('replaced');
+      await expectCached(old, scripts, second);
+      await expectBuild(old, 'first');
+
+      site.fail(everything, () => undefined);
+      await expectBuild(await open(), 'second');
+      site.heal();
+      const third = await site.deploy('third');
+      await expectCached(await open(), second, third);
+    });
+  });
+}
