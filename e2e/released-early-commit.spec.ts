@@ -1,6 +1,6 @@
 /** R28, Q10: tabs that ask for early commits share a group with the tabs of each release. */
 import { EarlyCommits } from '../test/early-commits.ts';
-import { type Release, releases } from '../test/released/archives.ts';
+import { makesOffers, type Release, releases } from '../test/released/archives.ts';
 import type { ClusterFixtures } from '../toolkit/playwright/index.ts';
 import { expect, test, type TestFixtures } from './fixtures.ts';
 import type { LibraryOptions, ListMember } from './library.ts';
@@ -33,7 +33,7 @@ async function writeAndRead(...members: readonly ListMember[]): Promise<void> {
 }
 
 for (const release of releases) {
-  test(`release ${release} leads tabs that ask, and offers begin when one of them succeeds it @long`, async ({
+  test(`release ${release} leads tabs that ask, and they get offers once one of them succeeds it @long`, async ({
     cluster,
     lists,
   }) => {
@@ -43,7 +43,7 @@ for (const release of releases) {
     const guest = await join({ guest: true });
     for (const voter of voters) await old.promote(voter);
     await writeAndRead(old, ...voters, guest);
-    expect((await earlyCommitsOf(...voters, guest)).offers).toBe(0);
+    expect((await earlyCommitsOf(...voters, guest)).offers > 0).toBe(makesOffers(release));
 
     await old.crash();
     await writeAndRead(...voters, guest);

@@ -19,6 +19,7 @@ const withBuild = (url: string, build: Build): string =>
 const words = (count: number): string[] => Array.from({ length: count }, (_, i) => `word ${i + 1}`);
 
 for (const [first, second, long] of [
+  ['fece9267', 'today', ' @long'],
   ['29316d1d', 'today', ' @long'],
   ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
@@ -102,6 +103,7 @@ const enterWithRoles: Enter = (tab, to) =>
   );
 
 for (const [first, second, long] of [
+  ['fece9267', 'today', ' @long'],
   ['29316d1d', 'today', ' @long'],
   ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
@@ -191,6 +193,8 @@ const enterRoom =
     );
 
 for (const [first, second] of [
+  ['fece9267', 'today'],
+  ['today', 'fece9267'],
   ['29316d1d', 'today'],
   ['today', '29316d1d'],
 ] as const) {

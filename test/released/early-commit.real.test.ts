@@ -21,6 +21,7 @@ import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { FaultyLink, type LinkFaults, noFaults } from '../../toolkit/testing/faulty-link.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { EarlyCommits } from '../early-commits.ts';
+import { makesOffers, releases } from './archives.ts';
 import { released } from './released-code.ts';
 import { importPackage, unpackModules } from './released-package.ts';
 import { notesBy } from './server-groups.ts';
@@ -119,8 +120,8 @@ async function underCurrentLeader(release: NodeRelease, leaderOptions: Options =
   return { leader, follower, old };
 }
 
-describe.each(['3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d'] as const)('release %s', (release) => {
-  test('leads voters and a guest that ask, and offers begin when a current member succeeds it', async () => {
+describe.each(releases.filter((release) => release !== '9e36701'))('release %s', (release) => {
+  test('leads voters and a guest that ask, and they get offers once a current member succeeds it', async () => {
     const old = await openReleased(release, await signalingUrl(), manual);
     const one = await openAsking(old, manual);
     const other = await openAsking(old, manual);
@@ -128,7 +129,7 @@ describe.each(['3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d'] as con
     await promote(old, one.group, other.group);
     await writeAndRead(old, one.group, other.group, guest.group);
     expect(old.status().member.role).toBe('leader');
-    expect([one, other, guest].map(({ early }) => early.offers)).toEqual([0, 0, 0]);
+    expect([one, other, guest].some(({ early }) => early.offers > 0)).toBe(makesOffers(release));
 
     old.close();
     await writeAndRead(one.group, other.group, guest.group);
@@ -176,7 +177,7 @@ describe.each(['3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d'] as con
     await expect.poll(() => creator.group.status().member.role, patiently).toBe('follower');
     const members = [creator, await openAsking(creator.group), await openAsking(creator.group, { guest: true })];
     await writeAndRead(...members.map(({ group }) => group));
-    expect(members.map(({ early }) => early.offers)).toEqual([0, 0, 0]);
+    expect(members.some(({ early }) => early.offers > 0)).toBe(makesOffers(release));
   });
 
   test("follows today's server, and reads each command that another member has committed early", async () => {

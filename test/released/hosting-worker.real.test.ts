@@ -1,4 +1,4 @@
-/** The hosting Worker replaces the signaling Worker of release 0.6.0, and is rolled back to it, in workerd. */
+/** The hosting Worker replaces the Worker of a release, and is rolled back to it, in workerd. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import * as today from '../../src/node/index.ts';
@@ -54,4 +54,27 @@ test('keeps a room, a link and an open page of 29316d1d through a deployment, a 
     await newcomer.barrier();
     expect(newcomer.state).toEqual(['before', 'hosted', 'rolled back', 'redeployed']);
   }
+}, 120_000);
+
+test("the hosting Worker of fece9267 and today's continue each other's group, under pages of both", async () => {
+  const released = await importPackage('fece9267');
+  const releasedEntry = workerEntry('', 'hostingWorker', join(unpackModules('fece9267'), 'edge/index.js'));
+  const workerd = await startWorker(releasedEntry);
+  const common = { server: await workerd.address('/signaling'), storage: 'memory', earlyCommit: true } as const;
+  const old = { ...common, machine: listBy(released.defineMachine) };
+  const oldPage = await opened(released.createGroup(old));
+  await expect.poll(() => ![null, oldPage.memberId].includes(oldPage.status().member.leader)).toBe(true);
+  const { invite } = oldPage;
+  await oldPage.propose('before');
+
+  await workerd.deploy(workerEntry());
+  const page = await opened(today.joinGroup({ ...common, machine: list, invite }));
+  for (const each of [oldPage, page]) await each.propose('updated', patient);
+  await workerd.deploy(releasedEntry);
+  for (const each of [oldPage, page]) await each.propose('rolled back', patient);
+  for (const each of [oldPage, page]) each.close();
+
+  const newcomer = await opened(released.joinGroup({ ...old, invite }));
+  await newcomer.barrier();
+  expect(newcomer.state).toEqual(['before', 'updated', 'updated', 'rolled back', 'rolled back']);
 }, 120_000);

@@ -40,6 +40,7 @@ const builds = {
   e52f9690: await importPackage('e52f9690'),
   b5a8a54a: await importPackage('b5a8a54a'),
   '29316d1d': await importPackage('29316d1d'),
+  fece9267: await importPackage('fece9267'),
 };
 const postgres = usePostgres();
 
@@ -97,6 +98,8 @@ describe.each([
   ['directory', 'b5a8a54a', 'today'],
   ['directory', 'today', '29316d1d'],
   ['directory', '29316d1d', 'today'],
+  ['directory', 'today', 'fece9267'],
+  ['directory', 'fece9267', 'today'],
   ['postgres', 'today', 'today'],
 ] as const)('the %s store of e52f9690, with a server of %s and pages of %s', (kind, ofServer, ofPages) => {
   const build = builds[ofServer];
@@ -178,6 +181,8 @@ test.skipIf(!hasPostgres).each([
   ['e52f9690', 'today'],
   ['today', 'b5a8a54a'],
   ['b5a8a54a', 'today'],
+  ['today', 'fece9267'],
+  ['fece9267', 'today'],
 ] as const)('a process of %s writes through a process of %s, and then takes over', async (second, first) => {
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {

@@ -1,4 +1,4 @@
-/** Today's signaling Worker opens the storage that the Worker of release 0.6.0 has written, in workerd. */
+/** Today's signaling Worker opens the storage that the Worker of a release has written, in workerd. */
 import { once } from 'node:events';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -8,7 +8,7 @@ import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { unpackModules } from './released-package.ts';
 
-/** The bindings of a Worker that was deployed with 0.6.0. */
+/** The bindings of a Worker that was deployed with 0.6.0 or 0.7.0. */
 const config = {
   durable_objects: { bindings: [{ name: 'SIGNALING', class_name: 'SignalingObject' }] },
   migrations: [{ tag: 'v1', new_sqlite_classes: ['SignalingObject'] }],
@@ -35,15 +35,18 @@ async function firstMessage(workerd: Workerd): Promise<unknown> {
   return JSON.parse(data.toString());
 }
 
-test('continues the daily count of an address after an update from 29316d1d', async () => {
-  let stored = '';
-  const library = join(unpackModules('29316d1d'), 'server/edge/signaling/index.js');
-  const released = await deploy(library, (data) => (stored = data));
-  expect(await firstMessage(released)).toMatchObject({ type: 'welcome' });
-  await released.kill();
+test.each(['29316d1d', 'fece9267'] as const)(
+  'continues the daily count of an address after an update from %s',
+  async (release) => {
+    let stored = '';
+    const library = join(unpackModules(release), 'server/edge/signaling/index.js');
+    const released = await deploy(library, (data) => (stored = data));
+    expect(await firstMessage(released)).toMatchObject({ type: 'welcome' });
+    await released.kill();
 
-  const copy = (data: string): void => cpSync(stored, data, { recursive: true });
-  const today = await deploy(resolve('src/server/edge/signaling/index.ts'), copy);
-  expect(await firstMessage(today)).toMatchObject({ type: 'welcome' });
-  expect(await firstMessage(today)).toMatchObject({ code: 'address-full' });
-});
+    const copy = (data: string): void => cpSync(stored, data, { recursive: true });
+    const today = await deploy(resolve('src/server/edge/signaling/index.ts'), copy);
+    expect(await firstMessage(today)).toMatchObject({ type: 'welcome' });
+    expect(await firstMessage(today)).toMatchObject({ code: 'address-full' });
+  },
+);

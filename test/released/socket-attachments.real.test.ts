@@ -12,13 +12,13 @@ import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { unpackModules } from './released-package.ts';
 
-const releasedSource = unpackModules('29316d1d');
-const released = (folder: string): string => join(releasedSource, folder, 'index.js');
+const buildOf = (release: '29316d1d' | 'fece9267') => (folder: string) =>
+  join(unpackModules(release), folder, 'index.js');
 const current = (folder: string): string => resolve('src', folder, 'index.ts');
-const directions = [
-  { direction: 'an update from', before: released, after: current },
-  { direction: 'a rollback to', before: current, after: released },
-];
+const directions = (['29316d1d', 'fece9267'] as const).flatMap((release) => [
+  { change: `an update from ${release}`, before: buildOf(release), after: current },
+  { change: `a rollback to ${release}`, before: current, after: buildOf(release) },
+]);
 
 /** A module, and the call of its export that creates the server. */
 type Version = readonly [module: string, call: string];
@@ -94,30 +94,27 @@ async function enter(workerd: Workerd) {
   return { socket, send, receives, name: messages[0]?.peer ?? '' };
 }
 
-test.each(directions)(
-  'signaling sockets keep their names and order after $direction 29316d1d',
-  async ({ before, after }) => {
-    const workerd = await start(signalingIn(before), signalingIn(after));
-    const ann = await enter(workerd);
-    const ben = await enter(workerd);
-    expect(await workerd.act('attachments', 'signaling')).toContainEqual({
-      name: ben.name,
-      network,
-      faults: 0,
-      lastFault: anyNumber,
-      lastReceivedAt: anyNumber,
-      topics: [{ topic, since: anyNumber, unanswered: 0, hasReply: false, joined: 1, asked: 1, isFounded: false }],
-    });
+test.each(directions)('signaling sockets keep their names and order after $change', async ({ before, after }) => {
+  const workerd = await start(signalingIn(before), signalingIn(after));
+  const ann = await enter(workerd);
+  const ben = await enter(workerd);
+  expect(await workerd.act('attachments', 'signaling')).toContainEqual({
+    name: ben.name,
+    network,
+    faults: 0,
+    lastFault: anyNumber,
+    lastReceivedAt: anyNumber,
+    topics: [{ topic, since: anyNumber, unanswered: 0, hasReply: false, joined: 1, asked: 1, isFounded: false }],
+  });
 
-    await workerd.act('deploy');
-    ann.send({ type: 'relay', topic, to: ben.name, data: 'offer' });
-    await ben.receives({ type: 'relay', from: ann.name, data: 'offer' });
-    const eve = await enter(workerd);
-    await eve.receives({ peers: [ann.name, ben.name], founding: { state: 'held', by: ann.name } });
-    ann.socket.close();
-    await eve.receives({ type: 'founding', founding: { state: 'held', by: ben.name } });
-  },
-);
+  await workerd.act('deploy');
+  ann.send({ type: 'relay', topic, to: ben.name, data: 'offer' });
+  await ben.receives({ type: 'relay', from: ann.name, data: 'offer' });
+  const eve = await enter(workerd);
+  await eve.receives({ peers: [ann.name, ben.name], founding: { state: 'held', by: ann.name } });
+  ann.socket.close();
+  await eve.receives({ type: 'founding', founding: { state: 'held', by: ben.name } });
+});
 
 // The release's fixture omits `flotilla/edge`, so today's code writes the attachment, and `suspended` pins its fields.
 test('a suspended page has the attachment of 29316d1d, and resumes from it on the same socket', async () => {
@@ -142,8 +139,30 @@ test('a suspended page has the attachment of 29316d1d, and resumes from it on th
   expect(sockets).toHaveLength(dialled);
 });
 
+const hostingIn = (module: string): Version => [module, 'hostingWorker({ hibernateAfterMs: 500 })'];
+const releasedHosting = hostingIn(buildOf('fece9267')('edge'));
+const currentHosting = hostingIn(current('server/edge'));
+
+test.each([
+  ['an update from', releasedHosting, currentHosting],
+  ['a rollback to', currentHosting, releasedHosting],
+])('a page of a hibernating hosting Worker resumes on the same socket after %s fece9267', async (_, before, after) => {
+  const workerd = await start(before, after);
+  const { host, sockets } = await countingPage();
+  onTestFinished(() => host.close());
+  const group = await host.create(list, signalingOf(await workerd.address('/signaling')));
+  await expect.poll(() => group.status().server?.isHosted).toBe(true);
+  await group.propose('milk');
+  await expect.poll(() => group.status().server, { timeout: 20_000 }).toMatchObject({ isHibernating: true });
+  const dialled = sockets.length;
+
+  await workerd.act('deploy');
+  expect(await group.propose('bread')).toBe(2);
+  expect(sockets).toHaveLength(dialled);
+});
+
 test('a hosting Worker closes a signaling socket of 29316d1d, so that its page reconnects to the others', async () => {
-  const workerd = await start(signalingIn(released), [current('server/edge'), 'hostingWorker()']);
+  const workerd = await start(signalingIn(buildOf('29316d1d')), [current('server/edge'), 'hostingWorker()']);
   const ann = await enter(workerd);
   await workerd.act('deploy');
   ann.send({ type: 'join', topic });
