@@ -2,95 +2,11 @@
  * Uses the starter by hand, on the library's sources: typing and dragging while another user edits, undo, refusals
  * and leaving. `create.spec.ts` and `board-week.spec.ts` test it as a created project.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type BrowserContext, type BrowserContextOptions, devices, type Locator, type Page } from 'playwright/test';
-import type { Plugin } from 'vite';
-import { serve, type Site } from '../scripts/shared/pages.ts';
-import { flotilla } from '../src/vite/index.ts';
-import { test as base, expect } from './fixtures.ts';
+import { devices } from 'playwright/test';
+import { expect } from './fixtures.ts';
+import { add, button, cards, centreOf, dragTo, drop, linkOf, region, starterTest, status } from './starter.ts';
 
-let site: Site;
-const directory = mkdtempSync(join(tmpdir(), 'flotilla-starter-'));
-
-const asStarter: Plugin = {
-  name: 'starter',
-  config: () => ({ base: '/', build: { manifest: 'build-manifest.json', chunkSizeWarningLimit: Infinity } }),
-};
-
-type Visit = (name: string, address?: string, device?: BrowserContextOptions) => Promise<Page>;
-
-/** `visit` opens the address in a new browser, or else starts a board there. An uncaught error fails the test. */
-const test = base.extend<{ readonly visit: Visit }>({
-  visit: async ({ browser }, use) => {
-    const contexts: BrowserContext[] = [];
-    const errors: string[] = [];
-    await use(async (name, address, device) => {
-      const context = await browser.newContext(device);
-      contexts.push(context);
-      context.on('weberror', (error) => errors.push(String(error.error())));
-      const page = await context.newPage();
-      await page.goto(address ?? site.url);
-      if (address === undefined) await button(page, 'New board').click();
-      await page.getByLabel('Your name').fill(name);
-      return page;
-    });
-    await Promise.all(contexts.map((context) => context.close()));
-    expect(errors).toEqual([]);
-  },
-});
-
-test.beforeAll(async () => {
-  site = await serve('examples/board', [
-    asStarter,
-    flotilla({ url: '/signaling', iceServers: [], store: { directory } }),
-  ]);
-});
-
-test.afterAll(async () => {
-  await site.close();
-  rmSync(directory, { recursive: true });
-});
-
-const button = (page: Page, name: string | RegExp): Locator => page.getByRole('button', { name, exact: true });
-const region = (page: Page, name: string): Locator => page.getByRole('region', { name });
-const cards = (page: Page, column: string): Locator => region(page, column).getByRole('listitem');
-const status = (page: Page): Locator => page.getByRole('main').getByRole('status');
-
-async function add(page: Page, column: string, ...texts: readonly string[]): Promise<void> {
-  for (const text of texts) {
-    await page.getByLabel(`New card in ${column}`).fill(text);
-    await page.keyboard.press('Enter');
-  }
-}
-
-async function linkOf(page: Page): Promise<string> {
-  await button(page, 'Share').click();
-  const link = await page.getByLabel('Share link').inputValue();
-  await page.keyboard.press('Escape');
-  return link;
-}
-
-async function centreOf(element: Locator): Promise<{ x: number; y: number }> {
-  const box = await element.boundingBox();
-  if (box === null) throw new Error('the element is not visible');
-  return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
-}
-
-/** Drags a card with the mouse until the column shows it, without dropping it. */
-async function dragTo(page: Page, text: string, column: string): Promise<void> {
-  await button(page, text).hover();
-  await page.mouse.down();
-  const { x, y } = await centreOf(region(page, column));
-  await page.mouse.move(x, y + 150, { steps: 10 });
-  await expect(cards(page, column).filter({ hasText: text }).first()).toBeAttached();
-}
-
-async function drop(page: Page): Promise<void> {
-  await page.mouse.up();
-  await expect(page.locator('[data-dnd-placeholder]')).toHaveCount(0);
-}
+const test = starterTest();
 
 test('cards move by mouse, keyboard and touch, and a full column returns them', async ({ visit }) => {
   const ann = await visit('Ann');
