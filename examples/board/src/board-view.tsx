@@ -2,6 +2,7 @@
 import { useEffect } from 'react';
 import { BoardColumns } from './columns.tsx';
 import { Share } from './dialogs.tsx';
+import { useStoredDrafts } from './drafts.ts';
 import { copies, useGroup } from './group.ts';
 import { People } from './people.tsx';
 import { RefusedCards } from './refused-cards.tsx';
@@ -12,6 +13,7 @@ import { useChanges } from './use-changes.ts';
 export function BoardView({ reopen }: { reopen: () => void }) {
   const group = useGroup();
   const { change, undo, redo, notice, setNotice } = useChanges();
+  useStoredDrafts(change);
 
   useEffect(() => {
     // Switches the board to the version of the reducer that this page has. The status line explains a delay.

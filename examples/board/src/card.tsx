@@ -4,9 +4,8 @@ import { isSortable, useSortable } from '@dnd-kit/react/sortable';
 import { type KeyboardEvent, useRef } from 'react';
 import { flushSync } from 'react-dom';
 import { type Card, type ColumnId, columnRules, maxTextLength } from './board.ts';
-
-/** The text that the user is typing, and the card's text when they began. */
-export type Draft = { id: string; text: string; was: string };
+import { isComposing, useDraft } from './drafts.ts';
+import type { Change } from './use-changes.ts';
 
 export const dragSettings = {
   sensors: [
@@ -32,49 +31,72 @@ export const dragSettings = {
   ],
 };
 
-type Props = {
-  card: Card;
-  column: ColumnId;
-  index: number;
-  draft: Draft | undefined;
-  setDraft: (draft: Draft | undefined) => void;
-  saveDraft: () => void;
-  remove: () => void;
-};
+type Props = { card: Card; column: ColumnId; index: number; change: Change };
 
-export function CardView({ card, column, index, draft, setDraft, saveDraft, remove }: Props) {
+type Caret = { hasFocus: boolean; selection: Parameters<HTMLTextAreaElement['setSelectionRange']> };
+
+/** The caret that each card's editor gets when it is mounted, which happens again in another column after a move. */
+const carets = new Map<string | undefined, Caret>();
+const atEnd = (hasFocus: boolean): Caret => ({ hasFocus, selection: [maxTextLength, maxTextLength] });
+
+function keepCaret(editor: HTMLTextAreaElement) {
+  const { card } = editor.dataset;
+  // A restored draft takes the focus only if no field has it.
+  const { hasFocus, selection } = carets.get(card) ?? atEnd(document.activeElement === document.body);
+  editor.setSelectionRange(...selection);
+  if (hasFocus) editor.focus();
+  return () => {
+    carets.set(card, {
+      hasFocus: document.activeElement === editor,
+      selection: [editor.selectionStart, editor.selectionEnd, editor.selectionDirection],
+    });
+  };
+}
+
+export function CardView({ card, column, index, change }: Props) {
   const { id, text } = card;
   const { ref, handleRef } = useSortable({ id, index, group: column, data: card });
+  const draft = useDraft(id, text, change);
   const textButton = useRef<HTMLButtonElement>(null);
+
+  function edit() {
+    carets.set(id, atEnd(true));
+    draft.type(text);
+  }
 
   function onKeyDown(event: KeyboardEvent) {
     const saves = event.key === 'Enter' && !event.shiftKey;
-    if (event.nativeEvent.isComposing || !(saves || event.key === 'Escape')) return;
+    if (isComposing(event) || !(saves || event.key === 'Escape')) return;
     event.preventDefault();
-    flushSync(saves ? saveDraft : () => setDraft(undefined));
+    flushSync(saves ? draft.save : draft.discard);
     textButton.current?.focus();
   }
 
   return (
     <li ref={ref} className="card">
       <button ref={handleRef} className="handle" aria-label={`Move ${text}`} />
-      {draft ? (
-        <textarea
-          aria-label="Card text"
-          autoFocus
-          maxLength={maxTextLength}
-          value={draft.text}
-          onChange={({ target }) => setDraft({ ...draft, text: target.value })}
-          onFocus={({ target }) => target.setSelectionRange(maxTextLength, maxTextLength)}
-          onBlur={saveDraft}
-          onKeyDown={onKeyDown}
-        />
-      ) : (
-        <button ref={textButton} className="text" title="Edit" onClick={() => setDraft({ id, text, was: text })}>
+      {draft.text === undefined ? (
+        <button ref={textButton} className="text" title="Edit" onClick={edit}>
           {text}
         </button>
+      ) : (
+        <textarea
+          ref={keepCaret}
+          data-card={id}
+          aria-label="Card text"
+          className="is-draft"
+          maxLength={maxTextLength}
+          value={draft.text}
+          onChange={({ target }) => draft.type(target.value)}
+          onBlur={draft.save}
+          onKeyDown={onKeyDown}
+        />
       )}
-      <button className="remove" aria-label={`Remove ${text}`} onClick={remove} />
+      <button
+        className="remove"
+        aria-label={`Remove ${text}`}
+        onClick={() => change({ op: 'remove', id, was: text })}
+      />
     </li>
   );
 }

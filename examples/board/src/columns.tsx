@@ -1,20 +1,18 @@
 /** The columns and their cards, which are edited in place and dragged with dnd-kit. */
 import { move } from '@dnd-kit/helpers';
 import { DragDropProvider, useDroppable } from '@dnd-kit/react';
-import { type ReactNode, type SubmitEvent, useEffect, useState } from 'react';
-import { type ColumnId, type Columns, columnIds, columnRules, type Command, findCard, maxTextLength } from './board.ts';
-import { CardView, type Draft, dragSettings } from './card.tsx';
+import { type ReactNode, type SubmitEvent, useState } from 'react';
+import { type ColumnId, type Columns, columnIds, columnRules, findCard, maxTextLength } from './board.ts';
+import { CardView, dragSettings } from './card.tsx';
+import { useDraft } from './drafts.ts';
 import { useReplicated } from './group.ts';
 import { Cursors } from './people.tsx';
-
-type Change = (command: Command) => boolean;
+import type { Change } from './use-changes.ts';
 
 export function BoardColumns({ change }: { change: Change }) {
   const columns = useReplicated((board) => board.columns, { optimistic: true });
   // A drag rearranges a copy of the board, so that other users' changes do not move the cards under the pointer.
   const [drag, setDrag] = useState<{ start: Columns; now: Columns }>();
-  // The draft lives here, because its card is mounted again when another user moves it to another column.
-  const [draft, setDraft] = useState<Draft>();
 
   function drop(id: string) {
     const from = drag && findCard(drag.start, id);
@@ -22,17 +20,6 @@ export function BoardColumns({ change }: { change: Change }) {
     if (!from || !to || (from.column === to.column && from.before === to.before)) return;
     change({ op: 'move', id, from: from.column, to: to.column, before: to.before });
   }
-
-  function saveDraft() {
-    const text = draft?.text.trim();
-    if (draft && text && text !== draft.was) change({ op: 'edit', id: draft.id, text, was: draft.was });
-    setDraft(undefined);
-  }
-
-  // If another user removes the card, the edit is refused, which keeps its text.
-  useEffect(() => {
-    if (draft && !findCard(columns, draft.id)) saveDraft();
-  });
 
   const shown = drag?.now ?? columns;
   return (
@@ -52,12 +39,7 @@ export function BoardColumns({ change }: { change: Change }) {
         {columnIds.map((column) => (
           <Column key={column} id={column} count={shown[column].length} change={change}>
             {shown[column].map((card, index) => (
-              <CardView
-                key={card.id}
-                {...{ card, column, index, setDraft, saveDraft }}
-                draft={draft?.id === card.id ? draft : undefined}
-                remove={() => change({ op: 'remove', id: card.id, was: card.text })}
-              />
+              <CardView key={card.id} {...{ card, column, index, change }} />
             ))}
           </Column>
         ))}
@@ -69,12 +51,11 @@ export function BoardColumns({ change }: { change: Change }) {
 function Column({ id, count, change, children }: { id: ColumnId; count: number; change: Change; children: ReactNode }) {
   const { name, limit } = columnRules[id];
   const { ref } = useDroppable({ id, collisionPriority: 1 }); // lower than that of its cards
-  const [text, setText] = useState('');
+  const draft = useDraft(id, '', change);
 
   function add(event: SubmitEvent) {
     event.preventDefault();
-    if (text.trim() === '') return;
-    if (change({ op: 'add', id: crypto.randomUUID(), text: text.trim(), to: id, before: null })) setText('');
+    draft.save();
   }
 
   return (
@@ -91,8 +72,9 @@ function Column({ id, count, change, children }: { id: ColumnId; count: number; 
           aria-label={`New card in ${name}`}
           placeholder="Add a card"
           maxLength={maxTextLength}
-          value={text}
-          onChange={({ target }) => setText(target.value)}
+          className={draft.text === undefined ? '' : 'is-draft'}
+          value={draft.text ?? ''}
+          onChange={({ target }) => (target.value === '' ? draft.discard() : draft.type(target.value))}
         />
         <button>Add</button>
       </form>

@@ -2,19 +2,26 @@
 import type { Command } from './board.ts';
 import { useGroup, usePredictions } from './group.ts';
 import { localValue } from './local-value.ts';
+import { deleteDrafts } from './stored-drafts.ts';
 
 type Refused = { board: string; id: string; text: string; reason: string };
 
 const refused = localValue<Refused[]>('refused cards', []);
 
-export function discardRefused(board: string, id?: string) {
-  refused.set(refused.get().filter((card) => card.board !== board || (id !== undefined && card.id !== id)));
+/** Deletes all unsaved text of a board: its refused cards and its drafts. */
+export function discardRefused(board: string) {
+  refused.set(refused.get().filter((card) => card.board !== board));
+  deleteDrafts(board);
+}
+
+function discardCard(board: string, id: string) {
+  refused.set(refused.get().filter((card) => card.board !== board || card.id !== id));
 }
 
 /** Keeps the text of a refused command, in place of an earlier text of its card. Returns false if it has none. */
 export function keepRefused(board: string, command: Command, reason: string): boolean {
   if (!('text' in command)) return false;
-  discardRefused(board, command.id);
+  discardCard(board, command.id);
   refused.set([...refused.get(), { board, id: command.id, text: command.text, reason }]);
   return true;
 }
@@ -30,7 +37,7 @@ export function RefusedCards({ change }: { change: (command: Command) => boolean
   );
 
   function addAgain({ id, text }: Refused) {
-    if (change({ op: 'add', id: crypto.randomUUID(), text, to: 'todo', before: null })) discardRefused(group.id, id);
+    if (change({ op: 'add', id: crypto.randomUUID(), text, to: 'todo', before: null })) discardCard(group.id, id);
   }
 
   return (
@@ -40,7 +47,7 @@ export function RefusedCards({ change }: { change: (command: Command) => boolean
           <p>{card.text}</p>
           <small>Not saved: {card.reason}</small>
           <button onClick={() => addAgain(card)}>Add as a new card</button>
-          <button onClick={() => discardRefused(group.id, card.id)}>Discard</button>
+          <button onClick={() => discardCard(group.id, card.id)}>Discard</button>
         </article>
       ))}
       {unlikely.map(({ key, text, reason }) => (

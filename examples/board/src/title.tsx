@@ -1,35 +1,33 @@
 /** The board's title, which is edited in place. */
-import { useEffect, useState } from 'react';
-import { type Command, maxTitleLength } from './board.ts';
+import { useEffect } from 'react';
+import { maxTitleLength } from './board.ts';
+import { isComposing, useDraft } from './drafts.ts';
 import { useGroup, useReplicated } from './group.ts';
+import type { Change } from './use-changes.ts';
 
-export function Title({ change }: { change: (command: Command) => boolean }) {
+export function Title({ change }: { change: Change }) {
   const group = useGroup();
   const title = useReplicated((board) => board.title, { optimistic: true });
   // The draft hides other users' changes while this user types.
-  const [draft, setDraft] = useState<{ text: string; was: string }>();
+  const draft = useDraft('title', title, change);
 
   // The list of boards shows this name without opening the board.
   useEffect(() => void group.rename(title).catch(console.warn), [group, title]);
-
-  function save() {
-    const text = draft?.text.trim();
-    if (draft && text && text !== draft.was) change({ op: 'rename', title: text, was: draft.was });
-    setDraft(undefined);
-  }
 
   return (
     <h1 aria-label={title}>
       <title>{title}</title>
       <input
         aria-label="Board title"
-        value={draft?.text ?? title}
+        className={draft.text === undefined ? '' : 'is-draft'}
+        value={draft.text ?? title}
         maxLength={maxTitleLength}
-        onChange={({ target }) => setDraft({ text: target.value, was: draft?.was ?? title })}
-        onBlur={save}
-        onKeyDown={({ key, nativeEvent }) => {
-          if (key === 'Enter' && !nativeEvent.isComposing) save();
-          if (key === 'Escape' && !nativeEvent.isComposing) setDraft(undefined);
+        onChange={({ target }) => draft.type(target.value)}
+        onBlur={draft.save}
+        onKeyDown={(event) => {
+          if (isComposing(event)) return;
+          if (event.key === 'Enter') draft.save();
+          if (event.key === 'Escape') draft.discard();
         }}
       />
     </h1>

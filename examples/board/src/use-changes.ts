@@ -1,14 +1,42 @@
 /** Sends this user's changes, undoes them, and reports those that fail. */
-import type { Proposed, RaftError } from 'flotilla';
+import { type Proposed, RaftError } from 'flotilla';
 import { useEffect, useState } from 'react';
-import type { Command } from './board.ts';
+import { type Command, findCard } from './board.ts';
 import { useGroup } from './group.ts';
 import { keepRefused } from './refused-cards.tsx';
 
 /** A change in the undo history. Its result is its inverse, which `predict` knows before the change is saved. */
 type Step = Proposed<Command>;
+type BoardGroup = ReturnType<typeof useGroup>;
+
+/**
+ * Returns false if the change is refused at once.
+ * @param onDone called once the caller can forget the change: it is on disk, or its text is shown with its refusal
+ */
+export type Change = (command: Command, onDone?: () => void) => boolean;
 
 const watched = new WeakSet<Promise<unknown>>();
+
+/** Resolves when a change is in the outbox or has a known outcome. Until then, only this page has it. */
+function whenStored(group: BoardGroup, { settled }: Step) {
+  return new Promise<unknown>((resolve) => {
+    const stop = group.on('pending', (pending) => {
+      const entry = pending.findLast((other) => other.settled === settled);
+      if (entry?.isPersisted) resolve(entry);
+      if (entry?.isPersisted !== false) stop();
+    });
+    settled.then(resolve, (error: RaftError) => error.outcome === 'not-done' && resolve(error));
+  });
+}
+
+function isHarmless(group: BoardGroup, command: Command, { code, outcome }: RaftError) {
+  // The outbox still has such a change, and sends it when the board is open again.
+  if (outcome === 'unknown' && ['CLOSED', 'RECOVERED'].includes(code)) return true;
+  // The user has left the board in one of their tabs, and chosen to lose the change.
+  if (code === 'SIGNED_OUT') return true;
+  // Two tabs have sent the same draft.
+  return 'text' in command && findCard(group.state.columns, command.id)?.card.text === command.text;
+}
 
 export function useChanges() {
   const group = useGroup();
@@ -17,8 +45,7 @@ export function useChanges() {
   const [notice, setNotice] = useState('');
 
   function report(command: Command, error: RaftError) {
-    // The outbox still has such a change, and sends it when the board is open again.
-    if (error.outcome === 'unknown' && ['CLOSED', 'RECOVERED'].includes(error.code)) return;
+    if (isHarmless(group, command, error)) return;
     if (!keepRefused(group.id, command, error.userMessage)) setNotice(error.userMessage);
   }
 
@@ -34,24 +61,26 @@ export function useChanges() {
     return group.on('pending', watchRestored);
   }, [group]);
 
-  /** Proposes a command, or withdraws it at once and returns the reason if the visible board already refuses it. */
-  function send(command: Command): Step | string {
+  /** Proposes a command, or withdraws it at once and returns the error if the visible board already refuses it. */
+  function send(command: Command): Step | RaftError {
     const withdrawal = new AbortController();
     const step = group.propose(command, { timeoutMs: Infinity, signal: withdrawal.signal });
     const { error } = group.predict(step);
     step.catch((reason: RaftError) => error ?? report(command, reason));
     if (error) withdrawal.abort();
-    return error?.userMessage ?? step;
+    return error ?? step;
   }
 
-  /** Returns false if the change is refused at once. The field of a new card then still has its text. */
-  function change(command: Command): boolean {
+  function change(command: Command, onDone?: () => void): boolean {
     const step = send(command);
-    if (typeof step === 'string') {
-      if (command.op === 'edit') keepRefused(group.id, command, step);
-      else setNotice(step);
+    if (step instanceof RaftError) {
+      // A new card stays in its field, as does any text that the user can still save, for example after a reload.
+      const isFinal = step.code === 'REJECTED' && command.op !== 'add';
+      if (!isFinal || !keepRefused(group.id, command, step.userMessage)) setNotice(step.userMessage);
+      if (isFinal) onDone?.();
       return false;
     }
+    void whenStored(group, step).then(onDone);
     setNotice('');
     setDone((steps) => [...steps, step]);
     setUndone([]);
@@ -65,8 +94,8 @@ export function useChanges() {
     setSteps(steps.slice(0, Math.max(index, 0)));
     if (!inverse) return;
     const step = send(inverse);
-    setNotice(typeof step === 'string' ? step : '');
-    if (typeof step !== 'string') setOpposite((others) => [...others, step]);
+    setNotice(step instanceof RaftError ? step.userMessage : '');
+    if (!(step instanceof RaftError)) setOpposite((others) => [...others, step]);
   }
 
   return {
