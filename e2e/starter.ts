@@ -13,13 +13,19 @@ const asStarter: Plugin = {
   config: () => ({ base: '/', build: { manifest: 'build-manifest.json', chunkSizeWarningLimit: Infinity } }),
 };
 
+export async function serveStarter(...plugins: readonly Plugin[]): Promise<Site> {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-starter-'));
+  const server = flotilla({ url: '/signaling', iceServers: [], store: { directory } });
+  const site = await serve('examples/board', [asStarter, server, ...plugins]);
+  return { url: site.url, close: () => site.close().then(() => rmSync(directory, { recursive: true })) };
+}
+
 /** Opens the address in a new browser, or else starts a board there. An uncaught error fails the test. */
 export type Visit = (name: string, address?: string, device?: BrowserContextOptions) => Promise<Page>;
 
-/** Returns the `test` of a file. Its tests share one build of the starter, with these further plugins. */
-export function starterTest(...plugins: readonly Plugin[]): TestType<{ readonly visit: Visit }, object> {
+/** Returns the `test` of a file. Its tests share one build of the starter. */
+export function starterTest(): TestType<{ readonly visit: Visit }, object> {
   let site: Site;
-  let directory: string;
   const test = base.extend<{ readonly visit: Visit }>({
     visit: async ({ browser }, use) => {
       const contexts: BrowserContext[] = [];
@@ -40,14 +46,9 @@ export function starterTest(...plugins: readonly Plugin[]): TestType<{ readonly 
   });
 
   test.beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'flotilla-starter-'));
-    const server = flotilla({ url: '/signaling', iceServers: [], store: { directory } });
-    site = await serve('examples/board', [asStarter, server, ...plugins]);
+    site = await serveStarter();
   });
-  test.afterAll(async () => {
-    await site.close();
-    rmSync(directory, { recursive: true });
-  });
+  test.afterAll(() => site.close());
 
   return test;
 }
@@ -89,4 +90,28 @@ export async function dragTo(page: Page, text: string, column: string): Promise<
 export async function drop(page: Page): Promise<void> {
   await page.mouse.up();
   await expect(page.locator('[data-dnd-placeholder]')).toHaveCount(0);
+}
+
+/** Opens the page's board in a further tab of its browser. */
+export async function newTab(browser: BrowserContext, address: string): Promise<Page> {
+  const tab = await browser.newPage();
+  await tab.goto(address);
+  await expect(region(tab, 'To do')).toBeVisible();
+  return tab;
+}
+
+/**
+ * Lets Ann save a card after Ben has closed his page, and then close hers. Ben's changes wait from then on.
+ * @returns a new tab of Ben's browser
+ */
+export async function leaveInTurn(ann: Page, ben: Page, column: string, text: string): Promise<Page> {
+  const address = ben.url();
+  await expect(status(ben)).toHaveText('All changes are saved');
+  await ben.close();
+  await add(ann, column, text);
+  await expect(status(ann)).toHaveText('All changes are saved');
+  await ann.close();
+  const tab = await newTab(ben.context(), address);
+  await expect(button(tab, 'Continue without Ann')).toBeVisible();
+  return tab;
 }
