@@ -2,9 +2,22 @@
  * Uses the starter by hand, on the library's sources: typing and dragging while another user edits, undo, refusals
  * and leaving. `create.spec.ts` and `board-week.spec.ts` test it as a created project.
  */
-import { devices } from 'playwright/test';
+import { devices, type Locator, type Page } from 'playwright/test';
 import { expect } from './fixtures.ts';
-import { add, button, cards, centreOf, dragTo, drop, linkOf, region, starterTest, status } from './starter.ts';
+import {
+  add,
+  button,
+  cards,
+  centreOf,
+  dragTo,
+  drop,
+  leaveInTurn,
+  linkOf,
+  newTab,
+  region,
+  starterTest,
+  status,
+} from './starter.ts';
 
 const test = starterTest();
 
@@ -50,6 +63,94 @@ test('cards move by mouse, keyboard and touch, and a full column returns them', 
   await expect(cards(ann, 'To do')).toHaveText(['Cook']);
   await add(ann, 'Doing', 'Sail');
   await expect(ann.getByLabel('New card in Doing')).toHaveValue('Sail');
+});
+
+/** Drags a card to a point below the top of an element, without dropping it. Each point is reached in one jump. */
+async function dragOver(page: Page, text: string, element: Locator, ...depths: readonly number[]): Promise<void> {
+  const from = await centreOf(button(page, text));
+  await page.mouse.move(from.x, from.y);
+  await page.mouse.down();
+  await page.mouse.move(from.x + 10, from.y, { steps: 3 });
+  await expect(page.locator('[data-dnd-dragging]')).toBeVisible();
+  const { x, y, width } = (await element.boundingBox()) ?? { x: NaN, y: NaN, width: NaN };
+  for (const depth of depths) {
+    await page.mouse.move(x + width / 2, y + depth);
+    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+  }
+}
+
+/** The cards of a column during a drag, which has a placeholder beside the dragged card. */
+const draggedCards = (page: Page, column: string): Locator =>
+  region(page, column).locator('li:not([data-dnd-placeholder])');
+
+test("a card that is dropped in a column's free space lands at that height @long", async ({ visit }) => {
+  const ann = await visit('Ann', undefined, { viewport: { width: 1280, height: 1100 } });
+  await add(ann, 'To do', ...'abcdefghijklm');
+  await button(ann, 'Move d').press('Space');
+  await expect(ann.locator('[data-dnd-dragging]')).toBeVisible();
+  await ann.keyboard.press('ArrowRight');
+  await expect(draggedCards(ann, 'Doing')).toHaveText(['d']);
+  await ann.keyboard.press('Space');
+  await expect(cards(ann, 'Doing')).toHaveText(['d']);
+  await expect(ann.locator('[data-dnd-placeholder]')).toHaveCount(0);
+
+  await add(ann, 'Done', 'x', 'y');
+  // All depths are in the upper half of the column.
+  const moves = [
+    { text: 'a', depths: [300], expected: 'xya' },
+    { text: 'x', depths: [340], expected: 'yax' },
+    { text: 'b', depths: [5], expected: 'byax' },
+    { text: 'c', depths: [5, 360], expected: 'byaxc' },
+  ];
+  for (const { text, depths, expected } of moves) {
+    await dragOver(ann, text, region(ann, 'Done'), ...depths);
+    await expect(draggedCards(ann, 'Done')).toHaveText(expected.split(''));
+    await drop(ann);
+    await expect(cards(ann, 'Done')).toHaveText(expected.split(''));
+  }
+});
+
+test('a card lands where it was dropped if its neighbour has gone during the drag @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', ...'abcde');
+  const ben = await visit('Ben', await linkOf(ann));
+  const moveToEnd = async (text: string): Promise<void> => {
+    await dragOver(ben, text, region(ben, 'To do'), 400);
+    await expect(draggedCards(ben, 'To do').last()).toHaveText(text);
+    await drop(ben);
+  };
+  const rounds = [
+    { text: 'e', change: () => button(ben, 'Remove a').click(), expected: 'ebcd' },
+    { text: 'd', change: () => moveToEnd('e'), expected: 'dbce' },
+  ];
+  for (const { text, change, expected } of rounds) {
+    await dragOver(ann, text, region(ann, 'To do'), 60);
+    await expect(draggedCards(ann, 'To do').first()).toHaveText(text);
+    await change();
+    // The title shows that Ann's page has Ben's change, which her drag hides.
+    await ben.getByLabel('Board title').fill(expected);
+    await ben.keyboard.press('Enter');
+    await expect(ann).toHaveTitle(expected);
+    await drop(ann);
+    await expect(cards(ben, 'To do')).toHaveText(expected.split(''));
+  }
+});
+
+test("each tab says that edits wait in the browser's other tabs, until they are saved @long", async ({ visit }) => {
+  const ann = await visit('Ann');
+  const ben = await visit('Ben', await linkOf(ann));
+  const first = await leaveInTurn(ann, ben, 'Done', 'Read');
+  await add(first, 'To do', 'Pack');
+  await expect(status(first)).toContainText('(1 unsaved change)');
+  const second = await newTab(first.context(), first.url());
+  await expect(status(second)).toContainText('1 unsaved change in another tab');
+  await add(second, 'To do', 'Cook', 'Swim');
+  await expect(status(first)).toContainText('(1 unsaved change, 2 unsaved changes in another tab)');
+  await newTab(ann.context(), first.url());
+  for (const tab of [first, second]) {
+    await expect(status(tab)).toHaveText('All changes are saved');
+    await expect(cards(tab, 'To do')).toHaveCount(3);
+  }
 });
 
 test('a draft survives a move of its card, and keeps its text if the card is removed', async ({ visit }) => {

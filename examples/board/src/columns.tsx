@@ -1,38 +1,54 @@
 /** The columns and their cards, which are edited in place and dragged with dnd-kit. */
 import { move } from '@dnd-kit/helpers';
-import { DragDropProvider, useDroppable } from '@dnd-kit/react';
+import { DragDropProvider, type DragMoveEvent, useDroppable } from '@dnd-kit/react';
 import { type ReactNode, type SubmitEvent, useState } from 'react';
 import { type ColumnId, type Columns, columnIds, columnRules, findCard, maxTextLength } from './board.ts';
 import { CardView, dragSettings } from './card.tsx';
 import { useDraft } from './drafts.ts';
 import { useReplicated } from './group.ts';
 import { Cursors } from './people.tsx';
+import { cardAfterDrop, placeInFreeSpace, withCardAt } from './placement.ts';
 import type { Change } from './use-changes.ts';
 
 export function BoardColumns({ change }: { change: Change }) {
   const columns = useReplicated((board) => board.columns, { optimistic: true });
   // A drag rearranges a copy of the board, so that other users' changes do not move the cards under the pointer.
-  const [drag, setDrag] = useState<{ start: Columns; now: Columns }>();
+  const [dragged, setDragged] = useState<Columns>();
+  const [beforeDrag, setBeforeDrag] = useState(columns);
 
   function drop(id: string) {
-    const from = drag && findCard(drag.start, id);
-    const to = drag && findCard(drag.now, id);
+    const from = findCard(beforeDrag, id);
+    const to = dragged && findCard(dragged, id);
     if (!from || !to || (from.column === to.column && from.before === to.before)) return;
-    change({ op: 'move', id, from: from.column, to: to.column, before: to.before });
+    const before = cardAfterDrop(id, dragged[to.column], columns[to.column]);
+    change({ op: 'move', id, from: from.column, to: to.column, before });
   }
 
-  const shown = drag?.now ?? columns;
+  /** Places the card by the pointer's height, and returns true, if it is over a column's free space. */
+  function followPointer(operation: DragMoveEvent['operation'], y: number) {
+    const id = String(operation.source?.id);
+    const place = placeInFreeSpace(operation, y);
+    if (place) setDragged((now) => now && withCardAt(now, id, place));
+    return place !== null;
+  }
+
+  const shown = dragged ?? columns;
   return (
     <DragDropProvider
       {...dragSettings}
-      onDragStart={() => setDrag({ start: columns, now: columns })}
+      onDragStart={() => {
+        setBeforeDrag(columns);
+        setDragged(columns);
+      }}
       onDragOver={(event) => {
         event.preventDefault(); // React reorders the elements, not dnd-kit
-        setDrag((last) => last && { ...last, now: move(last.now, event) });
+        const isPlaced = followPointer(event.operation, event.operation.position.current.y);
+        if (!isPlaced) setDragged((now) => now && move(now, event));
       }}
+      onDragMove={({ operation, to }) => to && followPointer(operation, to.y)}
       onDragEnd={({ operation: { source }, canceled }) => {
         if (source && !canceled) drop(String(source.id));
-        setDrag(undefined);
+        setDragged(undefined);
       }}
     >
       <div className="columns">
