@@ -1,0 +1,221 @@
+/**
+ * Runs the starter and the React snippets of the guides with React Compiler, which caches whatever a component reads
+ * from a mutable object such as a group.
+ */
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { transformAsync } from '@babel/core';
+import type { Page } from 'playwright/test';
+import { normalizePath, type Plugin } from 'vite';
+import { at } from '../scripts/shared/pages.ts';
+import { pathsBelow } from '../scripts/shared/paths-below.ts';
+import type { TabCluster } from '../toolkit/playwright/index.ts';
+import { expect, test } from './fixtures.ts';
+import { add, button, cards, dragTo, drop, linkOf, newTab, region, serveStarter, status } from './starter.ts';
+
+const folder = normalizePath(at('examples/board/src'));
+
+/** Compiles the modules in the starter's folder, and adds the name of each compiled function to `compiled`. */
+function reactCompiler(compiled: Set<string>): Plugin {
+  const logEvent = (_file: string, { kind, fnName }: { kind: string; fnName: string }): void => {
+    if (kind === 'CompileSuccess') compiled.add(fnName);
+  };
+  return {
+    name: 'react-compiler',
+    enforce: 'pre',
+    async transform(code, filename) {
+      if (!filename.startsWith(folder) || !/\.tsx?$/.test(filename)) return null;
+      const result = await transformAsync(code, {
+        filename,
+        configFile: false,
+        parserOpts: { plugins: filename.endsWith('x') ? ['typescript', 'jsx'] : ['typescript'] },
+        plugins: [['babel-plugin-react-compiler', { logger: { logEvent } }]],
+      });
+      return result?.code;
+    },
+  };
+}
+
+/** Keeps the commands of a follower from being sent, while it still receives the others'. Returns both pages. */
+async function muteFollower(group: TabCluster<unknown, unknown, unknown>): Promise<{ late: Page; leading: Page }> {
+  const leader = await group.untilLeader();
+  const [late = leader, third = leader] = group.members.filter((member) => member !== leader);
+  await group.cut(late, leader);
+  await group.cut(late, third);
+  return { late: late.page, leading: leader.page };
+}
+
+test('the starter works with React Compiler @long', async ({ cluster }) => {
+  const compiled = new Set<string>();
+  const site = await serveStarter(reactCompiler(compiled));
+  expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'RefusedCards', 'StatusLine', 'useChanges']));
+  try {
+    let link = site.url;
+    const group = await cluster<3, unknown, unknown, unknown>({
+      isolation: 'browser',
+      url: () => link,
+      async enter(page, { invite }) {
+        if (invite !== null) return;
+        await button(page, 'New board').click();
+        link = await linkOf(page);
+      },
+    });
+    const [{ page: ann }, { page: ben }] = group.members;
+    await ann.getByLabel('Your name').pressSequentially('Ann');
+    await expect(ben.getByRole('list', { name: 'Online' })).toContainText('Ann');
+    await ann.getByLabel('Board title').fill('Trip');
+    await add(ann, 'To do', 'Pack');
+    await add(ann, 'Doing', 'Cook');
+    await expect(ben).toHaveTitle('Trip');
+
+    await button(ann, 'Pack').click();
+    await ann.keyboard.type(' the');
+    await expect(status(ann)).toContainText('unsaved text');
+    await ann.reload();
+    await dragTo(ben, 'Pack', 'Doing');
+    await drop(ben);
+    await expect(region(ann, 'Doing').getByLabel('Card text')).toBeFocused();
+    await ann.keyboard.type(' tent\n');
+    await expect(cards(ben, 'Doing')).toHaveText(['Cook', 'Pack the tent']);
+    await button(ann, 'Undo').click();
+    await expect(cards(ben, 'Doing')).toHaveText(['Cook', 'Pack']);
+    await group.untilConverged();
+
+    const { late, leading } = await muteFollower(group);
+    await add(late, 'Doing', 'Swim');
+    await add(leading, 'Doing', 'Sail');
+    await expect(region(late, 'Refused cards')).toContainText('SwimWill probably be refused');
+    const second = await newTab(late.context(), late.url());
+    await expect(status(second)).toContainText('1 unsaved change in another tab');
+    await second.close();
+    await group.heal();
+    await button(late, 'Add as a new card').click();
+    await expect(cards(leading, 'To do')).toHaveText(['Swim']);
+    await expect(region(late, 'Refused cards')).toBeEmpty();
+    await expect(status(late)).toHaveText('All changes are saved');
+    await late.getByRole('link', { name: 'My boards' }).click();
+    await expect(late.getByRole('link', { name: 'Trip' })).toBeVisible();
+  } finally {
+    await site.close();
+  }
+});
+
+const snippets = ['README.md', ...pathsBelow(at('docs')).map((name) => `docs/${name}`)]
+  .filter((path) => path.endsWith('.md'))
+  .flatMap((path) => [...readFileSync(at(path), 'utf8').matchAll(/^```[jt]sx\n([\s\S]*?)^```/gm)])
+  .map(([, code = '']) => code);
+
+const componentsOf = (code: string): string[] =>
+  [...code.matchAll(/^(?:export )?function ([A-Z]\w*)/gm)].map(([, name = '']) => name);
+
+/** Returns the module of the snippet that has a component. The counter's snippet expects a `machine`. */
+function snippetWith(component: string): string {
+  const code = snippets.find((snippet) => componentsOf(snippet).includes(component)) ?? '';
+  const imports = component === 'App' ? "import { counter as machine } from './options.js';" : '';
+  return `${imports}\n${code.replaceAll(/^export function/gm, 'function')}\nexport { ${componentsOf(code).join()} };`;
+}
+
+/** An application of snippets. Its machine has the name of the recipe's, and refuses a title that is already set. */
+const modules: Readonly<Record<string, string>> = {
+  'options.js': `
+    import { defineMachine } from 'flotilla';
+    export const counter = defineMachine({ name: 'counter', initial: 0, apply: (n) => ({ state: n + 1, result: null }) });
+    const machine = defineMachine({
+      name: 'card',
+      initial: { title: '' },
+      apply(state, { title }) {
+        if (title === state.title) throw new Error('Taken');
+        return { state: { title }, result: null };
+      },
+    });
+    export const options = { machine, signaling: '/signaling', iceServers: [], outbox: true };`,
+  'main.tsx': `
+    import './capture.ts';
+    import { useConnection, useGroup } from 'flotilla/react';
+    import { createRoot } from 'react-dom/client';
+    import { BrowserRouter, Route, Routes } from 'react-router';
+    import { App } from './App.tsx';
+    import { Board, NewBoard } from './Board.tsx';
+    import { CardWarning } from './CardWarning.tsx';
+    import { DraftTitle, LiveTitle } from './LiveTitle.tsx';
+    import { LoadingBar } from './LoadingBar.tsx';
+    import { MemberCount } from './MemberCount.tsx';
+    import { SaveStatus } from './SaveStatus.tsx';
+    import { UnsavedChanges } from './UnsavedChanges.tsx';
+
+    function Snippets() {
+      const group = useGroup();
+      return <>
+        <button onClick={() => group.propose({ card: 'a', title: 'Mine' }, { timeoutMs: Infinity }).catch(() => {})}>Take</button>
+        <section aria-label="Unsaved"><UnsavedChanges /></section>
+        <section aria-label="Warning"><CardWarning card="a" /></section>
+        <LoadingBar cause={useConnection(({ cause }) => cause)} />
+        <LiveTitle /><DraftTitle /><MemberCount /><SaveStatus />
+      </>;
+    }
+    createRoot(document.querySelector('#root')).render(
+      <BrowserRouter><main><Routes>
+        <Route path="/" element={<NewBoard />} />
+        <Route path="/counter" element={<App />} />
+        <Route path="/boards/:id" element={<Board />}><Route index element={<Snippets />} /></Route>
+      </Routes></main></BrowserRouter>);`,
+};
+
+/** Replaces the starter's application with that of the snippets. */
+const ofSnippets: Plugin = {
+  name: 'snippets',
+  enforce: 'pre',
+  resolveId: (id) => (/^\.\/([A-Z]\w+\.tsx|options\.js)$/.test(id) ? `${folder}/${basename(id)}` : null),
+  load(id) {
+    if (!id.startsWith(folder)) return null;
+    return /^[A-Z]/.test(basename(id)) ? snippetWith(basename(id, '.tsx')) : modules[basename(id)];
+  },
+};
+
+test("the guides' React snippets work with React Compiler @long", async ({ cluster }) => {
+  const compiled = new Set<string>();
+  const site = await serveStarter(ofSnippets, reactCompiler(compiled));
+  try {
+    expect([...compiled], 'the page has every snippet').toEqual(expect.arrayContaining(snippets.flatMap(componentsOf)));
+    let link = site.url;
+    const group = await cluster<3, unknown, unknown, unknown>({
+      isolation: 'browser',
+      url: () => link,
+      async enter(page, { invite }) {
+        if (invite !== null) return;
+        await button(page, 'New board').click();
+        await expect(page.getByText('Members: 1')).toBeVisible();
+        await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+        await button(page, 'Copy invite link').click();
+        link = await page.evaluate(() => navigator.clipboard.readText());
+      },
+    });
+    const [{ page: ann }, { page: ben }] = group.members;
+    await expect(ann.getByText('Members: 3')).toBeVisible();
+    await ann.getByLabel('Title').first().pressSequentially('Live');
+    await expect(ben.getByLabel('Title').last()).toHaveValue('Live');
+    await ben.getByLabel('Title').last().fill('Draft');
+    await ben.getByLabel('Title').last().blur();
+    await expect(ann.getByLabel('Title').first()).toHaveValue('Draft');
+
+    const { late, leading } = await muteFollower(group);
+    await button(late, 'Take').click();
+    await expect(region(late, 'Unsaved')).toHaveText('Saving…');
+    await button(leading, 'Take').click();
+    await expect(region(late, 'Unsaved')).toHaveText('Taken');
+    await expect(region(late, 'Warning')).toHaveText('Taken');
+    const second = await late.context().newPage();
+    await second.goto(late.url());
+    await expect(status(second)).toHaveText('Unsaved changes in another tab: 1');
+    await group.heal();
+    await expect(status(second)).toHaveText('All changes are saved');
+    await expect(region(late, 'Unsaved')).toBeEmpty();
+
+    await second.goto(`${site.url}counter`);
+    await button(second, 'start a new counter').click();
+    await button(second, '0').click();
+    await expect(button(second, '1')).toBeVisible();
+  } finally {
+    await site.close();
+  }
+});
