@@ -1,9 +1,9 @@
 /** Turns the files of an example into those of a project that works outside this repository, for `createProject`. */
 import { createHash } from 'node:crypto';
 import { isBuiltin } from 'node:module';
-import { posix } from 'node:path';
 import type { Files, PackedLibrary } from './library.ts';
 import { nextCommands } from './next-commands.ts';
+import { completeReadme, relocate } from './project-readme.ts';
 
 interface Manifest {
   readonly name?: string;
@@ -66,25 +66,6 @@ export function projectName(folderName: string, taken: readonly string[]): strin
   const hash = createHash('sha256').update(folderName).digest('hex').slice(0, 6);
   const start = name.slice(0, maxNameLength - hash.length - 1).replace(/-$/, '');
   return `${start === '' ? 'app' : start}-${hash}`;
-}
-
-/** Points links that leave the example to the installed package, and installs Flotilla from `vendor`. */
-function relocate(markdown: string, path: string): string {
-  const installed = posix.relative(posix.dirname(path), 'node_modules/flotilla');
-  return markdown
-    .replaceAll(/(?<=\]\(|^\[.+\]: )\.\.\/[^)\s]*/gm, (link) => {
-      const target = posix.join(posix.dirname(path), link);
-      return target.startsWith('../') ? posix.join(installed, 'examples/this', target) : link;
-    })
-    .replaceAll('npm install --install-links ~/flotilla', 'npm install');
-}
-
-function completeReadme(readme: string, commands: readonly string[], tarball: string): string {
-  const run = readme.includes('npm install') ? [] : ['## Run', ['```sh', ...commands, '```'].join('\n')];
-  const library =
-    `Flotilla is not on npm, so this project installs it from \`${tarball}\`. Commit that file. After\n` +
-    '`npm install`, the [manual](node_modules/flotilla/README.md) is in `node_modules/flotilla`.';
-  return `${[readme.trimEnd(), ...run, '## The copy of Flotilla', library].join('\n\n')}\n`;
 }
 
 export function projectFrom(library: PackedLibrary, example: string, folderName: string): Project {
