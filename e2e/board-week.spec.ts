@@ -8,9 +8,11 @@ import { accessibilityViolations } from './accessibility.ts';
 import { BoardUser, type Cards, type ColumnName } from './board-user.ts';
 import { type CreatedProject, createProject } from './created-project.ts';
 import { DeployedProject } from './deployed-project.ts';
+import { FirefoxBoardUser } from './firefox-board-user.ts';
 import { expect, test as base } from './fixtures.ts';
+import { expectWorkerRoutes } from './worker-routes.ts';
 
-const test = base.extend<{ project: CreatedProject; site: DeployedProject }>({
+const test = base.extend<{ project: CreatedProject; site: DeployedProject; fay: FirefoxBoardUser | null }>({
   async project({}, use) {
     const project = await createProject();
     await use(project);
@@ -21,8 +23,14 @@ const test = base.extend<{ project: CreatedProject; site: DeployedProject }>({
     await use(site);
     await site.stop();
   },
+  /** Null if Firefox is not installed. */
+  async fay({ profile }, use) {
+    const fay = await FirefoxBoardUser.launch(profile, 'Fay');
+    await use(fay);
+    await fay?.quit();
+  },
 });
-test.describe.configure({ mode: 'parallel', timeout: 900_000 });
+test.describe.configure({ mode: 'parallel', timeout: 1_200_000 });
 
 const laptop = { width: 1280, height: 720 };
 const phone = { width: 390, height: 844 };
@@ -53,7 +61,7 @@ const withCard = (cards: Cards, column: ColumnName, text: string): Cards => ({
   [column]: [...cards[column], text],
 });
 
-async function allSee({ saved }: Week, ...users: readonly BoardUser[]): Promise<void> {
+async function allSee({ saved }: Week, ...users: readonly Pick<BoardUser, 'seesSaved'>[]): Promise<void> {
   for (const user of users) await user.seesSaved(saved);
 }
 
@@ -137,6 +145,70 @@ async function reloadOffline(week: Week): Promise<void> {
   saved['To do'].push('Buy a map');
   saved.Done.push('Find the tent');
   await allSee(week, ann, ben);
+}
+
+async function visitInFirefox(week: Week, fay: FirefoxBoardUser): Promise<void> {
+  const { ann, ben, saved } = week;
+  await fay.open(week.link);
+  await fay.introduce();
+  await fay.add('Done', 'Ask the neighbours');
+  saved.Done.push('Ask the neighbours');
+  await allSee(week, ann, ben, fay);
+
+  // From now on, her navigations pass through the service worker.
+  await fay.untilCached();
+  await fay.reload();
+  await allSee(week, ann, ben, fay);
+  await fay.close();
+  await expect(ann.online).toHaveText(['Ben']);
+  await week.group.untilConverged();
+}
+
+async function returnInFirefox(week: Week, fay: FirefoxBoardUser, ...others: readonly BoardUser[]): Promise<void> {
+  await fay.open(week.link);
+  await allSee(week, fay, ...others);
+  await fay.close();
+  await expect(week.ann.online.filter({ hasText: fay.name })).toHaveCount(0);
+  await week.group.untilConverged();
+}
+
+async function reloadWhileHanging(week: Week): Promise<void> {
+  const { ann, ben, saved } = week;
+  await week.site.whileHanging(async () => {
+    await ben.page.reload();
+    await ben.sees(saved);
+    await ben.add('Done', 'Charge the lamp');
+    await expect(ben.status).toContainText('1 unsaved change');
+  });
+  saved.Done.push('Charge the lamp');
+  await allSee(week, ann, ben);
+}
+
+/** A second tab of Ben's stays on the list, and has opened no board, while his first tab loads two newer builds. */
+async function deployUnderOpenTab(week: Week): Promise<void> {
+  const { site, ann, ben, saved } = week;
+  const oldTab = await ben.page.context().newPage();
+  await oldTab.goto(site.address);
+  const link = oldTab.getByRole('link', { name: week.title, exact: true });
+  await expect(link).toBeVisible();
+  for (const edition of ['second', 'third']) {
+    site.write('src/main.tsx', `${site.read('src/main.tsx')}document.body.dataset.edition = '${edition}';\n`);
+    await site.deploy();
+    await ben.page.reload();
+    await expect(ben.page.locator('body')).toHaveAttribute('data-edition', edition);
+    await allSee(week, ann, ben);
+  }
+
+  const failed: string[] = [];
+  oldTab.on('response', (response) => void (response.ok() || failed.push(response.url())));
+  await link.click();
+  await oldTab.getByLabel('New card in Done').fill('Water the plants');
+  await oldTab.keyboard.press('Enter');
+  saved.Done.push('Water the plants');
+  await allSee(week, ann, ben);
+  await expect(oldTab.locator('body')).not.toHaveAttribute('data-edition');
+  expect(failed, 'files that the old tab lacks').toEqual([]);
+  await oldTab.close();
 }
 
 /** Ben closes his page. Ann then saves a card that no other browser has, and closes hers. */
@@ -310,10 +382,19 @@ async function continueWithoutAnn(week: Week): Promise<void> {
   await expect(ann.status).toContainText('not shared');
 }
 
+function inFirefox(title: string, fay: FirefoxBoardUser | null, run: (fay: FirefoxBoardUser) => Promise<void>) {
+  return test.step(title, (step) => (fay === null ? step.skip(true, 'Firefox is not installed') : run(fay)));
+}
+
 for (const isHosted of [false, true]) {
-  test(`the starter lives through a week ${isHosted ? 'with' : 'without'} hosting @long`, async ({ site, cluster }) => {
+  test(`the starter lives through a week ${isHosted ? 'with' : 'without'} hosting @long`, async ({
+    site,
+    cluster,
+    fay,
+  }) => {
     if (isHosted) site.applyDiffs(site.readmeSection(/host/));
     await site.deploy();
+    await expectWorkerRoutes(site.address);
     const group = await cluster<0, unknown, unknown, unknown>({
       members: 0,
       isolation: 'browser',
@@ -329,10 +410,14 @@ for (const isHosted of [false, true]) {
     for (const user of [week.ann, week.ben]) collectErrors(user);
     await test.step('both edit under delay', () => editUnderDelay(week));
     await test.step('Ben goes offline and reloads', () => reloadOffline(week));
+    await test.step('Ben reloads while the site hangs', () => reloadWhileHanging(week));
+    await inFirefox('Fay joins in Firefox, and reloads', fay, (user) => visitInFirefox(week, user));
+    await test.step('two builds are deployed under an open tab', () => deployUnderOpenTab(week));
     await test.step('both close the page, and Ben returns alone', () => returnAlone(week));
     const eve = await test.step('Eve opens the old link while nobody is online', () => openOldLink(week));
     collectErrors(eve);
     await test.step('a new reducer is deployed while old pages are open', () => deployNewReducer(week, eve));
+    await inFirefox('Fay returns three builds later', fay, (user) => returnInFirefox(week, user, eve));
     await test.step('Eve leaves the board', () => leaveBoard(week, eve));
     if (!isHosted) await test.step('Ben continues without Ann, who returns later', () => continueWithoutAnn(week));
     expect(errors, 'uncaught errors').toEqual([]);

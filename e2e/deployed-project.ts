@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { freePort } from '../scripts/shared/free-port.ts';
 import type { CreatedProject } from './created-project.ts';
 import { expect } from './fixtures.ts';
-import { offlineWrangler, startWrangler } from './wrangler-dev.ts';
+import { offlineWrangler, type RunningWrangler, startWrangler } from './wrangler-dev.ts';
 
 interface WranglerConfig {
   readonly assets: { readonly directory: string };
@@ -17,7 +17,7 @@ export class DeployedProject {
   readonly address: string;
   readonly #project: CreatedProject;
   readonly #site: string;
-  #stop = (): Promise<unknown> => Promise.resolve();
+  #wrangler: RunningWrangler | null = null;
 
   static async open(project: CreatedProject): Promise<DeployedProject> {
     return new DeployedProject(project, await freePort());
@@ -85,14 +85,24 @@ export class DeployedProject {
 
   async #start(): Promise<void> {
     const args = ['--config', 'wrangler.json', '--port', new URL(this.address).port];
-    this.#stop = await startWrangler(this.#site, this.#project.env, args);
+    this.#wrangler = await startWrangler(this.#site, this.#project.env, args);
     const isReady = async (): Promise<boolean> =>
       (await fetch(`${this.address}/ice-servers`).catch(() => null))?.ok === true;
     await expect.poll(isReady, { message: 'the Worker responds', timeout: 120_000 }).toBe(true);
   }
 
+  /** Runs `action` while every request and every open socket of the site hangs. */
+  async whileHanging(action: () => Promise<void>): Promise<void> {
+    this.#wrangler?.suspend();
+    try {
+      await action();
+    } finally {
+      this.#wrangler?.resume();
+    }
+  }
+
   async stop(): Promise<void> {
-    await this.#stop();
-    this.#stop = () => Promise.resolve();
+    await this.#wrangler?.stop();
+    this.#wrangler = null;
   }
 }

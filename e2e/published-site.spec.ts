@@ -9,12 +9,12 @@ import { at } from '../scripts/shared/pages.ts';
 import { pathsBelow } from '../scripts/shared/paths-below.ts';
 import { openWatched, type WatchedDevice } from './contacts.ts';
 import { expect, test } from './fixtures.ts';
-import { offlineWrangler, startWrangler } from './wrangler-dev.ts';
+import { offlineWrangler, type RunningWrangler, startWrangler } from './wrangler-dev.ts';
 
 const folder = at('dist/deploy');
 const env = { ...process.env, ...offlineWrangler, XDG_CONFIG_HOME: join(folder, '.wrangler/home') };
 let site = '';
-let stop = (): Promise<unknown> => Promise.resolve();
+let wrangler: RunningWrangler | undefined;
 
 const readConfig = (): object => JSON.parse(readFileSync(join(folder, 'wrangler.json'), 'utf8')) as object;
 
@@ -32,7 +32,14 @@ test.beforeAll(async () => {
   const port = String(await freePort());
   // The pages offer no QR code at a local name, or without HTTPS.
   site = `https://pages.test:${port}/`;
-  stop = await startWrangler(folder, env, ['--config', 'uploaded.json', '--local-protocol', 'https', '--port', port]);
+  wrangler = await startWrangler(folder, env, [
+    '--config',
+    'uploaded.json',
+    '--local-protocol',
+    'https',
+    '--port',
+    port,
+  ]);
   const client = await request.newContext({ ignoreHTTPSErrors: true });
   const isReady = async (): Promise<boolean> =>
     (await client.get(`https://127.0.0.1:${port}/ice-servers`).catch(() => null))?.ok() === true;
@@ -40,7 +47,7 @@ test.beforeAll(async () => {
   await client.dispose();
 });
 
-test.afterAll(() => stop());
+test.afterAll(() => wrangler?.stop());
 
 test.afterEach(async ({ browser }) => {
   for (const context of browser.contexts()) await context.close();

@@ -31,15 +31,19 @@ export function releaseHeldRequests(wrangler: ChildProcess): void {
   wrangler.once('close', () => clearInterval(timer));
 }
 
-/**
- * Starts Wrangler in a process group of its own, because `npx` passes no signal on. Does not wait until it listens.
- * @returns a function that stops it
- */
+export interface RunningWrangler {
+  /** Suspends Wrangler and workerd. The system still accepts their connections, but nothing is answered. */
+  suspend(): void;
+  resume(): void;
+  stop(): Promise<unknown>;
+}
+
+/** Starts Wrangler in a process group of its own, because `npx` passes no signal on. Does not wait until it listens. */
 export async function startWrangler(
   cwd: string,
   env: NodeJS.ProcessEnv,
   args: readonly string[],
-): Promise<() => Promise<unknown>> {
+): Promise<RunningWrangler> {
   const inspector = ['--inspector-port', String(await freePort())];
   const child = spawn('npx', ['--yes', 'wrangler@4.86', 'dev', ...args, ...inspector], {
     cwd,
@@ -50,8 +54,15 @@ export async function startWrangler(
   child.stdout.resume();
   releaseHeldRequests(child);
   const closed = once(child, 'close');
-  return () => {
-    if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL');
-    return closed;
+  const signal = (name: NodeJS.Signals): void => {
+    if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, name);
+  };
+  return {
+    suspend: () => signal('SIGSTOP'),
+    resume: () => signal('SIGCONT'),
+    stop() {
+      signal('SIGKILL');
+      return closed;
+    },
   };
 }
