@@ -189,6 +189,23 @@ test('a restored edit of a card that was removed meanwhile is kept as a refused 
   expect(await storedDrafts(first)).toEqual([]);
 });
 
+test('two tabs whose cards are refused at once keep both texts @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'Doing', 'Pack', 'Cook');
+  const first = await leaveInTurn(ann, await visit('Ben', await linkOf(ann)), 'Doing', 'Read');
+  // Neither tab learns of the other's write in time.
+  await first.context().addInitScript(() => addEventListener('storage', (event) => event.stopImmediatePropagation()));
+  await first.reload();
+  const second = await newTab(first.context(), first.url());
+  await add(first, 'Doing', 'Swim');
+  await add(second, 'Doing', 'Sail');
+  await newTab(ann.context(), first.url());
+  await expect(region(first, 'Refused cards')).toContainText('SwimNot saved');
+  await expect(region(second, 'Refused cards')).toContainText('SailNot saved');
+  await first.reload();
+  await expect(region(first, 'Refused cards').getByRole('article')).toHaveCount(2);
+});
+
 test("leaving a board deletes its drafts in all tabs, and no other board's @long", async ({ visit }) => {
   const ann = await visit('Ann');
   await newCard(ann).fill('Stays');

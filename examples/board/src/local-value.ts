@@ -1,33 +1,75 @@
+/** Data that is not shared with other users. It is kept in `localStorage`, or in memory if that is unavailable. */
 import { useSyncExternalStore } from 'react';
 
-/** A value that is not shared with other users. It is kept in `localStorage`, or in memory if that is unavailable. */
-export function localValue<Value>(key: string, initial: Value) {
+function inMemory<Value>(initial: Value) {
   const changed = new EventTarget();
   let value = initial;
-  function load() {
-    try {
-      value = JSON.parse(localStorage.getItem(key) ?? 'null') ?? initial;
-    } catch {
-      value = initial;
-    }
-    changed.dispatchEvent(new Event('change'));
-  }
+  const get = () => value;
   function set(next: Value) {
     value = next;
     changed.dispatchEvent(new Event('change'));
-    try {
-      localStorage.setItem(key, JSON.stringify(next));
-    } catch (error) {
-      console.warn(`${key} will not survive a reload`, error);
-    }
   }
   function subscribe(listener: () => void) {
     changed.addEventListener('change', listener);
     return () => changed.removeEventListener('change', listener);
   }
-  load();
-  addEventListener('storage', (event) => event.key === key && load()); // another tab has changed it
-  const get = () => value;
   // React Compiler recognizes a hook by its name, and would cache the call of any other function.
   return { get, set, useValue: () => useSyncExternalStore(subscribe, get) };
+}
+
+/** Runs an action on a storage, which can be full or blocked. Returns undefined if it fails. */
+export function attempt<Value>(action: () => Value) {
+  try {
+    return action();
+  } catch (error) {
+    console.warn('some data will not survive a reload', error);
+    return undefined;
+  }
+}
+
+export const readLocal = <Value>(key: string) =>
+  attempt(() => JSON.parse(localStorage.getItem(key) ?? 'null') as Value | null);
+export const writeLocal = (key: string, value: unknown) =>
+  attempt(() => localStorage.setItem(key, JSON.stringify(value)));
+export const localKeys = (prefix: string) =>
+  attempt(() => Object.keys(localStorage).filter((key) => key.startsWith(prefix))) ?? [];
+
+export function localValue<Value>(key: string, initial: Value) {
+  const load = () => readLocal<Value>(key) ?? initial;
+  const { get, set: show, useValue } = inMemory(load());
+  function set(next: Value) {
+    show(next);
+    writeLocal(key, next);
+  }
+  addEventListener('storage', (event) => event.key === key && show(load())); // another tab has changed it
+  return { get, set, useValue };
+}
+
+/** A list to which several tabs can add at once. Each addition has its own key, or one would overwrite the other. */
+export function localList<Item>(name: string) {
+  const parts = new Map<string, Item[]>();
+  const { set: show, useValue } = inMemory<Item[]>([]);
+  function remember(key: string, part: Item[]) {
+    if (part.length > 0) parts.set(key, part);
+    else parts.delete(key);
+    show([...parts.values()].flat());
+  }
+  function store(key: string, part: Item[]) {
+    remember(key, part);
+    if (part.length > 0) writeLocal(key, part);
+    else attempt(() => localStorage.removeItem(key));
+  }
+  function remove(matches: (item: Item) => boolean) {
+    for (const [key, part] of parts) {
+      if (part.some(matches))
+        store(
+          key,
+          part.filter((item) => !matches(item)),
+        );
+    }
+  }
+  const load = (key: string) => remember(key, readLocal<Item[]>(key) ?? []);
+  localKeys(name).toSorted().forEach(load);
+  addEventListener('storage', ({ key }) => key?.startsWith(name) && load(key));
+  return { add: (item: Item) => store(`${name} ${Date.now()} ${crypto.randomUUID()}`, [item]), remove, useValue };
 }

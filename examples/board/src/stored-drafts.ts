@@ -2,6 +2,7 @@
  * Keeps drafts in `localStorage`, each under a key of its own. The tab that shows a draft holds a Web Lock on it, so no
  * other tab takes or overwrites it. The browser releases that lock when the tab closes or crashes.
  */
+import { attempt, localKeys, readLocal, writeLocal } from './local-value.ts';
 
 /** Text that is being typed into a field. `was` is what the field showed before. */
 export type Draft = { id: string; board: string; field: string; text: string; was: string };
@@ -13,21 +14,6 @@ const prefixOf = (board: string) => `draft ${board} `;
 const keyOf = ({ board, id }: Draft) => prefixOf(board) + id;
 const unlocks = new Map<string, () => void>();
 
-/** Storage can be full or blocked. A draft then lasts as long as its field. */
-function attempt<Value>(action: () => Value) {
-  try {
-    return action();
-  } catch (error) {
-    console.warn('drafts will not survive a reload', error);
-    return undefined;
-  }
-}
-
-const keysOf = (board: string) =>
-  attempt(() => Object.keys(localStorage).filter((key) => key.startsWith(prefixOf(board)))) ?? [];
-
-const read = (key: string) => attempt(() => JSON.parse(localStorage.getItem(key) ?? 'null') as Draft | null);
-
 /** Stores a draft that this tab has started or claimed. */
 export function storeDraft(draft: Draft) {
   const key = keyOf(draft);
@@ -35,7 +21,7 @@ export function storeDraft(draft: Draft) {
     const unlocked = hold(key);
     void navigator.locks.request(key, () => unlocked);
   }
-  attempt(() => localStorage.setItem(key, JSON.stringify(draft)));
+  writeLocal(key, draft);
 }
 
 /** Marks a draft as this tab's, also across a reload. Resolves when the draft is released. */
@@ -56,7 +42,7 @@ function remove(key: string) {
 }
 
 export const deleteDraft = (draft: Draft) => remove(keyOf(draft));
-export const deleteDrafts = (board: string) => keysOf(board).forEach(remove);
+export const deleteDrafts = (board: string) => localKeys(prefixOf(board)).forEach(remove);
 
 /** Leaves this tab's drafts to the next tab that opens their board. */
 export const releaseDrafts = () => [...unlocks.keys()].forEach(release);
@@ -75,7 +61,7 @@ type Claim = {
 
 /** Takes over the stored drafts that no tab shows, first those that this tab had before a reload. */
 export async function claimDrafts(request: Claim) {
-  const keys = keysOf(request.board).filter((key) => !unlocks.has(key));
+  const keys = localKeys(prefixOf(request.board)).filter((key) => !unlocks.has(key));
   const own = keys.filter((key) => attempt(() => key in sessionStorage));
   const others = keys.filter((key) => !own.includes(key));
   await Promise.all(own.map((key) => claim(key, { ...request, waits: true })));
@@ -84,7 +70,7 @@ export async function claimDrafts(request: Claim) {
 
 async function claim(key: string, { waits, wants, take }: Claim) {
   function readWanted() {
-    const draft = read(key);
+    const draft = readLocal<Draft>(key);
     return draft && wants(draft) ? draft : null;
   }
   if (!readWanted()) return;
