@@ -223,6 +223,18 @@ test("leaving a board deletes its drafts in all tabs, and no other board's @long
   expect(await storedDrafts(ann)).toEqual([[expect.any(String), expect.stringContaining('Stays')]]);
 });
 
+test('a draft stays in its field if it cannot be sent @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  // The schema fails this command before it is sent, as a halted page fails any command.
+  const text = 'Trip '.repeat(20);
+  await title(ann).evaluate((field) => field.removeAttribute('maxlength'));
+  await title(ann).fill(text);
+  await title(ann).press('Enter');
+  await expect(ann.getByRole('alert')).toBeVisible();
+  await ann.reload();
+  await expect(title(ann)).toHaveValue(text);
+});
+
 test('the fields work while the storage is full @long', async ({ visit }) => {
   const ann = await visit('Ann');
   await ann.evaluate(() => {
