@@ -15,13 +15,15 @@ interface Manifest {
   readonly scripts: object;
   readonly dependencies: object;
   readonly devDependencies?: object;
+  readonly allowScripts?: object;
 }
 
 const packed = await packLibrary(findLibrary());
+const hostable = ['board', 'signaling-worker'];
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, part = '']) => part);
 
 describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
-  const { files, commands } = projectFrom(packed, example, 'My Project');
+  const { files, commands, advice } = projectFrom(packed, example, 'My Project');
   const textOf = (path: string): string => files.get(path)?.toString() ?? '';
   const paths = [...files.keys()];
   const manifest = JSON.parse(textOf('package.json')) as Manifest;
@@ -52,6 +54,40 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
       ),
     );
     expect(missing).toEqual([]);
+  });
+
+  test('allows pnpm the same install scripts as npm', () => {
+    const allowed = matches(textOf('pnpm-workspace.yaml'), /^ {2}'(.+)': true$/gm);
+    expect(allowed).toEqual(Object.keys(manifest.allowScripts ?? {}));
+  });
+
+  test.runIf(!hostable.includes(example))('is refused with --hosted, and does not suggest it', () => {
+    expect(() => projectFrom(packed, example, 'app', { hosted: true })).toThrow(`one of: ${hostable.join(', ')}.`);
+    expect(advice).toEqual([]);
+  });
+
+  test.runIf(hostable.includes(example))('differs in three lines and its README with --hosted', () => {
+    const hosted = projectFrom(packed, example, 'My Project', { hosted: true });
+    const hostedText = (path: string): string => hosted.files.get(path)?.toString() ?? '';
+    const sources = paths.filter((path) => !/\.(md|tgz)$/.test(path));
+    const changed = sources.flatMap((path) => {
+      const lines = textOf(path).split('\n');
+      return hostedText(path)
+        .split('\n')
+        .filter((line, i) => line !== lines[i]);
+    });
+    expect(changed.map((line) => line.trim()).sort()).toEqual([
+      'const signaling = hostingWorker();',
+      "import { hostingWorker } from 'flotilla/edge';",
+      "server: '/signaling',",
+    ]);
+
+    const headings = (readme: string): string[] => matches(readme, /^## (.*)/gm);
+    const renamed = textOf('README.md').replace('## Let the Worker host ', '## The Worker hosts ');
+    expect(headings(hostedText('README.md'))).toEqual(headings(renamed));
+    expect(hostedText('README.md')).toContain('](node_modules/flotilla/docs/guides/hosting-worker.md) covers');
+    expect(hostedText('README.md')).not.toMatch(/signalingWorker|--hosted/);
+    expect([advice, hosted.advice]).toEqual([[expect.stringContaining('--hosted')], []]);
   });
 
   test('has a script for each command that is printed or in its README', () => {

@@ -113,6 +113,44 @@ test('refuses a folder that has been filled while the library was packed', async
   expect(list('work')).toEqual(['notes.txt']);
 });
 
+const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: at('work'), encoding: 'utf8' });
+
+async function adviceFor(folder: string): Promise<string> {
+  const advice: string[] = [];
+  await create(folder, { advise: (sentence) => void advice.push(sentence) });
+  return advice.join('\n');
+}
+
+test('creates a project in a new repository, beside the files of a file manager and an editor', async () => {
+  git('init', '--quiet');
+  for (const path of ['.DS_Store', 'Thumbs.db', '.vscode/settings.json']) write(`work/${path}`);
+  expect(await adviceFor('work')).toBe('README.md has the details.');
+  expect(list('work')).toEqual([...projectFiles, '.DS_Store', '.git', '.vscode', 'Thumbs.db'].sort());
+});
+
+test.each(['README.md', 'readme.md'])("keeps a hosting site's %s, LICENSE and .gitignore", async (readme) => {
+  git('init', '--quiet');
+  const own = { [readme]: '# Plans', LICENSE: 'MIT', '.gitignore': '\uFEFFnode_modules/\r\n*.tgz' };
+  for (const [name, content] of Object.entries(own)) write(`work/${name}`, content);
+  expect(await adviceFor('work')).toMatch(/^README\.flotilla\.md has the details\.\n.* flotilla\.gitignore /);
+  for (const [name, content] of Object.entries(own)) expect(readFileSync(at(`work/${name}`), 'utf8')).toBe(content);
+  expect(readFileSync(at('work/README.flotilla.md'), 'utf8')).toContain('npm install');
+  expect(readFileSync(at('work/flotilla.gitignore'), 'utf8')).toContain('.dev.vars');
+  expect(git('ls-files', '--others', '--exclude-standard')).toContain('vendor/flotilla-1.2.3.tgz');
+});
+
+test.each(['package.json', 'src/mine.ts', 'README.flotilla.md'])('refuses a repository with %s', async (path) => {
+  for (const each of ['.git/HEAD', 'README.md', path]) write(`work/${each}`);
+  const before = readdirSync(at('work'), { recursive: true });
+  await expect(create('work')).rejects.toThrow(`it contains ${path.replace('/mine.ts', '')}.`);
+  expect(readdirSync(at('work'), { recursive: true })).toEqual(before);
+});
+
+test('leaves nothing behind if the example cannot be hosted', async () => {
+  await expect(create('work/a', { hosted: true })).rejects.toThrow('"board" has none');
+  expect([...list('work'), ...list('temporary')]).toEqual([]);
+});
+
 test.each(['work', 'work/new/board'])('a failed write into %s removes only what it has created', (folder) => {
   const clashing = new Map(['src/a', 'b', 'b/c'].map((path) => [path, '']));
   expect(() => writeProject(at(folder), clashing)).toThrow('Could not create');
@@ -147,6 +185,7 @@ test('creates the starter in the current folder, and prints the next commands', 
   expect(stdout).toContain('run:\n\n  npm install\n  npm run dev\n  npm test\n  npm run deploy\n');
   expect(JSON.parse(readFileSync(at('work/wrangler.json'), 'utf8'))).toMatchObject({ name: 'work' });
   expect(existsSync(at('work/index.html'))).toBe(true);
+  expect(stdout).toMatch(/^If your users are rarely online together, .* --hosted/m);
 });
 
 test.skipIf(isWindows).each(['plain', 'my board', "Ann's $HOME `id` *", '-p', '~', 'доска'])(

@@ -1,6 +1,7 @@
 /** Turns the files of an example into those of a project that works outside this repository, for `createProject`. */
 import { createHash } from 'node:crypto';
 import { isBuiltin } from 'node:module';
+import { canBeHosted, withHosting } from './hosting.ts';
 import type { Files, PackedLibrary } from './library.ts';
 import { nextCommands } from './next-commands.ts';
 import { completeReadme, relocate } from './project-readme.ts';
@@ -10,11 +11,14 @@ interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: object;
   readonly devDependencies?: object;
+  readonly allowScripts?: Readonly<Record<string, boolean>>;
 }
 
 export interface Project {
   readonly files: Files;
   readonly commands: readonly string[];
+  /** Sentences to print after the commands. */
+  readonly advice: readonly string[];
 }
 
 /** One list serves all examples, because npm omits their own `.gitignore` files from the package. */
@@ -68,10 +72,37 @@ export function projectName(folderName: string, taken: readonly string[]): strin
   return `${start === '' ? 'app' : start}-${hash}`;
 }
 
-export function projectFrom(library: PackedLibrary, example: string, folderName: string): Project {
+/** pnpm fails to install unless this file decides on each install script. pnpm 9 requires `packages`. */
+function pnpmSettings(allowScripts: Readonly<Record<string, boolean>>): string {
+  const decisions = Object.entries(allowScripts).map(([name, isAllowed]) => `  '${name}': ${isAllowed}\n`);
+  return `# Only for pnpm. npm reads allowScripts in package.json.\npackages: ['.']\nallowBuilds:\n${decisions.join('')}`;
+}
+
+function filesOf(library: PackedLibrary, example: string): Files {
   const prefix = `${example}/`;
   const copied = [...library.examples].filter(([path]) => path.startsWith(prefix));
-  const files = new Map(copied.map(([path, content]) => [path.slice(prefix.length), content]));
+  return new Map(copied.map(([path, content]) => [path.slice(prefix.length), content]));
+}
+
+function hostedFilesOf(library: PackedLibrary, example: string): Files {
+  const examples = new Set([...library.examples.keys()].map((path) => path.replace(/\/.*/, '')));
+  const choices = [...examples].filter((name) => canBeHosted(filesOf(library, name))).sort();
+  if (choices.includes(example)) return withHosting(filesOf(library, example));
+  throw new Error(
+    `--hosted replaces a signaling Worker, and "${example}" has none. Omit the option, or choose one of: ${choices.join(', ')}.`,
+  );
+}
+
+const hostingAdvice =
+  'If your users are rarely online together, let the Worker store their data: use --hosted, or follow the README.';
+
+export function projectFrom(
+  library: PackedLibrary,
+  example: string,
+  folderName: string,
+  { hosted = false }: { readonly hosted?: boolean } = {},
+): Project {
+  const files = new Map(hosted ? hostedFilesOf(library, example) : filesOf(library, example));
   const textOf = (path: string): string => files.get(path)?.toString() ?? '';
   const vendored = `vendor/${library.tarballName}`;
 
@@ -79,6 +110,7 @@ export function projectFrom(library: PackedLibrary, example: string, folderName:
   const dependencies = { ...manifest.dependencies, flotilla: `file:${vendored}` };
   const name = projectName(folderName, Object.keys({ ...dependencies, ...manifest.devDependencies }));
   files.set('package.json', `${JSON.stringify({ name, ...manifest, dependencies }, null, 2)}\n`);
+  if (manifest.allowScripts) files.set('pnpm-workspace.yaml', pnpmSettings(manifest.allowScripts));
 
   // Editing the text keeps the layout. The indentation distinguishes the Worker's name from those of its bindings.
   const wrangler = textOf('wrangler.json').replace(/(?<=^ {2}"name": ")[^"]*/m, name);
@@ -91,5 +123,5 @@ export function projectFrom(library: PackedLibrary, example: string, folderName:
   files.set('README.md', completeReadme(textOf('README.md'), commands, vendored));
   files.set('.gitignore', gitignore);
   files.set(vendored, library.tarball);
-  return { files, commands };
+  return { files, commands, advice: canBeHosted(files) ? [hostingAdvice] : [] };
 }

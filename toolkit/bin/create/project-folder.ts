@@ -13,19 +13,49 @@ import {
 import { dirname, join } from 'node:path';
 import type { Files } from './library.ts';
 
-/** Throws unless the path is free or an empty folder. */
-export function requireEmpty(folder: string): void {
-  if (!existsSync(folder)) return;
+/** What Git, a hosting site, an editor or a file manager puts into a folder that has no project yet. */
+const harmlessNames = [
+  /^\.(git|gitattributes|gitignore|gitkeep|github|gitlab-ci\.yml|hg|jj)$/,
+  /^(readme|licen[cs]e|unlicense|copying)(\.(md|txt|rst|adoc|lesser))?$/i,
+  /^(\.DS_Store|Thumbs\.db|desktop\.ini|\.directory|\.idea|\.vscode)$/i,
+];
+
+/** Returns the names in a folder. Throws unless the path is free, or a folder with only harmless names. */
+export function requireUnused(folder: string): readonly string[] {
+  if (!existsSync(folder)) return [];
   if (!statSync(folder).isDirectory()) throw new Error(`${folder} is a file. Choose a new or empty folder.`);
-  const [first] = readdirSync(folder);
-  if (first !== undefined)
-    throw new Error(`${folder} is not empty: it contains ${first}. Choose a new or empty folder.`);
+  const names = readdirSync(folder);
+  const other = names.find((name) => !harmlessNames.some((pattern) => pattern.test(name)));
+  if (other === undefined) return names;
+  throw new Error(`${folder} is not empty: it contains ${other}. Choose a new or empty folder, or a new repository.`);
+}
+
+/** Renames the files of a project whose names a folder already has, and says where they are. */
+export function fitBeside(names: readonly string[], project: Files): { files: Files; advice: readonly string[] } {
+  const files = new Map(project);
+  // Names that differ only in case are one file on macOS and Windows, also in a later clone.
+  const taken = new Set(names.map((name) => name.toLowerCase()));
+  const renameIfTaken = (name: string, other: string): string => {
+    const content = files.get(name);
+    if (content === undefined || !taken.has(name.toLowerCase())) return name;
+    files.delete(name);
+    files.set(other, content);
+    return other;
+  };
+
+  const advice = [`${renameIfTaken('README.md', 'README.flotilla.md')} has the details.`];
+  if (renameIfTaken('.gitignore', 'flotilla.gitignore') !== '.gitignore') {
+    // GitHub's rules for Node ignore `*.tgz`, and a clone without the tarball does not install.
+    files.set('vendor/.gitignore', '!*.tgz\n');
+    advice.push(
+      'Before you commit, move the lines of flotilla.gitignore into your .gitignore: they keep secrets out of Git.',
+    );
+  }
+  return { files, advice };
 }
 
 /** Writes all files, or else removes the files and folders that it has created, including parents of `folder`. */
 export function writeProject(folder: string, files: Files): void {
-  // Something may have been written while the library was packed.
-  requireEmpty(folder);
   const undo: (() => void)[] = [];
 
   function makeFolder(path: string): void {

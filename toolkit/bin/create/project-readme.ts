@@ -17,5 +17,11 @@ export function completeReadme(readme: string, commands: readonly string[], tarb
   const library =
     `Flotilla is not on npm, so this project installs it from \`${tarball}\`. Commit that file. After\n` +
     '`npm install`, the [manual](node_modules/flotilla/README.md) is in `node_modules/flotilla`.';
-  return `${[readme.trimEnd(), ...run, '## The copy of Flotilla', library].join('\n\n')}\n`;
+  const update = [
+    'To update it, run these commands here. `../flotilla` is a clone of Flotilla in which you have run `npm ci`.',
+    ['```sh', 'npm pack ../flotilla --pack-destination vendor', `npm install ./${tarball}`, '```'].join('\n'),
+    'Install the file whose name `npm pack` prints last, and commit it with `package.json` and the lock file. Without the\n' +
+      "file's name, npm keeps the old code if the version is the same. Then read [Upgrading](node_modules/flotilla/docs/upgrading.md).",
+  ];
+  return `${[readme.trimEnd(), ...run, '## The copy of Flotilla', library, ...update].join('\n\n')}\n`;
 }
