@@ -1,26 +1,63 @@
 /** Follows the commands that `flotilla create` prints, in a starter that has been moved away from its creator. */
-import { existsSync, readFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { appendFileSync, cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { createProject } from './created-project.ts';
+import { type CreatedProject, createProject, createUninstalledProject } from './created-project.ts';
 import { expect, test } from './fixtures.ts';
 
-test('the starter installs from its own copy of the package, builds, and passes its tests', async () => {
+const read = ({ folder }: CreatedProject, path: string): Buffer => readFileSync(join(folder, path));
+
+async function expectToBuildAndPass(project: CreatedProject, manager: readonly [string, ...string[]]): Promise<void> {
+  await project.run(...manager, 'run', 'build');
+  expect(existsSync(join(project.folder, 'dist/index.html'))).toBe(true);
+
+  // Both runners must have run something: Vitest first, then Playwright.
+  const output = await project.run(...manager, 'test');
+  expect(output).toMatch(/^\s*Tests\s+\d+ passed \(\d+\)$/m);
+  expect(output).toMatch(/^\s*\d+ passed \([\d.]+m?s?\)$/m);
+  expect(output).not.toMatch(/\d+ skipped/);
+}
+
+/** Runs the README's commands for an update, from a changed copy of the installed package with the same version. */
+async function expectToUpdate(project: CreatedProject, lockFile: string, install: string): Promise<void> {
+  const clone = join(project.folder, '../flotilla');
+  cpSync(realpathSync(join(project.folder, 'node_modules/flotilla')), clone, { recursive: true });
+  appendFileSync(join(clone, 'dist/lib/src/index.js'), '\n// a later fix\n');
+
+  const [commands = ''] = /^npm pack [^`]*/m.exec(read(project, 'README.md').toString()) ?? [];
+  await project.run('sh', '-ec', commands.replace('npm install', `${install} --prefer-offline`));
+  expect(read(project, 'node_modules/flotilla/dist/lib/src/index.js').toString()).toContain('// a later fix');
+  // With the old hash, the project would not install on another computer.
+  const [tarball = ''] = /vendor\/\S+\.tgz/.exec(commands) ?? [];
+  const hash = createHash('sha512').update(read(project, tarball)).digest('base64');
+  expect(read(project, lockFile).toString()).toContain(`sha512-${hash}`);
+}
+
+test('the starter installs from its own copy of the package, builds, passes its tests, and updates the copy', async () => {
   test.setTimeout(600_000);
   const project = await createProject();
   try {
-    const lock = JSON.parse(readFileSync(join(project.folder, 'package-lock.json'), 'utf8')) as {
+    const lock = JSON.parse(read(project, 'package-lock.json').toString()) as {
       readonly packages: Readonly<Record<string, { readonly resolved?: string }>>;
     };
     expect(lock.packages['node_modules/flotilla']?.resolved).toMatch(/^file:vendor\/flotilla-[^/]+\.tgz$/);
+    await expectToBuildAndPass(project, ['npm']);
+    await expectToUpdate(project, 'package-lock.json', 'npm install');
+  } finally {
+    project.remove();
+  }
+});
 
-    await project.run('npm', 'run', 'build');
-    expect(existsSync(join(project.folder, 'dist/index.html'))).toBe(true);
-
-    // Both runners must have run something: Vitest first, then Playwright.
-    const output = await project.run('npm', 'test');
-    expect(output).toMatch(/^\s*Tests\s+\d+ passed \(\d+\)$/m);
-    expect(output).toMatch(/^\s*\d+ passed \([\d.]+m?s?\)$/m);
-    expect(output).not.toMatch(/\d+ skipped/);
+test('the starter with --hosted does the same with pnpm @long', async () => {
+  test.setTimeout(600_000);
+  const project = await createUninstalledProject('--hosted');
+  // This is the last major version for Node 20. Later ones are strict about install scripts by default.
+  const pnpm = ['npx', '--yes', 'pnpm@10.34.11', '--config.strict-dep-builds=true'] as const;
+  try {
+    expect(read(project, 'worker.js').toString()).toContain('hostingWorker()');
+    await project.run(...pnpm, 'install', '--prefer-offline');
+    await expectToBuildAndPass(project, pnpm);
+    await expectToUpdate(project, 'pnpm-lock.yaml', `${pnpm.join(' ')} add`);
   } finally {
     project.remove();
   }

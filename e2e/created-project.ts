@@ -26,10 +26,10 @@ function userEnvironment(): NodeJS.ProcessEnv {
 }
 
 /**
- * Creates a project, deletes the package that created it, moves the project, and installs it with npm.
+ * Creates a project, deletes the package that created it, and moves the project.
  * @param options more arguments for `flotilla create`. Without any, the project is the starter.
  */
-export async function createProject(...options: readonly string[]): Promise<CreatedProject> {
+export async function createUninstalledProject(...options: readonly string[]): Promise<CreatedProject> {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-created-')));
   const folder = join(root, 'moved board');
   const env = userEnvironment();
@@ -48,10 +48,21 @@ export async function createProject(...options: readonly string[]): Promise<Crea
     await runIn(creator, process.execPath, [cli, 'create', 'My Board', ...options]);
     renameSync(join(creator, 'My Board'), folder);
     rmSync(creator, { recursive: true });
-    await runIn(folder, 'npm', ['install', '--prefer-offline', '--no-audit', '--no-fund']);
   } catch (error) {
     remove();
     throw error;
   }
   return { folder, env, run: (command, ...args) => runIn(folder, command, args), remove };
+}
+
+/** Like `createUninstalledProject`, and then installs the project with npm. */
+export async function createProject(...options: readonly string[]): Promise<CreatedProject> {
+  const project = await createUninstalledProject(...options);
+  try {
+    await project.run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund');
+  } catch (error) {
+    project.remove();
+    throw error;
+  }
+  return project;
 }
