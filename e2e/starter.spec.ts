@@ -85,7 +85,7 @@ const draggedCards = (page: Page, column: string): Locator =>
 
 test("a card that is dropped in a column's free space lands at that height @long", async ({ visit }) => {
   const ann = await visit('Ann', undefined, { viewport: { width: 1280, height: 1100 } });
-  await add(ann, 'To do', ...'abcdefghijklm');
+  await add(ann, 'To do', ...'abcdefghijklm'.split(''));
   await button(ann, 'Move d').press('Space');
   await expect(ann.locator('[data-dnd-dragging]')).toBeVisible();
   await ann.keyboard.press('ArrowRight');
@@ -112,7 +112,7 @@ test("a card that is dropped in a column's free space lands at that height @long
 
 test('a card lands where it was dropped if its neighbour has gone during the drag @long', async ({ visit }) => {
   const ann = await visit('Ann');
-  await add(ann, 'To do', ...'abcde');
+  await add(ann, 'To do', ...'abcde'.split(''));
   const ben = await visit('Ben', await linkOf(ann));
   const moveToEnd = async (text: string): Promise<void> => {
     await dragOver(ben, text, region(ben, 'To do'), 400);

@@ -2,7 +2,6 @@
  * The pending commands with their predictions, as a store for `usePredictions`. A prediction depends only on the
  * committed state and on the commands before it, so a command that is appended to the list predicts only itself.
  */
-import type { Index } from '../core/types.ts';
 import type { Prediction } from '../group/predictions.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { AnyGroup, Store } from './group-stores.ts';
@@ -24,7 +23,7 @@ interface Computed {
   readonly basis: readonly unknown[];
   readonly pending: readonly PendingCommand<unknown, unknown>[];
   /** The log index of each pending command. A command that has one waits for more disks, and has left the preview. */
-  readonly indexes: readonly (Index | null)[];
+  readonly indexes: readonly (number | null)[];
   readonly list: PredictedList;
 }
 
