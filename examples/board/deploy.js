@@ -36,7 +36,7 @@ function chooseWrangler() {
 function refuseSwallowedOptions() {
   const option = typedOption() ?? inheritedOption();
   if (option === undefined) return;
-  console.error(`Nothing was deployed, because the package manager kept ${option} for itself.`);
+  console.error(`Nothing was deployed, because the package manager kept an option for itself, as ${option}.`);
   console.error("Put Wrangler's options after --, as in: npm run deploy -- --dry-run");
   console.error('Or run this script without the package manager: node deploy.js --dry-run');
   process.exit(2);
