@@ -3,7 +3,7 @@ import { createGroup, type ListedGroup, listGroups } from 'flotilla';
 import { useEffect, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import { machine } from './board.ts';
-import { copies, options, sentenceOf } from './group.ts';
+import { options, sentenceOf } from './group.ts';
 
 export function BoardList() {
   const navigate = useNavigate();
@@ -12,7 +12,11 @@ export function BoardList() {
   const [error, setError] = useState<unknown>();
 
   useEffect(() => {
-    listGroups().then((groups) => setBoards(groups.filter((group) => group.machine === machine.name)), setError);
+    // A board's page offers what its copies have.
+    listGroups({ copies: false }).then(
+      (groups) => setBoards(groups.filter((group) => group.machine === machine.name)),
+      setError,
+    );
   }, []);
 
   async function create() {
@@ -41,10 +45,7 @@ export function BoardList() {
       <ul>
         {boards?.map(({ id, name, usedAt, waiting }) => (
           <li key={id}>
-            <Link to={`/boards/${id}`}>
-              {name ?? 'Not opened yet'}
-              {copies.get().includes(id) && ' (copy)'}
-            </Link>
+            <Link to={`/boards/${id}`}>{name ?? 'Not opened yet'}</Link>
             <small>
               {usedAt !== null && new Date(usedAt).toLocaleDateString(undefined, { dateStyle: 'medium' })}
               {waiting > 0 && ` · unsaved changes: ${waiting}`}

@@ -3,7 +3,8 @@ import { useEffect } from 'react';
 import { BoardColumns } from './columns.tsx';
 import { Share } from './dialogs.tsx';
 import { useStoredDrafts } from './drafts.ts';
-import { copies, useGroup } from './group.ts';
+import { useGroup } from './group.ts';
+import { LostWork } from './lost-work.tsx';
 import { People } from './people.tsx';
 import { RefusedCards } from './refused-cards.tsx';
 import { StatusLine } from './status-line.tsx';
@@ -18,11 +19,7 @@ export function BoardView({ reopen }: { reopen: () => void }) {
   useEffect(() => {
     // Switches the board to the version of the reducer that this page has. The status line explains a delay.
     group.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
-    return group.on('conflict', ({ code, userMessage }) => {
-      if (code === 'COPIED') copies.set([...new Set([...copies.get(), ...group.status().conflicts])]);
-      setNotice(code === 'COPIED' ? `${userMessage} Your version is kept as a copy in My boards.` : userMessage);
-    });
-  }, [group, setNotice]);
+  }, [group]);
 
   useEffect(() => {
     function onKeyDown({ ctrlKey, metaKey, shiftKey, key, target }: KeyboardEvent) {
@@ -49,6 +46,7 @@ export function BoardView({ reopen }: { reopen: () => void }) {
         </div>
       </header>
       <StatusLine reopen={reopen} />
+      <LostWork change={change} />
       <RefusedCards change={change} />
       <BoardColumns change={change} />
       {notice && (

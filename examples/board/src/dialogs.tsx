@@ -1,14 +1,14 @@
-/** Sharing a board, leaving it, and continuing without a browser that may never return. */
+/** Sharing a board, and leaving it. */
 import { type GroupId, inviteLink, RaftError, signOut } from 'flotilla';
 import { useConnection } from 'flotilla/react';
 import { QRCodeSVG } from 'qrcode.react';
 import { type ReactNode, useRef, useState } from 'react';
 import { useNavigate } from 'react-router';
 import { sentenceOf, useGroup } from './group.ts';
-import { discardRefused } from './refused-cards.tsx';
+import { discardUnsaved } from './refused-cards.tsx';
 
 /** A button that opens a modal dialog. The content is mounted only while it is open, so its state starts afresh. */
-function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
+export function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isOpen, setOpen] = useState(false);
   function open() {
@@ -43,7 +43,8 @@ function ShareLink() {
   const group = useGroup();
   const isHosted = useConnection(({ server }) => server?.isHosted);
   const [outcome, setOutcome] = useState('Copy link');
-  const link = inviteLink(group.invite, `/boards/${group.id}`);
+  const invite = useConnection(() => group.invite);
+  const link = inviteLink(invite, `/boards/${group.id}`);
   const isLocal = /(^|\.)localhost$|^127\.|^\[::1]$/.test(location.hostname);
   const copy = () =>
     navigator.clipboard.writeText(link).then(
@@ -83,7 +84,7 @@ function ConfirmLeave({ id }: { id: GroupId }) {
     setLeaving(true);
     try {
       await signOut({ id, discard });
-      discardRefused(id);
+      discardUnsaved(id);
       await navigate('/');
     } catch (reason) {
       setError(reason);
@@ -92,32 +93,14 @@ function ConfirmLeave({ id }: { id: GroupId }) {
   }
   return (
     <>
-      <p>This deletes the board from this browser. Others keep it, and you need its link to come back.</p>
+      <p>
+        This deletes the board from this browser. You can come back by its link only if somebody else has the board. If
+        this browser has the only copy, you are asked once more.
+      </p>
       {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
       <button className="danger" onClick={leave} disabled={isLeaving}>
         {discard ? 'Leave anyway, and lose it' : 'Leave'}
       </button>
     </>
-  );
-}
-
-export function ContinueWithout({ names, reopen }: { names: (string | null)[]; reopen: () => void }) {
-  const group = useGroup();
-  const [error, setError] = useState<unknown>();
-  const who = names.length === 1 && names[0] ? names[0] : 'them';
-  // A recovery stops the group, which continues when it is opened again.
-  const recover = () => group.recover({ acceptDataLoss: true }).then(reopen, setError);
-  return (
-    <Dialog label={`Continue without ${who}`}>
-      <p>
-        The missing browsers may have saved changes that this one has not seen. If you continue,{' '}
-        <b>the board loses those changes</b>, and that cannot be undone. Your own changes are kept.
-      </p>
-      <p>If they can open the board once more, wait for that: nothing is lost then.</p>
-      {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
-      <button className="danger" onClick={recover}>
-        Continue, and accept the loss
-      </button>
-    </Dialog>
   );
 }

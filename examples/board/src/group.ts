@@ -3,7 +3,6 @@ import { definePresence, RaftError } from 'flotilla';
 import { hooksFor } from 'flotilla/react';
 import { z } from 'zod';
 import { columnIds, machine } from './board.ts';
-import { localValue } from './local-value.ts';
 import { network } from './network.ts';
 
 export const maxNameLength = 30;
@@ -27,8 +26,5 @@ export const { GroupProvider, useGroup, usePending, usePredictions, usePresence,
   machine,
   presence,
 );
-
-/** The ids of the boards in which Flotilla has kept changes that were lost when others continued without this browser. */
-export const copies = localValue<string[]>('copies', []);
 
 export const sentenceOf = (error: unknown) => (error instanceof RaftError ? error.userMessage : String(error));

@@ -10,7 +10,7 @@ type Refused = { board: string; id: string; text: string; reason: string };
 const refused = localList<Refused>('refused cards');
 
 /** Deletes all unsaved text of a board: its refused cards and its drafts. */
-export function discardRefused(board: string) {
+export function discardUnsaved(board: string) {
   refused.remove((card) => card.board === board);
   deleteDrafts(board);
 }

@@ -1,15 +1,28 @@
 /** Says whether this user's changes are saved, and otherwise what they wait for. */
+import type { Cause, Split } from 'flotilla';
 import { useConnection, usePendingInOtherTabs } from 'flotilla/react';
-import { ContinueWithout } from './dialogs.tsx';
 import { useHasUnsavedText } from './drafts.ts';
-import { copies, useGroup, usePending } from './group.ts';
+import { useGroup, usePending } from './group.ts';
+import { ContinueWithout, JoinSharedBoard } from './recovery.tsx';
 
 const changes = (count: number) => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
 
+const describe = ({ isSurvivor }: Split) =>
+  isSurvivor
+    ? 'Somebody has continued on a separate version of this board, and is asked to join this one'
+    : 'This board is separate from the shared one, so the others do not get your changes';
+
+/** Returns the names of the browsers that the board waits for, as far as they are known; null if it waits for none. */
+function missingNames(cause: Cause | undefined) {
+  if (cause?.kind === 'no-quorum') return cause.missing.map(({ name }) => name);
+  return cause?.kind === 'stale-data' ? [] : null;
+}
+
 export function StatusLine({ reopen }: { reopen: () => void }) {
-  const isCopy = copies.useValue().includes(useGroup().id);
-  const problem = useConnection((status) => status.problem ?? (isCopy && 'This copy is not shared with anybody'));
-  const missing = useConnection(({ cause }) => cause?.kind === 'no-quorum' && cause.missing.map(({ name }) => name));
+  const group = useGroup();
+  const split = useConnection(() => group.split);
+  const problem = useConnection((status) => [split && describe(split), status.problem].filter(Boolean).join('; '));
+  const missing = useConnection(({ cause }) => missingNames(cause));
   const pending = usePending().length;
   const elsewhere = usePendingInOtherTabs();
   const hasText = useHasUnsavedText();
@@ -30,6 +43,8 @@ export function StatusLine({ reopen }: { reopen: () => void }) {
   return (
     <div className={`status ${problem ? 'has-problem' : unsaved && 'is-unsaved'}`}>
       <p role="status">{sentence()}</p>
+      {split?.isSurvivor && <button onClick={() => group.dismissSplit()}>Dismiss</button>}
+      {split?.isSurvivor === false && <JoinSharedBoard reopen={reopen} />}
       {missing && <ContinueWithout names={missing} reopen={reopen} />}
     </div>
   );
