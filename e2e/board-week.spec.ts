@@ -5,7 +5,7 @@
 import type { Page } from 'playwright/test';
 import type { TabCluster } from '../toolkit/playwright/index.ts';
 import { accessibilityViolations } from './accessibility.ts';
-import { BoardUser, type Cards, type ColumnName } from './board-user.ts';
+import { BoardUser, type Cards, type ColumnName, type ColumnName } from './board-user.ts';
 import { type CreatedProject, createProject } from './created-project.ts';
 import { DeployedProject } from './deployed-project.ts';
 import { FirefoxBoardUser } from './firefox-board-user.ts';
@@ -370,16 +370,54 @@ async function continueWithoutAnn(week: Week): Promise<void> {
   await ann.comeBack(week.title);
   await expect(ann.page.getByRole('alert')).toContainText('recent changes may be missing');
   await ann.button('Open again').click();
-  await expect(ann.page.getByRole('alert')).toContainText('copy in My boards');
   await allSee(week, ann, ben);
+  await addLostCard(week, ann, 'Done', 'Lock the door');
   await ann.add('To do', 'Come home');
   saved['To do'].unshift('Come home');
   await allSee(week, ann, ben);
-  await ann.page.getByRole('link', { name: 'My boards' }).click();
-  await expect(ann.page.getByRole('listitem')).toHaveCount(2);
-  await ann.page.getByRole('link', { name: '(copy)' }).click();
-  await ann.sees(annsCards);
-  await expect(ann.status).toContainText('not shared');
+}
+
+async function addLostCard(week: Week, user: BoardUser, column: ColumnName, text: string): Promise<void> {
+  const offer = user.page.getByRole('form', { name: 'Lost changes' });
+  await expect(offer.getByRole('checkbox', { name: text })).toBeChecked();
+  await expectAccessible(user.page, 'the lost changes');
+  await user.button('Add to the board').click();
+  week.saved[column].unshift(text);
+  await allSee(week, week.ann, week.ben);
+  await expect(offer).toBeHidden();
+}
+
+/** Gus leaves last and never returns. Ann and Ben each find the board waiting for him, and continue. */
+async function continueSeparately(week: Week): Promise<void> {
+  const { group, ann, ben, saved } = week;
+  const gus = await follow(group, week.link, 'Gus');
+  await allSee(week, ann, ben, gus);
+  for (const { member } of [ann, ben]) {
+    await member.close();
+    await group.untilConverged();
+  }
+  await gus.add('Done', 'Turn off the light');
+  await expect(gus.status).toHaveText('All changes are saved');
+  await gus.member.close();
+
+  const cardOf = ({ name }: BoardUser): string => `${name} was here`;
+  for (const user of [ann, ben]) {
+    await user.comeBack(week.title);
+    await user.add('To do', cardOf(user));
+    await user.button(/Continue without/).click();
+    await user.button('Continue, and accept the loss').click();
+    await expect(user.status).toHaveText('All changes are saved');
+    if (user === ann) await ann.member.close();
+  }
+
+  await ann.comeBack(week.title);
+  for (const { status } of [ann, ben]) await expect(status).toContainText('separate');
+  const [survivor, other] = (await ann.button('Dismiss').isVisible()) ? [ann, ben] : [ben, ann];
+  await other.button('Join the shared board').click();
+  await expectAccessible(other.page, 'the dialog for joining');
+  await other.button('Join').click();
+  saved['To do'].unshift(cardOf(survivor));
+  await addLostCard(week, other, 'To do', cardOf(other));
 }
 
 function inFirefox(title: string, fay: FirefoxBoardUser | null, run: (fay: FirefoxBoardUser) => Promise<void>) {
@@ -420,6 +458,7 @@ for (const isHosted of [false, true]) {
     await inFirefox('Fay returns three builds later', fay, (user) => returnInFirefox(week, user, eve));
     await test.step('Eve leaves the board', () => leaveBoard(week, eve));
     if (!isHosted) await test.step('Ben continues without Ann, who returns later', () => continueWithoutAnn(week));
+    if (!isHosted) await test.step('Ann and Ben each continue alone, and meet', () => continueSeparately(week));
     expect(errors, 'uncaught errors').toEqual([]);
   });
 }
