@@ -5,7 +5,7 @@
 import type { Page } from 'playwright/test';
 import type { TabCluster } from '../toolkit/playwright/index.ts';
 import { accessibilityViolations } from './accessibility.ts';
-import { BoardUser, type Cards, type ColumnName, type ColumnName } from './board-user.ts';
+import { BoardUser, type Cards, type ColumnName } from './board-user.ts';
 import { type CreatedProject, createProject } from './created-project.ts';
 import { DeployedProject } from './deployed-project.ts';
 import { FirefoxBoardUser } from './firefox-board-user.ts';
