@@ -1,0 +1,39 @@
+/** A split between today's code and 0.7.0, which cannot yield. */
+import { expect, test } from 'vitest';
+import type { Host } from '../../src/host/host.ts';
+import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
+import { list, type List, Tabs } from '../host/tabs.ts';
+import { builds, openHost } from './virtual-hosts.ts';
+
+test('M25 a host yields to a survivor of 0.7.0, which can also open its store afterwards', async () => {
+  const tabs = new Tabs();
+  const { hosts, groups } = await tabs.gather(2);
+  const [{ id, invite } = expect.fail()] = groups;
+  for (const host of hosts) host.close();
+  // The greater id survives. These bytes give ids that begin with "_" and "A".
+  for (const [number, byte] of [255, 0].entries()) {
+    const database = tabs.databases[number] ?? expect.fail();
+    const record = (await database.group(id)) ?? expect.fail();
+    let calls = 0;
+    await forceNewGeneration(database, record, (length) => new Uint8Array(length).fill(byte).fill(calls++, 1, 2));
+  }
+  const open = (host: Host): Promise<List> => tabs.opened(host.join(list, invite));
+  const old = await open(openHost(tabs, 0, builds.fece9267));
+  const host = openHost(tabs, 1, builds.today);
+  const current = await open(host);
+  await tabs.outcome(Promise.all([old.propose('old'), current.propose('current')]));
+  await tabs.until(() => current.split?.isSurvivor === false, 'the split');
+  await tabs.outcome(current.yieldToSurvivor());
+  host.close();
+
+  // The deployment is rolled back before the host has joined the survivor.
+  const rolledBack = await open(openHost(tabs, 1, builds.fece9267));
+  const lost = new Promise((resolve) => rolledBack.on('conflict', ({ cause }) => resolve(cause)));
+  expect(await tabs.outcome(lost)).toMatchObject([{ command: 'current' }]);
+  await tabs.outcome(rolledBack.propose('together'));
+  await tabs.until(() => old.state.length === 2, 'replication');
+  expect([old.state, rolledBack.state]).toEqual([
+    ['old', 'together'],
+    ['old', 'together'],
+  ]);
+});
