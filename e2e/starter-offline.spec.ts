@@ -53,6 +53,21 @@ const faults: Readonly<Record<string, Fault>> = {
   'the body hangs': (response, file) => response.write(file.subarray(0, -5)),
 };
 
+/** Sends a file as a slow network would, in this many parts and at two parts a second. */
+function inParts(count: number): Fault {
+  return (response, file) => {
+    const padded = Buffer.concat([file, Buffer.alloc(count, ' ')]);
+    const size = Math.floor(padded.length / count);
+    let sent = 0;
+    const timer = setInterval(() => {
+      response.write(padded.subarray(sent, sent + size));
+      sent += size;
+      if (sent >= padded.length) response.end();
+    }, 500);
+    response.once('close', () => clearInterval(timer));
+  };
+}
+
 /** Returns the names of the builds that the page's script and its lazy chunk belong to. */
 const buildsIn = (tab: Tab): Promise<string[]> =>
   tab.evaluate(async () => [application.name, await application.loadLazily()]);
@@ -139,6 +154,16 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
       for (const [tab, name] of tabs) await expectBuild(tab, name);
       site.fail(everything, disconnect);
       await expectBuild(await open(), 'fifth');
+    });
+
+    test('waits for a new build that arrives slowly, but not without limit @long', async ({ site, open }) => {
+      await firstVisit({ site, open });
+      await site.deploy('second');
+      site.fail(/assets\/index/, inParts(8));
+      await expectBuild(await open(), 'second');
+      await site.deploy('third');
+      site.fail(/assets\/index/, inParts(100));
+      await expectBuild(await open(), 'second');
     });
 
     test('caches a build in the background if the host is too slow to wait for @long', async ({ site, open }) => {
