@@ -1,4 +1,4 @@
-/** Which requests a Worker returns to the site's static files. `e2e/worker-routes.ts` checks the same under Wrangler. */
+/** Which requests a Worker returns to the static files. `e2e/worker-routes.ts` checks the same under Wrangler. */
 import { describe, expect, test } from 'vitest';
 import { hostingWorker } from '../../../src/server/edge/hosting/hosting-worker.ts';
 import { signalingWorker } from '../../../src/server/edge/signaling/index.ts';
