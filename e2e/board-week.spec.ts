@@ -200,7 +200,9 @@ async function deployUnderOpenTab(week: Week): Promise<void> {
   }
 
   const failed: string[] = [];
-  oldTab.on('response', (response) => void (response.ok() || failed.push(response.url())));
+  oldTab.on('response', (response) => {
+    if (!response.ok()) failed.push(response.url());
+  });
   await link.click();
   await oldTab.getByLabel('New card in Done').fill('Water the plants');
   await oldTab.keyboard.press('Enter');

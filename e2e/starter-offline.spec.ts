@@ -37,7 +37,10 @@ const test = base.extend<Fixtures>({
     await use(async () => {
       const page = await context.newPage();
       await page.goto(address);
-      return { go: async (url) => void (await page.goto(url)), evaluate: page.evaluate.bind(page) as Tab['evaluate'] };
+      const go = async (url: string): Promise<void> => {
+        await page.goto(url);
+      };
+      return { go, evaluate: page.evaluate.bind(page) as Tab['evaluate'] };
     });
     await context.close();
   },
@@ -91,7 +94,7 @@ async function expectCached(tab: Tab, ...builds: readonly string[][]): Promise<v
 
 /** Deploys a build, and opens a tab that caches it. */
 async function firstVisit({ site, open }: Omit<Fixtures, 'engine'>, isReleased = false) {
-  const scripts = await site.deploy('first', { isReleased });
+  const scripts = await site.deploy('first', isReleased);
   const tab = await open();
   await expectCached(tab, scripts);
   return { tab, scripts };
@@ -135,7 +138,7 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
         const tab = await open();
         await expectBuild(tab, 'first');
         await expectCached(tab, scripts);
-        expect(await tab.evaluate(async (path) => (await fetch(String(path))).status, missing)).toBe(404);
+        expect(await tab.evaluate(async (path) => (await fetch(path)).status, missing)).toBe(404);
       }
     });
 

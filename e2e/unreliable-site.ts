@@ -69,8 +69,11 @@ export class UnreliableSite {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Replaces all files with the build of this name, and returns the paths of its scripts. */
-  async deploy(name: string, { isReleased = false } = {}): Promise<string[]> {
+  /**
+   * Replaces all files with the build of this name, and returns the paths of its scripts.
+   * @param isReleased whether the build has the offline files of 0.7.0
+   */
+  async deploy(name: string, isReleased = false): Promise<string[]> {
     const root = this.#folder;
     mkdirSync(join(root, 'public'), { recursive: true });
     cpSync(at('examples/board/public/service-worker.js'), join(root, 'public/service-worker.js'));
