@@ -25,6 +25,7 @@ import {
   nameAndVersion,
   type Restorer,
 } from './machine.ts';
+import { type MigratedView, viewOf } from './migrated-view.ts';
 import { MissingVersion } from './missing-version.ts';
 import {
   canonical,
@@ -455,11 +456,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   readonly #newest: Reducer<State, Command, Result>;
   #running: Reducer<unknown, unknown, unknown>;
   #state: unknown;
-  /**
-   * Caches the internal state (`of`) migrated to this code's version. If migration fails, `error` is set and `state` is
-   * the last successful result.
-   */
-  #view: { readonly of: unknown; readonly state: State; readonly error: RaftError | null };
+  #view: MigratedView<State>;
   #missing: MissingVersion | null = null;
   failure: RaftError | null = null;
 
@@ -492,17 +489,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   #updateView(): void {
-    const of = this.#state;
-    if (this.#view.of === of) return;
-    try {
-      const state = this.#newest.migrate(of, this.form);
-      if (state === undefined) throw new Error('`migrate` returned no state');
-      this.#view = { of, state, error: null };
-    } catch (cause) {
-      // Reuse the same error object while migration keeps failing, so that listeners are notified only once.
-      const { state, error } = this.#view;
-      this.#view = { of, state, error: error ?? migrationFailed(this.form, this.#newest.version, cause) };
-    }
+    this.#view = viewOf(this.#view, this.#state, this.form, this.#newest);
   }
 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
