@@ -137,6 +137,7 @@ export { deserializeState, type SerializedState, serializeState } from './machin
 export {
   type Applied,
   defineMachine,
+  type MergedBranch,
   type MigrationOptions,
   type MachineOptions,
   type PeopleMachine,

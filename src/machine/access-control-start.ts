@@ -1,10 +1,11 @@
 /**
  * Decides for the apply loop at which entry access control starts (P42). A machine says so only for the versions that
  * its code includes. For a missing version, the log tells: a version with `may` starts with the system command that
- * enables access control, and a version without `may` starts with an unsigned command.
+ * enables access control, and a version without `may` starts with an unsigned command. It also tells for a version
+ * whose release is not identified yet, because two branches with that number can differ in `may` (C22).
  */
 import type { RaftError } from '../errors.ts';
-import { mayRequired, previousRequired, upgradeRequired } from './group-version.ts';
+import { mayRequired, previousRequired, releaseRequired, upgradeRequired } from './group-version.ts';
 import { type DecodedHeader, type DecodedPayload, isLogOnly, type SessionId } from './log-command.ts';
 import type { MachineDefinition } from './machine.ts';
 
@@ -20,8 +21,15 @@ export function definesMay(definition: Definition, version: number): boolean | n
   return definition.hasPeople(definition.forProposals(version).version) ? null : false;
 }
 
+/** The parts of `ReplicatedMachine` that describe the group's code. */
+interface GroupCode {
+  readonly definition: Definition;
+  readonly isUnidentified: boolean;
+  releaseOf(version: number): string | undefined;
+}
+
 export class AccessControlStart {
-  readonly #definition: Definition;
+  readonly #machine: GroupCode;
   /** Whether this replica has seen the group's version start, and no command has run under it. */
   #isVersionNew = true;
   /** The version under which a system command was ignored that members with other code may have applied. */
@@ -29,8 +37,12 @@ export class AccessControlStart {
   /** Whether a log-only member has accepted a system command that the members with the machine may have ignored. */
   isUncertain = false;
 
-  constructor(definition: Definition) {
-    this.#definition = definition;
+  constructor(machine: GroupCode) {
+    this.#machine = machine;
+  }
+
+  get #definition(): Definition {
+    return this.#machine.definition;
   }
 
   /**
@@ -46,6 +58,8 @@ export class AccessControlStart {
       this.isUncertain = !isAtStart;
       return null;
     }
+    if (this.#machine.isUnidentified && this.#machine.releaseOf(version) !== undefined)
+      return this.#startsUnidentified(version, system);
     const isDefined = definesMay(this.#definition, version);
     if (head.isSigned && this.#ignoredUnder !== null) return this.#errorFor(this.#ignoredUnder);
     if (isDefined === true || system === null) return isDefined === true;
@@ -53,6 +67,18 @@ export class AccessControlStart {
     const mayHaveApplied = isDefined === null ? system.version <= version : isAtStart && head.session === founding;
     if (mayHaveApplied) this.#ignoredUnder = version;
     return false;
+  }
+
+  /**
+   * Decides without a look at any release, so that all branches agree. Code that has no release with `may` for this
+   * version then halts, before it accepts an unsigned command that the others would ignore.
+   * @param system names the version that its proposer has assumed for a new group, or else 1
+   */
+  #startsUnidentified(version: number, system: DecodedPayload | null): boolean | RaftError {
+    if (system === null || (system.version !== version && system.version !== 1)) return false;
+    const { version: own, hasPeople } = this.#definition;
+    if (version > own) return upgradeRequired(version, own);
+    return hasPeople?.(version) === true || releaseRequired(version, undefined);
   }
 
   #errorFor(version: number): RaftError {

@@ -35,16 +35,19 @@ export function chain(first: Conversion | null, second: Conversion | null): Conv
  * @returns the payload, or a COMMAND_OUTDATED or VERSION_NOT_IN_FORCE error if the command cannot be converted
  */
 export function convertPayload(
-  machine: Pick<MachineDefinition<unknown, unknown, unknown>, 'conversion'>,
+  machine: Pick<MachineDefinition<unknown, unknown, unknown>, 'conversion' | 'fingerprint'>,
   bytes: Uint8Array,
   running: number,
 ): Uint8Array | RaftError {
   const payload = decodePayload(bytes);
-  if (payload.kind !== 'command' || payload.version === running) return bytes;
+  // With releases, a command of the same number can be from another branch.
+  if (payload.kind !== 'command' || (payload.version === running && machine.fingerprint === undefined)) return bytes;
   try {
     const convert = machine.conversion?.(payload.version, running) ?? null;
     if (convert === null) return notConvertible(payload.version, running);
-    return encodePayload({ kind: 'command', version: running, body: convert(payload.body) });
+    const body = convert(payload.body);
+    const isSame = body === payload.body && payload.version === running;
+    return isSame ? bytes : encodePayload({ kind: 'command', version: running, body });
   } catch (cause) {
     return notConvertible(payload.version, running, cause);
   }

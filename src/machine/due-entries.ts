@@ -16,6 +16,7 @@ import {
   signedMarker,
 } from './log-command.ts';
 import { type ApplyContext, CommandContext } from './machine.ts';
+import { sessionMark } from './releases/fingerprint.ts';
 
 /** The session of all due entries. Its index is beyond every log, so that no leader treats it as expired. */
 export const dueSession = 'due@zzzzzzzzzz' as SessionId;
@@ -43,9 +44,10 @@ export function dueContext(
 /** To releases before 0.4, the switch is an upgrade to a version that no machine has. */
 export const switchPayload: Uint8Array = encodeUpgrade({ version: maxVersion });
 
-/** Returns the session of a switch, which names the first machine version that has `due`. */
-export function switchSession(device: string, version: number, opened: Index): SessionId {
-  return sessionId(`${device}.due${version}`, opened);
+/** Returns the session of a switch, which names the first machine version that has `due`, and its release. */
+export function switchSession(device: string, version: number, opened: Index, fingerprint?: string): SessionId {
+  const mark = fingerprint === undefined ? '' : `.${sessionMark(fingerprint)}`;
+  return sessionId(`${device}${mark}.due${version}`, opened);
 }
 
 function versionIn(session: SessionId): number | null {

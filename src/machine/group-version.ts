@@ -15,6 +15,7 @@ import { RaftError } from '../errors.ts';
 import { reasonOf } from './committed-command.ts';
 import { isReservedVersion } from './compatibility.ts';
 import type { DecodedPayload } from './log-command.ts';
+import { firstReleaseVersion } from './releases/fingerprint.ts';
 
 /** Creates the error for a member whose machine version (`own`) is older than the `version` that the group runs. */
 export function upgradeRequired(version: number, own: number): RaftError {
@@ -43,6 +44,21 @@ export function previousRequired(version: number, why: string): RaftError {
   const problem = `the log has entries of machine version ${version}, which this code lacks, and ${why}`;
   const remedy = `deploy the machine with version ${version} in \`previous\``;
   return new RaftError('UPGRADE_REQUIRED', `${problem}: ${remedy}`, awaitingDeployment);
+}
+
+/**
+ * Creates the error for a member whose code lacks the release that the group runs as `version` (C21).
+ * @param fingerprint null for code without fingerprints, and undefined if the log has not named the code yet
+ */
+export function releaseRequired(version: number, fingerprint: string | null | undefined): RaftError {
+  const isAdoptable = fingerprint === null || version < firstReleaseVersion;
+  const release = fingerprint ? `the release ${fingerprint}` : 'a release';
+  const message = isAdoptable
+    ? `version ${version} of the group's machine has no fingerprint, and this code lacks it: adopt the deployed source ` +
+      'with `flotilla release --adopt`, and deploy again'
+    : `version ${version} of the group's machine needs ${release}, which this code lacks: put its folder into ` +
+      'releases/, run `flotilla release`, and deploy again';
+  return new RaftError('UPGRADE_REQUIRED', message, awaitingDeployment);
 }
 
 /** Creates the error for an upgrade to a version that a majority of the voters does not support yet. */

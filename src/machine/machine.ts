@@ -10,6 +10,7 @@ import { RaftError } from '../errors.ts';
 import type { Author, Role } from './author.ts';
 import { isReservedVersion, reservedVersionMessage } from './compatibility.ts';
 import { anyVersion, isVersion } from './log-command.ts';
+import type { ReleaseClaim } from './releases/fingerprint.ts';
 import type { DigestWork } from './state-digest.ts';
 
 /** The deterministic inputs of `apply` besides the state and the command. Identical on every member. */
@@ -148,6 +149,8 @@ export interface MachineDefinition<State, Command, Result> {
   readonly name: string;
   /** The version of this code, from 1 to 65,534. No group can upgrade to 65,520 to 65,529. */
   readonly version: number;
+  /** The fingerprint of this code, if `flotilla release` has generated the machine. */
+  readonly fingerprint?: string | undefined;
   /** The state before the first command. */
   readonly initial: State;
   /** Returns whether the given version is known to use access control. Undefined if no version does. */
@@ -158,7 +161,9 @@ export interface MachineDefinition<State, Command, Result> {
    * Returns the command encoder for a group that runs `version`: that of the oldest known machine version that is at
    * least `version`. The result's `version` is the version for which it encodes commands.
    */
-  forProposals(version: number): Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'encode'>;
+  forProposals(
+    version: number,
+  ): Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'encode' | 'fingerprint'>;
   /**
    * Returns the function that converts encoded commands of one version to another; null if there is none. The function
    * throws for a command that has no equivalent in that version. Without this method, no command is converted.
@@ -180,6 +185,8 @@ export interface MachineDefinition<State, Command, Result> {
    * @throws Error for bytes that `encode` does not produce
    */
   decode(body: Uint8Array, version?: number): Command;
+  /** Returns whether this code has the release that a command names. Defined only with a `fingerprint`. @internal */
+  canDecode?(body: Uint8Array, version: number): boolean;
   /** Decodes the result of a command. */
   decodeResult(value: Uint8Array): Result;
   /** Creates an instance in the initial state, for a group that runs `version` (at most this code's version). */
@@ -228,6 +235,16 @@ export interface MachineInstance<State, Result> {
   readonly inner?: MachineInstance<State, Result>;
   /** Upgrades the instance to `version`, which this code must know. If it throws, nothing changes. */
   upgrade(version: number): void;
+  /** Like `upgrade`, to the release that the log names. Defined only with a `fingerprint`. @internal */
+  upgradeTo?(claim: ReleaseClaim): void;
+  /** Returns the reason to halt before an entry with this claim, or null. Changes nothing. @internal */
+  findMissingRelease?(claim: ReleaseClaim | null): RaftError | null;
+  /** Whether the log has yet to name the release of the running version. See `ReleaseInstance`. @internal */
+  readonly isUnidentified?: boolean;
+  /** Starts the claimed release, if the instance is unidentified. Throws to reject the entry. @internal */
+  identify?(claim: ReleaseClaim, hasAuthor: boolean): void;
+  /** The machine's definition, with each version resolved to the release that this group has run. @internal */
+  readonly line?: MachineDefinition<State, unknown, Result>;
   /**
    * Serializes the current state into sections. Commands that are applied later must not affect them.
    * @param index the snapshot's log index, if it has one

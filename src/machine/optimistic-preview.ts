@@ -27,8 +27,13 @@ export interface PreviewedCommand {
 
 export const notPreviewed: PreviewedCommand = { outcome: null, isCertain: false };
 
+type PreviewedMachine<State> = Pick<
+  MachineDefinition<State, unknown, unknown>,
+  'version' | 'fingerprint' | 'create' | 'conversion'
+>;
+
 export class OptimisticPreview<State> {
-  readonly #definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create' | 'conversion'>;
+  readonly #definition: PreviewedMachine<State>;
   #instance: MachineInstance<State, unknown>;
   #version: number | null;
   #time: number | null;
@@ -42,7 +47,7 @@ export class OptimisticPreview<State> {
    * @param time the group time of the last committed command; null before the first command
    */
   constructor(
-    definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create' | 'conversion'>,
+    definition: PreviewedMachine<State>,
     instance: MachineInstance<State, unknown>,
     version: number | null,
     time: number | null,
@@ -69,7 +74,7 @@ export class OptimisticPreview<State> {
     const { body, version } = converted;
     const time = this.#time === null ? position.wallTime : Math.max(this.#time, position.time);
     this.#time = time;
-    let isCertain = !this.#isAhead && version === payload.version;
+    let isCertain = !this.#isAhead && version === payload.version && this.#instance.isUnidentified !== true;
     let random: Random | null = null;
     const { index, term, wallTime, proposer, author } = position;
     const guessed = (value: number): number => {

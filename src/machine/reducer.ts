@@ -11,7 +11,7 @@ import { encode } from '../encoding/msgpack.ts';
 import type { RaftError } from '../errors.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from './committed-command.ts';
-import { migrationFailed } from './group-version.ts';
+import { migrationFailed, releaseRequired } from './group-version.ts';
 import {
   validateMay,
   type ApplyContext,
@@ -35,6 +35,15 @@ import {
   decodePlain,
   encodeBounded,
 } from './plain-data.ts';
+import {
+  type Fingerprint,
+  isEmptyTag,
+  isFingerprint,
+  type ReleaseClaim,
+  taggedRelease,
+} from './releases/fingerprint.ts';
+import { ReleaseMachine } from './releases/release-machine.ts';
+import { Release } from './releases/release.ts';
 import { encodeDue } from './schedule.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateHasher } from './state-digest.ts';
@@ -125,6 +134,23 @@ export interface MachineOptions<State, Command, Result> {
    * as the old code did (check `context.version`). This code then cannot propose commands before the upgrade.
    */
   readonly previous?: MachineDefinition<unknown, unknown, unknown>;
+  /**
+   * Ten hexadecimal digits that identify this code and its predecessors. `flotilla release` writes this option; do not
+   * set it by hand. Groups record the fingerprint, and code that lacks their release halts with UPGRADE_REQUIRED before
+   * its reducer runs. The version must be at least 1001. An omitted `migrateCommand` then keeps each command, and an
+   * omitted `revertCommand` keeps those that `previous` has a schema for, and that `migrateCommand` gives back.
+   */
+  readonly fingerprint?: string;
+  /** Further predecessors, each with its conversions, which join deployed branches. `flotilla release` writes this. */
+  readonly merges?: readonly MergedBranch[];
+}
+
+/** A further predecessor of a machine with a `fingerprint`. `MachineOptions` describes the fields. */
+export interface MergedBranch {
+  readonly previous: MachineDefinition<unknown, unknown, unknown>;
+  migrate?(state: unknown, fromVersion: number): unknown;
+  migrateCommand?(command: unknown, fromVersion: number): unknown;
+  revertCommand?(command: unknown, toVersion: number): unknown;
 }
 
 /** Options of `defineMachine` for an access-controlled group, whose users have roles. */
@@ -234,7 +260,25 @@ export function defineMachine<State, Command, Result = void>(
 export function defineMachine<State, Command, Result>(
   options: AnyOptions<State, Command, Result>,
 ): ReducerMachine<State, Command, Result> {
-  return new Reducer(options);
+  const isRelease = (options as Partial<typeof options> | null | undefined)?.fingerprint !== undefined;
+  return isRelease
+    ? (defineRelease(options) as unknown as ReducerMachine<State, Command, Result>)
+    : new Reducer(options);
+}
+
+function defineRelease(options: AnyOptions<unknown, unknown, unknown>): ReleaseMachine {
+  validateOptions(options);
+  const { previous, migrate, migrateCommand, revertCommand, merges = [], fingerprint, ...rules } = options;
+  const first = previous === undefined ? [] : [{ previous, migrate, migrateCommand, revertCommand }];
+  const steps = [...first, ...merges].map((step) => ({ ...step, previous: releaseOf(step.previous) }));
+  return ReleaseMachine.define(fingerprint as Fingerprint, new Reducer(rules), steps, options);
+}
+
+/** Returns the release of a predecessor. One from another copy of Flotilla is defined again. */
+function releaseOf(machine: MachineDefinition<unknown, unknown, unknown>): Release {
+  if (machine instanceof ReleaseMachine) return machine.head;
+  if (machine.fingerprint === undefined) return new Release(null, Reducer.adopt(machine), []);
+  return defineRelease(machine.definedBy as AnyOptions<unknown, unknown, unknown>).head;
 }
 
 interface AnyOptions<State, Command, Result> extends Omit<MachineOptions<State, Command, Result>, 'may'> {
@@ -262,7 +306,12 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
 
   /** @param isAdopted whether another copy of Flotilla has defined the machine */
   constructor(options: AnyOptions<State, Command, Result>, isAdopted = false) {
-    const { name, version = 1, initial, previous, may } = validateOptions(options);
+    const { name, version = 1, initial, previous, may, merges } = validateOptions(options);
+    if (merges !== undefined || previous?.fingerprint !== undefined) {
+      throw invalid(
+        `version ${version} of the machine ${name} follows a release: generate it with \`flotilla release\``,
+      );
+    }
     if (previous !== undefined && (previous.name !== name || previous.version >= version)) {
       const was = `${previous.name}, version ${previous.version}`;
       throw invalid(`\`previous\` (${was}) is not an earlier version of the machine ${name}, version ${version}`);
@@ -295,7 +344,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   }
 
   /** Returns `machine`, defined again if it belongs to another copy, whose private fields are unreadable. */
-  private static adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
+  static adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
     if (#options in machine) return machine;
     return new Reducer(machine.definedBy as AnyOptions<unknown, unknown, unknown>, true);
   }
@@ -310,6 +359,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
 
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result> {
     return this.#options.apply(state, command, context);
+  }
+
+  get hasSchema(): boolean {
+    return this.#options.command !== undefined;
   }
 
   get definesDue(): boolean {
@@ -426,10 +479,18 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     return new ReducerInstance(this, running, running.initial);
   }
 
+  instanceWith(state: State): ReducerInstance<State, Command, Result> {
+    return new ReducerInstance(this, this, state);
+  }
+
   restorer(version: number, form: number): Restorer<ReducerInstance<State, Command, Result>> {
     const reader = new StateReader();
     return {
-      add: (section) => reader.add(section),
+      add: (section) => {
+        const fingerprint = taggedRelease(section);
+        if (fingerprint !== null || isEmptyTag(section)) throw releaseRequired(version, fingerprint ?? undefined);
+        reader.add(section);
+      },
       end: () => {
         const running = this.forProposals(Math.max(version, form));
         const state = reader.end();
@@ -523,6 +584,12 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     return this.#running.definesDue ? (version) => this.#running.dueIn(this.#state, version) : undefined;
   }
 
+  /** Halts code without fingerprints, whose version may be that of a release, where such a release starts (C21). */
+  findMissingRelease(claim: ReleaseClaim | null): RaftError | null {
+    if (!claim?.fingerprint || !(claim.isUpgrade || this.#state === this.#running.initial)) return null;
+    return releaseRequired(claim.version, claim.fingerprint);
+  }
+
   upgrade(version: number): void {
     const next = this.#newest.forProposals(version);
     if (next.version <= this.form) return;
@@ -547,6 +614,17 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 }
 
+const validatePrevious = validator(
+  'the result of defineMachine',
+  (given) => given instanceof Reducer || isFingerprint((given as { fingerprint?: unknown } | null)?.fingerprint),
+);
+const conversionValidators = {
+  migrate: validateFunction,
+  migrateCommand: validateFunction,
+  revertCommand: validateFunction,
+};
+const validateBranch = callOptions<MergedBranch>({ previous: validatePrevious, ...conversionValidators }, 'previous');
+
 const validateOptions = callOptions<AnyOptions<unknown, unknown, unknown>>(
   {
     ...nameAndVersion,
@@ -554,11 +632,15 @@ const validateOptions = callOptions<AnyOptions<unknown, unknown, unknown>>(
     command: validateSchema,
     apply: validateFunction,
     due: validateFunction,
-    migrate: validateFunction,
-    migrateCommand: validateFunction,
-    revertCommand: validateFunction,
+    ...conversionValidators,
     may: validateMay,
-    previous: validator('the result of defineMachine', (given) => given instanceof Reducer),
+    previous: validatePrevious,
+    fingerprint: validator('ten hexadecimal digits', isFingerprint),
+    merges: (given, name) => {
+      validator('an array', Array.isArray)(given, name);
+      for (const [i, branch] of (given as unknown[]).entries()) validateBranch(branch, `${name}[${i}]`);
+      return given;
+    },
   },
   'name',
   'apply',

@@ -53,6 +53,7 @@ import {
   type Restorer,
 } from './machine.ts';
 import { OptimisticPreview } from './optimistic-preview.ts';
+import { claimOf, firstReleaseVersion, type ReleaseClaim } from './releases/fingerprint.ts';
 import { Schedule } from './schedule.ts';
 import { type SequenceCheck, Sessions } from './sessions.ts';
 import { encodeSnapshotHeader, readSnapshotHeader, type SnapshotHeader } from './snapshot-header.ts';
@@ -111,7 +112,8 @@ const noData = new Uint8Array(0);
 const staleSession = { kind: 'forgotten' } as const;
 
 export class ReplicatedMachine<State, Command, Result> implements SessionLookup<Result> {
-  readonly #definition: MachineDefinition<State, Command, Result>;
+  /** The machine as the application has defined it. See `definition`. */
+  readonly #code: MachineDefinition<State, Command, Result>;
   #instance: MachineInstance<State, Result>;
   /** The machine version that the group runs; null before the first command. */
   #version: number | null = null;
@@ -137,12 +139,30 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     sessions: Sessions = new Sessions(),
     policy: CommandPolicy = openCommandPolicy,
   ) {
-    this.#definition = definition;
+    this.#code = definition;
     this.#instance = definition.create(definition.version);
     this.#schedule = new Schedule(this.#instance);
     this.#sessions = sessions;
     this.policy = policy;
-    this.accessControlStart = new AccessControlStart(definition);
+    this.accessControlStart = new AccessControlStart(this);
+  }
+
+  /**
+   * The definition in which to look up a version of this group. After a fork, one number can mean two releases, and
+   * only this one resolves it to the release that the group has run (C22).
+   */
+  get definition(): MachineDefinition<State, Command, Result> {
+    return (this.#instance.line as MachineDefinition<State, Command, Result> | undefined) ?? this.#code;
+  }
+
+  /** Whether the group's version belongs to a release that the log has not named yet, or is unknown to such code. */
+  get isUnidentified(): boolean {
+    return this.#instance.isUnidentified === true;
+  }
+
+  /** Returns the fingerprint of the release that runs as `version`; undefined for a version without one. */
+  releaseOf(version: number): string | undefined {
+    return this.definition.forProposals(version).fingerprint;
   }
 
   get state(): State {
@@ -161,7 +181,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
 
   /** False on a log-only member, which has no application state and cannot write snapshots. */
   get hasState(): boolean {
-    return !isLogOnly(this.#definition.version);
+    return !isLogOnly(this.#code.version);
   }
 
   /** The machine version that the group runs; null before the first proposal. */
@@ -180,12 +200,12 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   }
 
   get isDueEnabled(): boolean {
-    return this.dueSince !== null && this.dueSince <= (this.#version ?? 0);
+    return this.dueSince !== null && this.dueSince <= (this.#version ?? 0) && !this.isUnidentified;
   }
 
   /** What the machine has scheduled. Always nothing on a log-only member. */
   get nextDue(): NextDue {
-    return this.#dueSource.next(this.#version ?? this.#definition.version);
+    return this.#dueSource.next(this.#version ?? this.#code.version);
   }
 
   get #lacksDue(): boolean {
@@ -204,24 +224,24 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    */
   encode(command: unknown): Uint8Array {
     const running = this.#version;
-    if (running !== null && this.#definition.forProposals(running).version > running) {
+    if (running !== null && this.definition.forProposals(running).version > running) {
       const remedy = 'upgrade the group first, or give `defineMachine` the earlier machine as `previous`';
-      const message = `the group runs version ${running} of the machine, and this code is version ${this.#definition.version}: ${remedy}`;
+      const message = `the group runs version ${running} of the machine, and this code is version ${this.#code.version}: ${remedy}`;
       throw new RaftError('VERSION_NOT_IN_FORCE', message, { userMessage: awaitingUpgrade });
     }
-    return encodeCommand(this.#definition, command);
+    return encodeCommand(this.definition, command);
   }
 
   /** The payload that upgrades the group to the version of this code. */
   get upgrade(): Uint8Array {
-    return encodeUpgrade(this.#definition);
+    return encodeUpgrade(this.definition);
   }
 
   /** Decodes the application command in a log entry. Returns null if the entry has none or it cannot be decoded. */
   commandOf({ kind, data }: Entry): Command | null {
     if (kind !== 'command') return null;
     try {
-      return decodeCommand(this.#definition, decodeLogCommand(data).payload)?.command ?? null;
+      return decodeCommand(this.definition, decodeLogCommand(data).payload)?.command ?? null;
     } catch {
       return null;
     }
@@ -257,7 +277,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     const { index, isApplied, value } = outcome;
     return {
       index,
-      verdict: isApplied ? { kind: 'applied', result: this.#definition.decodeResult(value) } : readRejection(value),
+      verdict: isApplied ? { kind: 'applied', result: this.definition.decodeResult(value) } : readRejection(value),
     };
   }
 
@@ -266,7 +286,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    * @param initialVersion the machine version to assume if the group has none yet
    */
   requiresAccessControl(initialVersion: number): boolean {
-    return this.policy.isEnabled === true || this.#definition.hasPeople?.(this.#version ?? initialVersion) === true;
+    return this.policy.isEnabled === true || this.definition.hasPeople?.(this.#version ?? initialVersion) === true;
   }
 
   /**
@@ -339,7 +359,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    */
   #checkDueSupport(): RaftError | null {
     const { dueSince } = this;
-    return dueSince !== null && dueSince === this.#version && this.#lacksDue ? dueRequired(dueSince) : null;
+    if (dueSince === null || dueSince !== this.#version || !this.#lacksDue) return null;
+    // A release is the right code, even if a page of another branch has sent the switch.
+    return this.releaseOf(dueSince) === undefined ? dueRequired(dueSince) : null;
   }
 
   /** Classifies a command by the group's policy. Returns an error if this code cannot know whether it needs a proof. */
@@ -356,16 +378,34 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     return policy.classify(head, payload?.kind === 'access-control', this.#lastOpenedAt, proof, isRequired);
   }
 
-  /** Returns UPGRADE_REQUIRED if the group would run a newer machine version than this code after `payload`. */
+  /** Returns UPGRADE_REQUIRED if the group would run a newer version or another release after `payload`. */
   #checkVersion(head: DecodedHeader, payload: DecodedPayload, author: Author | undefined): RaftError | null {
     // Every member rejects an upgrade that its author may not make, so none has to halt.
     if (payload.kind === 'upgrade' && !this.policy.mayUpgrade(author)) return null;
     const { session, versionLimit } = head;
     // The entry that enables due entries is encoded as an upgrade, but keeps the version.
-    const keepsVersion = switchedVersion(session, payload) !== null;
-    const version = keepsVersion ? (this.#version ?? versionLimit) : versionAfter(this.#version, versionLimit, payload);
-    const own = this.#definition.version;
-    return version > own ? upgradeRequired(version, own) : null;
+    const dueFrom = switchedVersion(session, payload);
+    const version =
+      dueFrom !== null ? (this.#version ?? versionLimit) : versionAfter(this.#version, versionLimit, payload);
+    const own = this.#code.version;
+    if (version > own) return upgradeRequired(version, own);
+    if (!this.#mayStartRelease(version, payload)) return null;
+    const running = this.#version ?? versionLimit;
+    return this.#findMissingRelease(running, claimOf(session, payload, running, version, dueFrom));
+  }
+
+  /** Returns false for the entries that need no check of their release: nearly all of them. */
+  #mayStartRelease(version: number, { kind }: DecodedPayload): boolean {
+    if (this.#code.fingerprint === undefined) return version >= firstReleaseVersion;
+    return kind !== 'command' || this.#version === null || this.isUnidentified;
+  }
+
+  /** Returns UPGRADE_REQUIRED if this code lacks the release that the group runs, or that an entry claims (C21). */
+  #findMissingRelease(running: number, claim: ReleaseClaim | null): RaftError | null {
+    if (this.#instance.findMissingRelease === undefined) return null;
+    // Before the first entry, the instance belongs to this code's own version.
+    const instance = this.#version === null ? this.#code.create(running) : this.#instance;
+    return instance.findMissingRelease?.(claim) ?? null;
   }
 
   /** Returns the new group time: the first command's wall-clock time plus all intervals that leaders measured (C6). */
@@ -384,7 +424,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   #applyDue(entry: Entry, head: DecodedHeader, time: number): EntryEffect<Result> | CannotApply | null {
     const version = this.#version;
     if (version === null || !this.isDueEnabled) return null;
-    if (this.#lacksDue && this.#definition.forProposals(version).version > version)
+    if (this.#lacksDue && this.definition.forProposals(version).version > version)
       return cannotApply(previousRequired(version, `entry ${entry.index} applies its \`due\``));
     const { session, sequence, wallTime } = head;
     const context = dueContext(entry, { time, wallTime, version }, this.requiresAccessControl(version));
@@ -413,8 +453,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    */
   #replacePolicyState(state: Uint8Array, { versionLimit, wallTime }: DecodedHeader): CannotApply | null {
     const version = this.#version ?? versionLimit;
-    const own = this.#definition.version;
-    if (version > own) return cannotApply(upgradeRequired(version, own));
+    const own = this.#code.version;
+    const outdated = version > own ? upgradeRequired(version, own) : this.#findMissingRelease(version, null);
+    if (outdated !== null) return cannotApply(outdated);
     this.policy.restore(state);
     this.#time ??= wallTime;
     this.#initializeVersion(version);
@@ -422,7 +463,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   }
 
   describe(command: AppliedCommand): CommittedCommand<Command, Result> {
-    return describeCommand(this.#definition, command);
+    return describeCommand(this.definition, command);
   }
 
   /**
@@ -432,7 +473,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   #initializeVersion(limit: number): number {
     if (this.#version === null) {
       this.#version = limit;
-      if (limit < this.#definition.version) this.#instance = this.#definition.create(limit);
+      if (limit < this.#code.version) this.#instance = this.#code.create(limit);
       this.#schedule = new Schedule(this.#instance);
     }
     return this.#version;
@@ -456,9 +497,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   #resultOf(
     payload: DecodedPayload,
     context: CommandContext,
-    { versionLimit, session }: DecodedHeader,
+    head: DecodedHeader,
     proof: Proof,
   ): CommandResult<Result> {
+    const { versionLimit, session } = head;
     const { version: running, author } = context;
     if (author !== undefined) {
       if (payload.kind === 'access-control')
@@ -466,9 +508,14 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
       this.policy.authorize(author, payload.kind === 'upgrade' ? 'manage' : 'write', context);
     }
     const { version } = payload;
+    const dueFrom = switchedVersion(session, payload);
+    const claim = this.#claimIn(payload, head, running, dueFrom);
+    if (claim !== null && this.isUnidentified) {
+      this.#instance.identify?.(claim, author !== undefined);
+      this.#schedule = new Schedule(this.#instance);
+    }
     if (payload.kind === 'upgrade') {
       const minimum = minimumOf(version);
-      const dueFrom = switchedVersion(session, payload);
       if (minimum !== null || dueFrom !== null) {
         // Releases before 0.3 (D16) or 0.4 (C12) lack these settings and must halt here, which they do only if the
         // leader has raised the limit.
@@ -477,7 +524,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
         else this.dueSince = Math.min(dueFrom, this.dueSince ?? dueFrom);
       } else if (version > running) {
         if (version > versionLimit) throw upgradeTooEarly(version, `a majority supports only version ${versionLimit}`);
-        this.#instance.upgrade(version);
+        if (claim !== null && this.#instance.upgradeTo) this.#instance.upgradeTo(claim);
+        else this.#instance.upgrade(version);
         this.#schedule = new Schedule(this.#instance);
         this.#version = version;
         this.accessControlStart.upgraded();
@@ -489,6 +537,13 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     this.accessControlStart.commandApplied();
     this.#schedule.beforeCommand(running);
     return this.#instance.apply(payload.body, context);
+  }
+
+  /** Returns the claim of an entry that may start a release. The commands of an identified release need none. */
+  #claimIn(payload: DecodedPayload, head: DecodedHeader, running: number, dueFrom: number | null): ReleaseClaim | null {
+    if (payload.kind === 'command' && !this.isUnidentified) return null;
+    const after = dueFrom === null ? versionAfter(running, head.versionLimit, payload) : running;
+    return claimOf(head.session, payload, running, after, dueFrom);
   }
 
   /** Whether the machine can be forked, which `preview` requires. */
@@ -503,7 +558,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   preview(): OptimisticPreview<State> {
     const copy = this.#instance.fork?.();
     if (copy === undefined) throw new Error('optimistic state requires a machine with a `fork` method');
-    return new OptimisticPreview(this.#definition, copy, this.#version, this.#time);
+    return new OptimisticPreview(this.definition, copy, this.#version, this.#time);
   }
 
   /**
@@ -550,10 +605,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     return {
       add: (section) => {
         if (head === null) {
-          head = readSnapshotHeader(section, this.#definition.version, this.policy.canRestore);
+          head = readSnapshotHeader(section, this.#code.version, this.policy.canRestore);
         } else if (machine === null) {
           sessions = section;
-          machine = this.#definition.restorer(head.version ?? this.#definition.version, head.form, index);
+          machine = this.#code.restorer(head.version ?? this.#code.version, head.form, index);
         } else {
           const restorer = machine;
           unlessExhausted(() => restorer.add(section));

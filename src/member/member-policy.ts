@@ -26,7 +26,10 @@ export interface MemberPolicy {
 export interface PolicyContext {
   readonly id: NodeId;
   readonly raft: Raft;
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'requiresAccessControl' | 'version' | 'shared'>;
+  readonly machine: Pick<
+    ReplicatedMachine<unknown, unknown, unknown>,
+    'requiresAccessControl' | 'isUnidentified' | 'version' | 'shared'
+  >;
   readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit' | 'linked'>;
   readonly clock: Pick<Clock, 'now'>;
   /** Reports that all requested signatures are ready, so that the commands can be sent. */
