@@ -1,7 +1,9 @@
 /** Locks and opens the outboxes of a browser's tabs. */
 import type { GroupId } from '../ids.ts';
+import { bodyAt, isCommand, versionOf } from '../machine/log-command.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
 import { loadFrom, type Storage } from '../storage/storage.ts';
+import type { AnyMachine } from './feature.ts';
 import type { SharedStores, StoreLock } from './platform.ts';
 
 /** An outbox that one tab has locked for its exclusive use. */
@@ -16,11 +18,18 @@ export interface TabOutbox {
  * @param keepsNew whether new commands are persisted. If false and no outbox was left, returns null.
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
  */
-export async function chooseOutbox(stores: SharedStores, group: GroupId, keepsNew: boolean): Promise<TabOutbox | null> {
+export async function chooseOutbox(
+  stores: SharedStores,
+  group: GroupId,
+  keepsNew: boolean,
+  machine: AnyMachine,
+): Promise<TabOutbox | null> {
   const left = await stores.database.outboxes(group);
   for (const number of left) {
     const outbox = await takeOutbox(stores, group, number);
-    if (outbox !== null) return outbox;
+    if (outbox === null) continue;
+    if (!needsOtherRelease(outbox, machine)) return outbox;
+    releaseOutbox(outbox);
   }
   return keepsNew ? takeEmptyOutbox(stores, group) : null;
 }
@@ -34,9 +43,23 @@ export async function takeEmptyOutbox(stores: SharedStores, group: GroupId): Pro
     const outbox = await takeOutbox(stores, group, number);
     if (outbox === null) continue;
     if (outbox.storage.outbox.commands.length === 0) return outbox;
-    outbox.storage.close();
-    outbox.lock.release();
+    releaseOutbox(outbox);
   }
+}
+
+/**
+ * Returns whether an outbox has a command of a release that this code lacks, as after a rollback. Sending it would
+ * only end it with an error, so it waits for the deployment that has this release again (C24).
+ */
+export function needsOtherRelease({ storage }: TabOutbox, machine: AnyMachine): boolean {
+  return storage.outbox.commands.some(
+    ({ payload }) => isCommand(payload) && machine.canDecode?.(bodyAt(payload, 0), versionOf(payload)) === false,
+  );
+}
+
+export function releaseOutbox({ storage, lock }: TabOutbox): void {
+  storage.close();
+  lock.release();
 }
 
 /** Locks and loads the outbox with this number. Returns null if another tab holds its lock. */

@@ -197,6 +197,7 @@ export function createComponents<State, Command, Result>(
   const { signing } = policy;
   const proposals = init.proposals ?? newProposals<Result>(random, clock, limits);
   proposals.meter = meter.proposals;
+  proposals.fingerprint = init.machine.fingerprint;
   proposals.listener = { changed: () => driver.schedule(), failed: (error) => driver.fail(error) };
   // The state of a persistent machine comes from its database, and not from a replay.
   const isReplayed = machine.hasState && !store && !init.isSecondary && storage.durability !== 'memory';
@@ -251,7 +252,6 @@ export function createComponents<State, Command, Result>(
   });
   const versions = new CommandVersions({
     raft,
-    definition: init.machine,
     machine,
     peers,
     proposals,
@@ -264,7 +264,6 @@ export function createComponents<State, Command, Result>(
     raft,
     clock,
     timeEstimate,
-    definition: init.machine,
     machine,
     applier,
     peers,

@@ -22,8 +22,10 @@ const sliceMs = 8;
 
 /** Returns up to `count` commands, oldest first. Stops early if `signal` is aborted. */
 export async function earlierCommands(group: AnyGroup, count: number, signal: AbortSignal): Promise<SeenCommand[]> {
-  const { machine, replica } = group.control;
-  const { member } = replica();
+  const { member } = group.control.replica();
+  // After a fork, only the member's definition knows which releases have run. An earlier Flotilla has none.
+  const { definition } = member.components.machine as Partial<typeof member.components.machine>;
+  const machine = definition?.fingerprint === undefined ? group.control.machine : definition;
   const { state, appliedIndex } = member;
   function* history(from: number): Generator<AnyCommand> {
     for (let next = member.committed(from); next && next.index <= appliedIndex; next = member.committed(next.index + 1))

@@ -109,11 +109,11 @@ export class AccessControlFeature implements GroupFeature {
 
   /** Returns the user of a device: null if the group does not list it, and undefined without access control. */
   userOf(device: HostId): PersonId | null | undefined {
-    const { machine, replicas } = this.#context;
-    const { member } = replicas.visible;
+    const { member } = this.#context.replicas.visible;
+    const { definition } = member.components.machine;
     const table = tableOf(member);
     if (table?.isEnabled === true) return table.authorOf(device)?.id ?? null;
-    return machine.hasPeople?.(member.machineVersion ?? machine.version) === true ? null : undefined;
+    return definition.hasPeople?.(member.machineVersion ?? definition.version) === true ? null : undefined;
   }
 
   onInviteOpened(invite: DecodedInvite): void {

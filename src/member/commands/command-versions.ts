@@ -23,10 +23,22 @@ import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
  */
 export const placeholder: Uint8Array = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
 
+type Definition = Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'fingerprint' | 'conversion'>;
+
+/** A payload, converted to the version `to` of a group's definition. */
+interface Converted {
+  readonly to: number;
+  readonly definition: Definition;
+  readonly result: Uint8Array | RaftError;
+}
+
 export interface CommandVersionsInit extends UpgradingMember {
   readonly raft: UpgradingMember['raft'] & Pick<Raft, 'contact'>;
-  readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'conversion'>;
-  readonly machine: { readonly version: number | null; readonly stateError: RaftError | null };
+  readonly machine: {
+    readonly definition: Definition;
+    readonly version: number | null;
+    readonly stateError: RaftError | null;
+  };
   readonly peers: UpgradingMember['peers'] & Pick<PeerReports, 'leadersVersionLimit'>;
   readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'upgrades' | 'settledTo'>;
   readonly maxCommandBytes: number;
@@ -40,7 +52,7 @@ export interface CommandVersionsInit extends UpgradingMember {
 export class CommandVersions {
   readonly #init: CommandVersionsInit;
   /** Caches each payload's latest conversion, so that a retry sends the same bytes and can reuse their signature. */
-  readonly #converted = new WeakMap<Uint8Array, { readonly to: number; readonly result: Uint8Array | RaftError }>();
+  readonly #converted = new WeakMap<Uint8Array, Converted>();
   /** The payloads whose wait for an upgrade has timed out. */
   readonly #overdue = new WeakSet<Uint8Array>();
   #wait: UpgradeWait | null = null;
@@ -55,8 +67,7 @@ export class CommandVersions {
    * An end-user message if commands fail because the group still runs an older machine version; otherwise undefined.
    */
   get problem(): string | undefined {
-    const { machine, definition } = this.#init;
-    const { version: running } = machine;
+    const { definition, version: running } = this.#init.machine;
     if (running === null || running >= definition.version) return undefined;
     const canRevert = (definition.conversion?.(definition.version, running) ?? null) !== null;
     return canRevert && this.#refusedAt !== running ? undefined : awaitingUpgrade;
@@ -80,7 +91,7 @@ export class CommandVersions {
   prepare({ payloads, sequence }: ProposalBatch, send: (batch: ProposalBatch) => boolean): readonly Uint8Array[] {
     const running = this.#running;
     if (running === 0) return payloads;
-    const { proposals } = this.#init;
+    const { machine, proposals } = this.#init;
     const { upgrades } = proposals;
     const upgrade = upgrades.first(running);
     const isFirst = sequence === proposals.settledTo + 1;
@@ -95,7 +106,8 @@ export class CommandVersions {
         const prepared = upgrades.prepare(payload, this.#init, () => this.#currentWait());
         return prepared instanceof RaftError ? [this.#refuse(payload, prepared)] : prepared;
       }
-      const converted = versionOf(payload) === running ? payload : this.#convert(payload, running);
+      const isCurrent = versionOf(payload) === running && machine.definition.fingerprint === undefined;
+      const converted = isCurrent ? payload : this.#convert(payload, running);
       if (!(converted instanceof RaftError)) {
         ready.push(converted);
       } else if (converted.code !== 'VERSION_NOT_IN_FORCE') {
@@ -112,14 +124,15 @@ export class CommandVersions {
   }
 
   #convert(payload: Uint8Array, to: number): Uint8Array | RaftError {
+    const { machine, maxCommandBytes } = this.#init;
+    const { definition } = machine;
     const known = this.#converted.get(payload);
-    if (known?.to === to) return known.result;
-    const { definition, maxCommandBytes } = this.#init;
+    if (known?.to === to && known.definition === definition) return known.result;
     let result = convertPayload(definition, payload, to);
     if (!(result instanceof RaftError) && result.byteLength > maxCommandBytes) {
       result = new RaftError('TOO_LARGE', `converted to version ${to}, the command exceeds ${maxCommandBytes} bytes`);
     }
-    this.#converted.set(payload, { to, result });
+    this.#converted.set(payload, { to, definition, result });
     return result;
   }
 

@@ -10,7 +10,6 @@ import type { RaftError } from '../../errors.ts';
 import { hostOf } from '../../ids.ts';
 import { duePayload, dueSession, switchPayload, switchSession } from '../../machine/due-entries.ts';
 import type { SessionId } from '../../machine/log-command.ts';
-import type { MachineDefinition } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { nothingDue } from '../../machine/schedule.ts';
 import type { Applier } from '../applier.ts';
@@ -41,7 +40,6 @@ export interface DueRequestsInit {
   readonly raft: Raft;
   readonly clock: Pick<Clock, 'now' | 'after'>;
   readonly timeEstimate: Pick<TimeEstimate, 'time' | 'pauseMs'>;
-  readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'hasDue'>;
   readonly machine: ReplicatedMachine<unknown, unknown, unknown>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'refusal' | 'lastCommand' | 'lastDueCommand'>;
   readonly peers: PeerReports;
@@ -122,7 +120,7 @@ export class DueRequests implements DueStatus {
 
   /** The newest machine version that the leader allows. A backend or a secondary tab gets no report of that. */
   get #versionLimit(): number {
-    return this.#init.peers.leadersVersionLimit || this.#init.definition.version;
+    return this.#init.peers.leadersVersionLimit || this.#init.machine.definition.version;
   }
 
   /** The machine version that the group runs, or will start with. */
@@ -142,7 +140,8 @@ export class DueRequests implements DueStatus {
 
   /** Updates the status from the applied state and the clock, and sets the timer. */
   update(): void {
-    const { definition, machine, applier, timeEstimate } = this.#init;
+    const { machine, applier, timeEstimate } = this.#init;
+    const { definition } = machine;
     // In development mode, an edit can remove `due`.
     if (this.#isStopped || (definition.hasDue === undefined && this.at === null && this.error === null)) return;
     this.#updateRoute();
@@ -265,7 +264,8 @@ export class DueRequests implements DueStatus {
    * scheduled, even before an upgrade, because no owner may be online later.
    */
   #versionToEnable(): number | null {
-    const { definition, machine, signing, proposals, raft, peers } = this.#init;
+    const { machine, signing, proposals, raft, peers } = this.#init;
+    const { definition } = machine;
     if (machine.isDueEnabled) return null;
     const running = this.#running;
     // C16: the time can jump at the switch, so no command may compute a deadline before it.
@@ -282,7 +282,8 @@ export class DueRequests implements DueStatus {
     const { revision } = this.#init.policy;
     // A change of the permissions can invalidate a session (P5).
     if (route.switch?.revision !== revision || machine.isForgotten(route.switch.session)) {
-      route.switch = { session: switchSession(hostOf(id), version, raft.appliedIndex), revision };
+      const session = switchSession(hostOf(id), version, raft.appliedIndex, machine.releaseOf(version));
+      route.switch = { session, revision };
     }
     const { session } = route.switch;
     const [payload] = signing.sign({ session, sequence: 1, known: 0, payloads: [switchPayload] });

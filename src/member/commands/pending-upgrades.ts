@@ -15,8 +15,7 @@ import { holdTimeouts, type UpgradeWait } from './upgrade-wait.ts';
 /** The parts of the member that sends an upgrade. They are passed per call, because proposals outlive a replica. */
 export interface UpgradingMember {
   readonly raft: Pick<Raft, 'commit' | 'leader' | 'configuration'> & { readonly baselineTicks: number };
-  readonly definition: { readonly version: number };
-  readonly machine: { readonly stateError: RaftError | null };
+  readonly machine: { readonly definition: { readonly version: number }; readonly stateError: RaftError | null };
   readonly peers: Pick<PeerReports, 'linked' | 'supports' | 'isAlwaysOn' | 'machineVersionOf'>;
   readonly membership: () => MembershipRequests;
 }
@@ -92,8 +91,8 @@ export class PendingUpgrades {
  * Returns the error that migrating the current state would cause, or null. An upgrade that would fail must not reach
  * the log, because members with older code halt at an upgrade regardless of its outcome.
  */
-function migrationFailure(upgrade: Uint8Array, { definition, machine }: UpgradingMember): RaftError | null {
-  return decodePayload(upgrade).version === definition.version ? machine.stateError : null;
+function migrationFailure(upgrade: Uint8Array, { machine }: UpgradingMember): RaftError | null {
+  return decodePayload(upgrade).version === machine.definition.version ? machine.stateError : null;
 }
 
 /** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */

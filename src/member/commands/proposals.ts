@@ -21,6 +21,7 @@ import { type Outcome, RaftError } from '../../errors.ts';
 import type { HostId } from '../../ids.ts';
 import { isVersionNotInForce } from '../../machine/group-version.ts';
 import { isCommand, type SessionId, sessionId } from '../../machine/log-command.ts';
+import { markSession } from '../../machine/releases/fingerprint.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../../machine/replicated-machine.ts';
 import { OutboxSync } from './outbox-sync.ts';
 import type { Outbox } from './outbox.ts';
@@ -76,6 +77,8 @@ export class Proposals<Result> {
   #listedAt = -1;
   #heldBytes = 0;
   meter: ProposalMeter | null = null;
+  /** The fingerprint of this code, which new sessions carry for their upgrades (C20). */
+  fingerprint: string | undefined;
   /** The driver's callbacks. Replaced when another replica takes over the proposals. */
   listener: ProposalsListener = { changed: () => undefined, failed: () => undefined };
 
@@ -91,9 +94,9 @@ export class Proposals<Result> {
     outbox: Outbox | null = null,
   ) {
     this.#clock = clock;
-    this.#newSession = newSession;
+    this.#newSession = (opened) => markSession(newSession(opened), this.fingerprint);
     this.#limits = limits;
-    this.upgrades = new PendingUpgrades(newSession);
+    this.upgrades = new PendingUpgrades(this.#newSession);
     this.#outboxSync = outbox && this.#syncWith(outbox);
     const { session = null, commands = [] } =
       this.#outboxSync?.restore(({ payload, time: wallTime, expires }) =>

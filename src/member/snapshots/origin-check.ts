@@ -91,10 +91,10 @@ export class OriginCheck {
 
   /** Whether the state may be wrong. It is not if the group's machine version is known to have no access control. */
   get #isSuspect(): boolean {
-    const { machine, definition } = this.#init;
+    const { machine } = this.#init;
     if (!this.#isRestored || this.isWrong) return false;
     if (machine.policy.isEnabled === true || machine.version === null) return true;
-    return definesMay(definition, machine.version) !== false;
+    return definesMay(machine.definition, machine.version) !== false;
   }
 
   /**

@@ -34,7 +34,10 @@ type AnyDefinition = MachineDefinition<unknown, unknown, unknown>;
 
 export interface ReplayCheckInit {
   readonly definition: AnyDefinition;
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'localInstance' | 'time' | 'version'>;
+  readonly machine: Pick<
+    ReplicatedMachine<unknown, unknown, unknown>,
+    'definition' | 'localInstance' | 'time' | 'version'
+  >;
   readonly persistent: PersistentState;
   readonly slot: DigestSlot;
 }
@@ -109,7 +112,7 @@ export class ReplayCheck {
     if (expected.index === 0) {
       // A group that has started with another version has never used that `initial`.
       const wasUsed = isReducer(definition) && machine.version === expected.form;
-      return wasUsed ? new StateHasher(initialOf(definition, expected.form)) : null;
+      return wasUsed ? new StateHasher(initialOf(machine.definition, expected.form)) : null;
     }
     if (index !== expected.index || machine.time !== expected.time) return null;
     // Otherwise a snapshot was migrated when it was restored, or an earlier version was put back.

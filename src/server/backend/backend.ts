@@ -293,7 +293,8 @@ export class Backend {
 }
 
 /** Identifies the calls that share a replica. A bundler may duplicate a machine, so its identity does not count. */
-const keyOf = ({ name, id, machine }: OpenCall): string => JSON.stringify([name, id, machine.name, machine.version]);
+const keyOf = ({ name, id, machine }: OpenCall): string =>
+  JSON.stringify([name, id, machine.name, machine.version, machine.fingerprint]);
 
 /** Resolves with the replica, or rejects with the reason why it was closed before it had opened. */
 async function unlessClosed({ replica, opened, closed }: SharedReplica): Promise<BackendReplica> {

@@ -123,6 +123,9 @@ export class SignedCommands implements CommandSigning {
     const { keys, raft, peers, clock, founding: invites, wasServer } = this.#init;
     if (invites === null || !this.isAwaitingSetup || clock.now() < this.#retryEnableAt) return null;
     const { configuration, contact } = raft;
+    // A newcomer first applies the log, which may name a release of the same number without `may`. A log-only member
+    // could not tell, and would enable access control alone (C22).
+    if (this.#init.machine.isUnidentified && raft.snapshotPoint()?.term !== contact?.term) return null;
     // The first configuration of a generation is not in the log, so a replica that has joined since knows none until it
     // changes. Its only member is the leader, and only a link to the leader shows whether that is a server.
     const members =
