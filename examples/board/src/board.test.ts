@@ -1,6 +1,15 @@
 import { openCluster } from 'flotilla/testing';
 import { expect, test } from 'vitest';
-import { apply, type Board, type ColumnId, type Command, emptyBoard, machine } from './board.ts';
+import {
+  apply,
+  type Board,
+  type ColumnId,
+  type Command,
+  emptyBoard,
+  machine,
+  maxTextLength,
+  maxTitleLength,
+} from './board.ts';
 
 const add = (id: string, to: ColumnId): Command => ({ op: 'add', id, text: id, to, before: null });
 const run = (board: Board, ...commands: Command[]) => commands.reduce((now, next) => apply(now, next).state, board);
@@ -20,6 +29,25 @@ test('a full column refuses further cards, but can be reordered and edited', () 
   expect(() => run(full, { op: 'move', id: 'a', from: 'todo', to: 'doing', before: null })).toThrow('is full');
   const reordered = run(full, { op: 'move', id: 'z', from: 'doing', to: 'doing', before: 'x' });
   expect(idsIn(run(reordered, { op: 'edit', id: 'x', text: 'new', was: 'x' }), 'doing')).toEqual(['z', 'x', 'y']);
+});
+
+test('what exceeds a lowered limit can be edited, reordered, removed and brought back, but cannot grow', () => {
+  const long = 'x'.repeat(maxTextLength + maxTitleLength);
+  const doing = ['a', 'b', 'c', 'd', 'e'].map((id) => ({ id, text: long }));
+  const old: Board = { title: long, columns: { ...emptyBoard.columns, todo: [{ id: 't', text: long }], doing } };
+  const allowed: Command[] = [
+    { op: 'rename', title: 'Trip', was: long },
+    { op: 'edit', id: 'a', text: long.slice(1), was: long },
+    { op: 'move', id: 'a', from: 'doing', to: 'doing', before: null },
+    { op: 'remove', id: 't', was: long },
+  ];
+  for (const command of allowed) {
+    const { state, result } = apply(old, machine.validate(command));
+    expect(run(state, machine.validate(result))).toEqual(old);
+  }
+  expect(() => run(old, { op: 'rename', title: `${long}!`, was: long })).toThrow('too long');
+  expect(() => run(old, { op: 'edit', id: 'a', text: `${long}!`, was: long })).toThrow('too long');
+  expect(() => run(old, { op: 'add', id: 'f', text: long, to: 'done', before: null })).toThrow('too long');
 });
 
 test.each<Command>([

@@ -20,20 +20,24 @@ export type Card = { id: string; text: string };
 export type Columns = Record<ColumnId, Card[]>;
 export type Board = { title: string; columns: Columns };
 
+// Limits belong in the reducer, not in the schema: commands also carry text that was saved under an earlier limit.
 const id = z.string().max(36);
-const title = z.string().min(1).max(maxTitleLength);
-const text = z.string().min(1).max(maxTextLength);
+const title = z.string().min(1);
+const text = z.string().min(1);
+const was = z.string();
+/** Set if the command brings back a text that the board has had. */
+const isUndo = z.boolean().optional();
 const column = z.enum(columnIds);
 /** The card that will follow, or null for the end. A position would go stale when others edit the column. */
 const before = id.nullable();
 
 // `was` and `from` say what the user saw. If that has changed, the command is refused instead of overwriting it.
 const commandSchema = z.discriminatedUnion('op', [
-  z.object({ op: z.literal('rename'), title, was: title }),
-  z.object({ op: z.literal('add'), id, text, to: column, before }),
-  z.object({ op: z.literal('edit'), id, text, was: text }),
+  z.object({ op: z.literal('rename'), title, was, isUndo }),
+  z.object({ op: z.literal('add'), id, text, to: column, before, isUndo }),
+  z.object({ op: z.literal('edit'), id, text, was, isUndo }),
   z.object({ op: z.literal('move'), id, from: column, to: column, before }),
-  z.object({ op: z.literal('remove'), id, was: text }),
+  z.object({ op: z.literal('remove'), id, was }),
 ]);
 export type Command = z.infer<typeof commandSchema>;
 
@@ -48,10 +52,19 @@ export function findCard(columns: Columns, id: string) {
   return null;
 }
 
+// A limit applies only to what is added. If you lower it, whatever exceeds it can still be edited, moved and removed.
+function checkRoom(board: Board, to: ColumnId) {
+  const { name, limit = Infinity } = columnRules[to];
+  if (board.columns[to].length >= limit) throw new Error(`“${name}” is full: it holds ${limit} cards.`);
+}
+
+function checkLength(text: string, limit: number, was: string, isUndo = false) {
+  const isTooLong = text.length > Math.max(limit, was.length);
+  if (isTooLong && !isUndo) throw new Error(`This text is too long: the limit is ${limit} characters.`);
+}
+
 function insert(board: Board, card: Card, to: ColumnId, before: string | null): Board {
   const cards = board.columns[to];
-  const { name, limit = Infinity } = columnRules[to];
-  if (cards.length >= limit) throw new Error(`“${name}” is full: it holds ${limit} cards.`);
   const index = cards.findIndex(({ id }) => id === before);
   return { ...board, columns: { ...board.columns, [to]: cards.toSpliced(index < 0 ? cards.length : index, 0, card) } };
 }
@@ -61,7 +74,8 @@ export function apply(board: Board, command: Command): { state: Board; result: C
   if (command.op === 'rename') {
     const { title, was } = command;
     if (board.title !== was) throw new Error(`Somebody else has renamed the board, so it is not called “${title}”.`);
-    return { state: { ...board, title }, result: { op: 'rename', title: was, was: title } };
+    checkLength(title, maxTitleLength, was, command.isUndo);
+    return { state: { ...board, title }, result: { op: 'rename', title: was, was: title, isUndo: true } };
   }
 
   const { id } = command;
@@ -69,6 +83,8 @@ export function apply(board: Board, command: Command): { state: Board; result: C
   if (command.op === 'add') {
     if (found) throw new Error('This card is already on the board.');
     const { text, to, before } = command;
+    checkRoom(board, to);
+    checkLength(text, maxTextLength, '', command.isUndo);
     return { state: insert(board, { id, text }, to, before), result: { op: 'remove', id, was: text } };
   }
 
@@ -77,14 +93,17 @@ export function apply(board: Board, command: Command): { state: Board; result: C
   const rest = { ...board, columns: { ...board.columns, [column]: board.columns[column].filter((it) => it !== card) } };
   if (command.op === 'move') {
     if (column !== command.from) throw new Error('Somebody else has moved this card.');
+    if (column !== command.to) checkRoom(board, command.to);
     const state = insert(rest, card, command.to, command.before);
     return { state, result: { op: 'move', id, from: command.to, to: column, before } };
   }
 
   if (card.text !== command.was) throw new Error('Somebody else has changed this card.');
-  if (command.op === 'remove') return { state: rest, result: { op: 'add', id, text: card.text, to: column, before } };
+  const undo = { id, text: card.text, isUndo: true };
+  if (command.op === 'remove') return { state: rest, result: { op: 'add', ...undo, to: column, before } };
+  checkLength(command.text, maxTextLength, card.text, command.isUndo);
   const state = insert(rest, { id, text: command.text }, column, before);
-  return { state, result: { op: 'edit', id, text: card.text, was: command.text } };
+  return { state, result: { op: 'edit', ...undo, was: command.text } };
 }
 
 export const emptyBoard: Board = { title: 'Untitled board', columns: { todo: [], doing: [], done: [] } };
