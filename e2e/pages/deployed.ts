@@ -61,6 +61,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   barrier: (group) => group.barrier(),
   waitFor: (group) => group.waitFor(1),
   upgrade: (group) => group.upgrade(),
+  versions: (group) => group.versions,
   setMinDurableCopies: (group) => group.setMinDurableCopies(1),
   snapshot: (group) => group.snapshot(),
   rename: (group) => group.rename('renamed'),

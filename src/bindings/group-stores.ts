@@ -5,6 +5,7 @@ import type { InviteEntry, Me, UserEntry } from '../group/users.ts';
 import type { PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
+import type { Versions } from '../group/versions.ts';
 import type { ReadableStore } from '../observable.ts';
 
 /** A group in code that cannot be generic, such as a context. The bindings cast it to the caller's types. */
@@ -48,6 +49,13 @@ export const statusStore = (group: AnyGroup): Store<GroupStatus> => ({
 export const pendingStore = (group: AnyGroup): Store<readonly PendingCommand<unknown, unknown>[]> => ({
   getSnapshot: () => group.pending,
   subscribe: (changed) => group.on('pending', changed),
+});
+
+export const sameVersions: Versions = { newer: null, pendingUpgrade: null, strandedCommands: 0 };
+
+export const versionsStore = (group: AnyGroup): Store<Versions> => ({
+  getSnapshot: () => group.versions,
+  subscribe: (changed) => group.on('status', changed),
 });
 
 export const otherTabsStore = (group: AnyGroup): Store<number> => group.pendingInOtherTabs;

@@ -27,6 +27,7 @@ import {
   statusStore,
   type Store,
   validateGroup,
+  versionsStore,
 } from '../bindings/group-stores.ts';
 import { machineCheck } from '../bindings/machine-check.ts';
 import {
@@ -45,6 +46,7 @@ import type { Group } from '../group/group.ts';
 import type { Presence, PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
+import type { Versions } from '../group/versions.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { useSyncExternalStore } from './external-store.ts';
 
@@ -175,6 +177,14 @@ export function useConnection(selector?: (status: GroupStatus) => unknown): unkn
  */
 export function useUsers(): UsersView {
   return useStore(usersStore);
+}
+
+/**
+ * Returns `group.versions`: whether a connected tab has newer code, and whom an upgrade waits for. Re-renders when that
+ * changes.
+ */
+export function useVersions(): Versions {
+  return useStore(versionsStore);
 }
 
 /** Returns the commands whose outcome is not yet known, in proposal order, and re-renders when the list changes. */

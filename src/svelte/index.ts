@@ -7,7 +7,9 @@ import {
   pendingStore,
   usersStore,
   type UsersView,
+  sameVersions,
   statusStore,
+  versionsStore,
 } from '../bindings/group-stores.ts';
 import { machineCheck } from '../bindings/machine-check.ts';
 import type { OpenGroup, OpenGroupResult, OpeningProgress, SomeOptions } from '../bindings/open-attempt.ts';
@@ -23,6 +25,7 @@ import type { Group } from '../group/group.ts';
 import type { PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
+import type { Versions } from '../group/versions.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { ReactiveValue, reactivity } from './reactivity.ts';
 
@@ -169,6 +172,16 @@ export function useConnection<State, Command, Result, Value>(
 ): Current<GroupStatus | undefined>;
 export function useConnection(source: unknown, selector?: Selector): Current<unknown> {
   return new ReactiveValue(hooks.selected(source, hooks.follow(source, statusStore, undefined), selector));
+}
+
+/**
+ * Returns `group.versions`: whether a connected tab has newer code, and whom an upgrade waits for. It reports neither
+ * until the group is open.
+ */
+export function useVersions<State, Command, Result, Value>(
+  source: GroupSource<State, Command, Result, Value>,
+): Current<Versions> {
+  return new ReactiveValue(reactivity.memo(hooks.follow(source, versionsStore, sameVersions)));
 }
 
 /** Returns the commands whose outcome is not yet known, in proposal order. */

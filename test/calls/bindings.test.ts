@@ -25,6 +25,7 @@ const calls: Readonly<Record<string, Call>> = {
   usePresence: { right: [group, () => 1] },
   useReplicated: { right: [group, { select: () => 1, isEqual: Object.is, optimistic: true, initial: [] }] },
   useUsers: { right: [group] },
+  useVersions: { right: [group] },
 };
 
 /** Calls a hook in a component, and reads its values as a template would. */

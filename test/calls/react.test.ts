@@ -23,6 +23,7 @@ const ofHooks: Readonly<Record<string, Call>> = {
   usePresence: { right: [] },
   useReplicated: { right: [() => 1, { isEqual: Object.is, optimistic: true }] },
   useUsers: { right: [] },
+  useVersions: { right: [] },
 };
 
 test('the table of fuzzed calls covers every hook', () => {

@@ -15,6 +15,7 @@ import { GroupUsers } from './group-users.ts';
 import { readOnlyLinkKeys } from './keys/invite-key.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms, UnusedInvite } from '../../group/users.ts';
+import type { AwaitedOwner } from '../../group/versions.ts';
 import { AccessControl } from './access-control.ts';
 import { tableOf } from './member/access-policy.ts';
 import { encodeOperation } from './table/operations.ts';
@@ -114,6 +115,21 @@ export class AccessControlFeature implements GroupFeature {
     const table = tableOf(member);
     if (table?.isEnabled === true) return table.authorOf(device)?.id ?? null;
     return definition.hasPeople?.(member.machineVersion ?? definition.version) === true ? null : undefined;
+  }
+
+  /** Returns the name of a device's user; null if it is empty, or the group does not list the device. */
+  nameOf(device: HostId): string | null {
+    const user = this.users?.users.list.find(({ devices }) => devices.includes(device));
+    return user === undefined || user.name === '' ? null : user.name;
+  }
+
+  /** See `PendingUpgrade.owners`. */
+  awaitedOwners(): readonly AwaitedOwner[] | null {
+    const table = tableOf(this.#context.replicas.visible.member);
+    const me = this.users?.me;
+    if (table?.isEnabled !== true || (me && table.mayUpgrade(me))) return null;
+    const owners = table.users.filter((user) => table.mayUpgrade(user) && user.id !== table.backend);
+    return owners.map(({ id, name }) => ({ id, name: name === '' ? null : name }));
   }
 
   onInviteOpened(invite: DecodedInvite): void {

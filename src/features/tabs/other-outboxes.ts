@@ -7,15 +7,24 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { SharedStores } from '../../host/platform.ts';
+import { releaseOutbox, takeOutbox } from '../../host/tab-outbox.ts';
 import { haveSameHost } from '../../ids.ts';
 import { derivedStore, Observable, type ReadableStore } from '../../observable.ts';
 import { outboxStore } from '../../storage/cross-tab-database.ts';
+import { needsOtherCode } from './orphaned-outboxes.ts';
 import type { TabFailover } from './tab-failover.ts';
 
 /** The pause between two counts while another tab is open, or has left commands. */
 const pollIntervalMs = 1000;
 /** The pause in a tab that seems to be alone. A tab that it has no link to can still store commands. */
 const aloneIntervalMs = 20_000;
+
+interface Count {
+  readonly outbox: number;
+  readonly commands: number;
+  /** Whether the outbox's tab has closed, and this code cannot send its commands. Undefined if that is not known. */
+  readonly isStranded: boolean | undefined;
+}
 
 export class OtherOutboxes implements GroupFeature {
   readonly store: ReadableStore<number>;
@@ -24,7 +33,9 @@ export class OtherOutboxes implements GroupFeature {
   readonly #failover: Pick<TabFailover, 'sendsOutbox'>;
   readonly #total: Observable<number>;
   /** The number of commands in each outbox that another tab had at the last count. */
-  #counts: readonly { readonly outbox: number; readonly commands: number }[] = [];
+  #counts: readonly Count[] = [];
+  /** Whether the application has asked for the stranded commands, which take a lock and a read to find. */
+  #findsStranded = false;
   #subscribers = 0;
   #isCounting = false;
   #cancelPoll: (() => void) | null = null;
@@ -39,11 +50,18 @@ export class OtherOutboxes implements GroupFeature {
   }
 
   /** Leaves out an outbox that this tab has taken over since the last count, whose commands are now in `pending`. */
-  #sum(): number {
-    return this.#counts.reduce(
-      (sum, { outbox, commands }) => sum + (this.#failover.sendsOutbox(outbox) ? 0 : commands),
-      0,
-    );
+  #sum(counts = this.#counts): number {
+    return counts.reduce((sum, { outbox, commands }) => sum + (this.#failover.sendsOutbox(outbox) ? 0 : commands), 0);
+  }
+
+  /** See `Versions.strandedCommands`. */
+  strandedCommands(): number {
+    this.#findsStranded = true;
+    return this.#stranded;
+  }
+
+  get #stranded(): number {
+    return this.#sum(this.#counts.filter(({ isStranded }) => isStranded));
   }
 
   /** Polls for one subscriber. Returns a function that calls `unsubscribe`, and stops polling after the last one. */
@@ -75,30 +93,42 @@ export class OtherOutboxes implements GroupFeature {
   }
 
   async #count(): Promise<void> {
-    const { record, replicas, platform } = this.#context;
+    const { record, replicas, platform, group } = this.#context;
     const { database } = this.#stores;
     if (this.#isCounting || replicas.isStopped()) return;
     this.#cancelPoll?.();
     this.#isCounting = true;
+    const stranded = this.#stranded;
     try {
       const others = (await database.outboxes(record.group)).filter((outbox) => !this.#failover.sendsOutbox(outbox));
-      this.#counts = await Promise.all(
-        others.map(async (outbox) => {
-          const store = outboxStore(record.group, outbox);
-          return { outbox, commands: await database.waiting(store, store) };
-        }),
-      );
+      this.#counts = await Promise.all(others.map((outbox) => this.#countOne(outbox)));
     } catch {
       // The database could not be read. The last count stands until the next poll.
     }
     this.#isCounting = false;
     if (replicas.isStopped()) return;
     this.#total.changed();
+    if (this.#stranded !== stranded) group.control.changed();
     if (this.#subscribers === 0) return;
     this.#cancelPoll = platform.clock.after(
       this.#isAlone() ? aloneIntervalMs : pollIntervalMs,
       () => void this.#count(),
     );
+  }
+
+  async #countOne(outbox: number): Promise<Count> {
+    const { record, machine } = this.#context;
+    const store = outboxStore(record.group, outbox);
+    const commands = await this.#stores.database.waiting(store, store);
+    const before = this.#counts.find((count) => count.outbox === outbox && count.commands === commands);
+    // An outbox that has changed since the last count is in use, or about to be taken over.
+    if (before === undefined) return { outbox, commands, isStranded: undefined };
+    if (before.isStranded !== undefined || !this.#findsStranded) return before;
+    const orphan = await takeOutbox(this.#stores, record.group, outbox);
+    if (orphan === null) return before;
+    const isStranded = needsOtherCode(orphan, machine);
+    releaseOutbox(orphan);
+    return { outbox, commands, isStranded };
   }
 
   #isAlone(): boolean {

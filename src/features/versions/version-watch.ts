@@ -1,0 +1,115 @@
+/**
+ * Implements `group.versions`. It only reads what the links, the member and other features know, and does so only when
+ * asked, so a page that never reads it pays nothing. A change of a link or of the member already causes a `status`
+ * event. A change of a name does not, so this class reports that.
+ */
+import { majority } from '../../core/quorum.ts';
+import type { NodeId } from '../../core/types.ts';
+import type { GroupStatus } from '../../group/status.ts';
+import type { AwaitedOwner, AwaitedVoter, PendingUpgrade, Versions } from '../../group/versions.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+import { haveSameHost, type HostId, hostOf } from '../../ids.ts';
+import { isLogOnly } from '../../machine/log-command.ts';
+import { differenceOf } from '../../machine/plain-difference.ts';
+import type { PeerStatus } from '../../member/peer-reports.ts';
+import { describeUpgrade } from './describe-upgrade.ts';
+
+/** What the watch needs from the other features. */
+export interface VersionSources {
+  readonly presence: { nameOf(tab: NodeId): string | null };
+  readonly users: {
+    nameOf(device: HostId): string | null;
+    /** See `PendingUpgrade.owners`. */
+    awaitedOwners(): readonly AwaitedOwner[] | null;
+  } | null;
+  readonly outboxes: { strandedCommands(): number } | null;
+}
+
+export class VersionWatch implements GroupFeature {
+  readonly #context: FeatureContext;
+  readonly #sources: VersionSources;
+  /** The last result, and the status for which it was computed; null before the first. */
+  #last: { readonly status: GroupStatus; readonly versions: Versions } | null = null;
+
+  constructor(context: FeatureContext, sources: VersionSources) {
+    this.#context = context;
+    this.#sources = sources;
+  }
+
+  get versions(): Versions {
+    const status = this.#context.group.status();
+    const last = this.#last;
+    if (last?.status === status) return last.versions;
+    const current: Versions = {
+      newer: this.#findNewer(),
+      pendingUpgrade: this.#findPendingUpgrade(status),
+      strandedCommands: this.#sources.outboxes?.strandedCommands() ?? 0,
+    };
+    const versions = last !== null && differenceOf(last.versions, current) === null ? last.versions : current;
+    this.#last = { status, versions };
+    return versions;
+  }
+
+  onMessage({ kind }: FeatureMessage, { admission }: AdmittedLink): boolean {
+    if (kind !== 'Presence') return true;
+    const voter = this.#last?.versions.pendingUpgrade?.voters.find(({ id }) => id === admission.member);
+    if (voter !== undefined && voter.name !== this.#nameOf(voter.id)) this.#context.group.control.changed();
+    return true;
+  }
+
+  /** Looks at the links and not at the members, because a secondary tab or an observer is no member. */
+  #findNewer(): number | null {
+    const { machine, replicas } = this.#context;
+    let newest = machine.version;
+    for (const { admission } of replicas.networked.connections.links) {
+      if (!isLogOnly(admission.machineVersion)) newest = Math.max(newest, admission.machineVersion);
+    }
+    return newest > machine.version ? newest : null;
+  }
+
+  #findPendingUpgrade(status: GroupStatus): PendingUpgrade | null {
+    const { machine, replicas } = this.#context;
+    const from = replicas.visible.member.machineVersion;
+    // A halted member does not know what the group runs now.
+    if (from === null || from >= machine.version || isLogOnly(machine.version) || status.member.halted) return null;
+    const awaited = { voters: this.#awaitedVoters(status), owners: this.#sources.users?.awaitedOwners() ?? null };
+    return { from, ...awaited, userMessage: describeUpgrade(awaited) };
+  }
+
+  /** The leader decides (`VersionLimit`). A tab that has no current report from it counts the voters itself. */
+  #awaitedVoters({ member: { members, leader }, absent, quorum }: GroupStatus): readonly AwaitedVoter[] {
+    const { machine, replicas } = this.#context;
+    const { id: self } = replicas.visible.member;
+    const voters = members.filter(({ kind }) => kind === 'voter');
+    // A server supports every version. If it is away, it hibernates or `status().cause` says so.
+    const lacksVersion = ({ id, machineVersion }: PeerStatus): boolean =>
+      machineVersion === null ? !replicas.visible.lastSeen.wasServer(id) : machineVersion < machine.version;
+    const lacking = voters.filter(lacksVersion);
+    const report = members.find(({ id, connected }) => id === leader && connected && quorum.reached)?.report;
+    const areEnough = report
+      ? report.versionLimit >= machine.version
+      : voters.length - lacking.length >= majority(voters.length);
+    if (areEnough) return [];
+    // A voter that has signed out is neither connected nor absent, and nobody can ask it to return.
+    return lacking
+      .filter(({ id, connected }) => connected || absent.some((other) => other.id === id))
+      .map(({ id, connected }) => ({
+        id,
+        name: this.#nameOf(id),
+        isConnected: connected,
+        isSameBrowser: haveSameHost(id, self),
+      }));
+  }
+
+  #nameOf(member: NodeId): string | null {
+    const { replicas, group } = this.#context;
+    const { presence, users } = this.#sources;
+    const link = replicas.networked.connections.links.newestTo(member);
+    const seen = link
+      ? presence.nameOf(link.admission.tab)
+      : group.status().absent.find(({ id }) => id === member)?.name;
+    return seen ?? users?.nameOf(hostOf(member)) ?? null;
+  }
+}
