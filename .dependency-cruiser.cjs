@@ -26,8 +26,8 @@ const product = {
   browser: [...belowFeatures, 'features'],
   node: [...belowFeatures, 'features'],
   server: [...belowFeatures, 'features', 'node'],
-  // Of `transport` only the type of an ICE server.
-  vite: ['server', 'transport'],
+  // Of `transport` only the type of an ICE server, and of `machine` the first version of a release.
+  vite: ['machine', 'server', 'transport'],
   cli: [...belowFeatures, 'features', 'node', 'server'],
   // Of `browser` only the types of its options.
   bindings: ['browser', 'group', 'machine'],
@@ -47,7 +47,7 @@ const tools = {
   testing: [...belowFeatures, 'features', 'browser', 'server', 'world', 'linearizability', 'simulation', 'trace'],
   devtools: ['core', 'encoding', 'machine', 'group', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'identity', 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
-  bin: ['cli', 'trace'],
+  bin: ['machine', 'vite', 'cli', 'trace'],
 };
 
 /** The same within `transport`: the contracts at its top know none of its folders. */
