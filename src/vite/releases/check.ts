@@ -1,0 +1,63 @@
+/** What must hold before releases are built or run. Nothing here writes a file. */
+import { draftFiles, type History, readHistory } from './history.ts';
+import { indexFiles, isIndexCurrent } from './index-file.ts';
+import type { InstalledPackages } from './packages.ts';
+import { Refusal, releaseCommand, shown } from './refusal.ts';
+import { recordedPackage, type Release } from './release.ts';
+import { hasRules, type WorkingRules } from './working-rules.ts';
+
+const advice = `Run ${releaseCommand} on your computer, and commit the result.`;
+
+/**
+ * Returns the imports of a release that must change, because a package is now installed under another name.
+ * @throws Refusal if the code of a package is not installed
+ */
+export function outdatedImports(release: Release, installed: InstalledPackages): ReadonlyMap<string, string> {
+  const changes = new Map<string, string>();
+  for (const imported of release.importedNames) {
+    const entry = recordedPackage(release, imported);
+    const name = entry && installed.nameFor(...entry, release.folder, `The release ${release.id}`);
+    if (name !== undefined && name !== imported) changes.set(imported, name);
+  }
+  return changes;
+}
+
+export interface Checked {
+  readonly head: Release;
+  /** The module that exports the machine. */
+  readonly index: string;
+}
+
+/**
+ * Checks that the index of a folder runs each release with the code that its fingerprint stands for.
+ * @returns null if there is no release
+ * @throws Refusal
+ */
+export async function checkFolder(folder: string, installed: InstalledPackages): Promise<Checked | null> {
+  const { releases, heads }: History = await readHistory(folder);
+  const [head, ...others] = heads;
+  if (head === undefined) return null;
+  for (const release of releases) {
+    const [changed] = outdatedImports(release, installed).values();
+    if (changed !== undefined) throw new Refusal(`The release ${release.id} must now import ${changed}.`, advice);
+  }
+  if (others.length > 0) {
+    throw new Refusal(`No release joins ${heads.map(({ id }) => id).join(' and ')} yet.`, advice);
+  }
+  const [index, ...more] = indexFiles(folder);
+  if (index === undefined || ![index, ...more].every((path) => isIndexCurrent(path, releases))) {
+    throw new Refusal(`The index of ${shown(folder)} does not match its releases.`, advice);
+  }
+  return { head, index };
+}
+
+/** Like `checkFolder`, and checks that the newest release has the working rules. */
+export async function checkRules(working: WorkingRules): Promise<Checked | null> {
+  const checked = await checkFolder(working.folder, working.installed);
+  if (checked === null) return null;
+  for (const file of draftFiles(working.folder).values()) {
+    throw new Refusal(`${shown(file)} belongs to a release that is not finished.`, advice);
+  }
+  if (hasRules(checked.head, working.export, await working.trace())) return checked;
+  throw new Refusal(`The rules in ${shown(working.file)} have changed since the release ${checked.head.id}.`, advice);
+}

@@ -1,0 +1,124 @@
+/** The files that the developer edits, with their imports resolved as the project's Vite does. */
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { firstReleaseVersion } from '../../machine/releases/fingerprint.ts';
+import { sortedEntries } from './digest.ts';
+import { type ModuleGraph, type Resolver, type Target, traceModules } from './module-graph.ts';
+import { findOutsideInput } from './outside-input.ts';
+import { digestOfPackage, findPackage, InstalledPackages, packageNameOf, type PackageRecord } from './packages.ts';
+import { pathFrom, Refusal, shown } from './refusal.ts';
+import { idOf, isId, type Release, releaseFormat } from './release.ts';
+import type { ReleaseSettings } from './settings.ts';
+import type { SourceModule } from './source-module.ts';
+import { exportedConstants, isScript } from './syntax.ts';
+
+/** Returns the id that Vite gives an import, which for a file is its path. */
+export type ViteResolver = (specifier: string, importer: string) => Promise<string | undefined>;
+
+/** Returns one spelling for a path, whatever its links, slashes and case. It need not exist. */
+export function realPath(path: string): string {
+  if (existsSync(path)) return realpathSync.native(path);
+  return dirname(path) === path ? path : join(realPath(dirname(path)), pathFrom(dirname(path), path));
+}
+
+const isInstalled = (path: string): boolean => /[\\/]node_modules[\\/]/.test(path);
+const isInside = (folder: string, path: string): boolean => !/^(\.\.\/|\w:)/.test(`${pathFrom(folder, path)}/`);
+
+function refuseOutsideInput({ path, code }: SourceModule): void {
+  const input = findOutsideInput(code);
+  if (input === null) return;
+  throw new Refusal(
+    `${shown(path)} is part of the rules and uses ${input}, which a release cannot keep.`,
+    'Write the value into the source, or move that code to a file which the rules do not import, and try again.',
+    'A file from which they need only types can stay: import it with `import type`.',
+  );
+}
+
+export class WorkingRules implements Resolver {
+  readonly file: string;
+  readonly export: string;
+  /** The folder of the releases. */
+  readonly folder: string;
+  readonly installed: InstalledPackages = new InstalledPackages();
+  readonly #resolveInVite: ViteResolver;
+
+  /** @param root Vite's root, to which the settings are relative */
+  constructor(root: string, settings: ReleaseSettings, resolveInVite: ViteResolver) {
+    this.file = realPath(resolve(root, settings.file));
+    this.export = settings.export;
+    this.folder = realPath(resolve(root, settings.folder));
+    this.#resolveInVite = resolveInVite;
+  }
+
+  /**
+   * Reads the file of the machine, with all that it imports.
+   * @throws Refusal
+   */
+  async trace(): Promise<ModuleGraph> {
+    const remedy = 'Correct the arguments of `releases()` in the configuration of Vite, and try again.';
+    if (!existsSync(this.file)) throw new Refusal(`${shown(this.file)} does not exist.`, remedy);
+    const graph = await this.traceFrom(this.file);
+    if (exportedConstants(graph.entry.program).has(this.export)) return graph;
+    throw new Refusal(`${shown(this.file)} has no \`export const ${this.export} = defineMachine(…)\`.`, remedy);
+  }
+
+  traceFrom(file: string): Promise<ModuleGraph> {
+    return traceModules(file, this, refuseOutsideInput);
+  }
+
+  async resolve(specifier: string, importer: string): Promise<Target> {
+    const refuse = (problem: string): Refusal => new Refusal(`${shown(importer)} imports ${specifier}, ${problem}`);
+    const path = await this.#findFile(specifier, importer);
+    const name = packageNameOf(specifier);
+    // A package of the workspace changes without a new version, so it is copied like the project's own files.
+    const home = name === null ? null : findPackage(name, dirname(importer));
+    if (name !== null && home !== null && isInstalled(home) && (path === null || isInside(home, path))) {
+      const record = this.installed.find(name, dirname(importer));
+      if (record !== null) return { kind: 'package', name, subpath: specifier.slice(name.length), record };
+    }
+
+    if (path === null || !(isScript(path) || path.endsWith('.json'))) {
+      throw refuse('which is no installed package, ES module or JSON file. Install or replace it, and try again.');
+    }
+    if (isInstalled(path) && !isInstalled(this.file)) {
+      throw refuse('which leads into another package. Import that package by its own name, and try again.');
+    }
+    const [below = ''] = isInside(this.folder, path) ? pathFrom(this.folder, path).split('/') : [];
+    if (below.startsWith('index.'))
+      throw refuse('which is generated from the rules. Remove that import, and try again.');
+    return { kind: isId(below) ? 'released' : 'file', path };
+  }
+
+  async #findFile(specifier: string, importer: string): Promise<string | null> {
+    const id = await this.#resolveInVite(specifier, importer.replaceAll('\\', '/'));
+    // Vite does not resolve a file that has only declarations.
+    const declarations = join(dirname(importer), `${specifier.replace(/\.js$/, '')}.d.ts`);
+    const path = id ?? declarations;
+    return isAbsolute(path) && !path.includes('\0') && existsSync(path) ? realPath(path) : null;
+  }
+}
+
+/** @throws Refusal if two files get different code under one name */
+export function packagesOf(...graphs: readonly ModuleGraph[]): Record<string, PackageRecord> {
+  const packages = new Map<string, PackageRecord>();
+  for (const { name, record } of graphs.flatMap((graph) => graph.packages)) {
+    if (digestOfPackage(packages.get(name) ?? record) !== digestOfPackage(record)) {
+      throw new Refusal(`The rules import two versions of ${name}. Install the same one for all of their files.`);
+    }
+    packages.set(name, record);
+  }
+  return Object.fromEntries(sortedEntries(Object.fromEntries(packages)));
+}
+
+/** Returns whether a release has the working rules, on the same packages. */
+export function hasRules(release: Release, name: string, rules: ModuleGraph): boolean {
+  const packagesIn = (graph: ModuleGraph): string => graph.packages.map(({ record }) => digestOfPackage(record)).join();
+  const isSameCode = release.export === name && release.rules.digest === rules.digest;
+  return isSameCode && packagesIn(release.rules) === packagesIn(rules);
+}
+
+/** Returns the id that the working rules would have as a first release. No other release affects it. */
+export function firstIdOf(name: string, rules: ModuleGraph): string {
+  const record = { format: releaseFormat, version: firstReleaseVersion, export: name, parents: [] };
+  return idOf({ ...record, packages: packagesOf(rules) }, { rules, conversions: new Map() });
+}
