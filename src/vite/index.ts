@@ -1,4 +1,4 @@
-/** `flotilla/vite`: mounts a server in Vite's dev and preview servers. */
+/** `flotilla/vite`: mounts a server in Vite's dev and preview servers, and builds a machine from its releases. */
 import type { Server } from 'node:net';
 import { callOptions } from '../arguments.ts';
 import { defaultDirectory, type ServerOptions, serverValidators } from '../server/server-options.ts';
@@ -7,6 +7,8 @@ import { iceServersRoute, type Middleware, validateIceServerList } from './ice-s
 import { mountWhileListening } from './mount.ts';
 import { globOf, viteDenies } from './private-folders.ts';
 import { type ChosenStore, developmentStore, previewStore, vitestStore } from './stores.ts';
+
+export { releases, type ReleasesOptions, type ReleasesPlugin } from './releases/plugin.ts';
 
 /** The options of `createServer`, and one of the plugin's own. */
 export interface FlotillaPluginOptions extends ServerOptions {

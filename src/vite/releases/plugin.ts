@@ -1,0 +1,67 @@
+/** `releases`: the Vite plugin for `flotilla release`. Its checks load only when a build starts. */
+import { callOptions, text, validator } from '../../arguments.ts';
+import type { Transform } from './released-build.ts';
+import { defaultSettings, pluginName, type ReleaseSettings, type ViteConfig } from './settings.ts';
+
+/** Options of `releases`. */
+export interface ReleasesOptions {
+  /** The name of the machine's `export const`. Default: `machine`. */
+  readonly export?: string | undefined;
+  /** The folder of the machine's releases, relative to Vite's root. Each machine needs its own. Default: `releases`. */
+  readonly folder?: string | undefined;
+}
+
+/** A plugin for Vite. It has a type of its own, so that it fits every version of Vite. */
+export interface ReleasesPlugin {
+  readonly name: string;
+}
+
+interface BuildContext {
+  resolve(specifier: string, importer: string): Promise<{ readonly id: string } | null>;
+}
+
+const validatePath = text(4096);
+const validateOptions = callOptions<ReleasesOptions>({
+  export: validator(
+    'the name of a constant',
+    (given) => typeof given === 'string' && /^[\p{ID_Continue}$]+$/u.test(given),
+  ),
+  folder: validatePath,
+});
+
+function createPlugin(settings: ReleaseSettings): ReleasesPlugin {
+  let config: ViteConfig;
+  let transform: Transform;
+  const plugin = {
+    name: pluginName,
+    api: settings,
+    apply: 'build',
+    enforce: 'pre',
+    // Vite bundles Web Workers with plugins of their own.
+    config: () => ({ worker: { plugins: () => [createPlugin(settings)] } }),
+    configResolved(resolved: ViteConfig): void {
+      config = resolved;
+    },
+    async buildStart(this: BuildContext): Promise<void> {
+      const { prepareBuild } = await import('./released-build.ts');
+      transform = await prepareBuild(config, settings, async (...given) => (await this.resolve(...given))?.id);
+    },
+    transform(code: string, id: string): object | null {
+      const edited = transform(code, id);
+      return edited === null ? null : { code: edited, map: null };
+    },
+  };
+  return plugin;
+}
+
+/**
+ * Returns a plugin that builds a machine from the releases that `flotilla release` has frozen. The build fails for
+ * unreleased rules, an edited release or a changed package. The dev server, Vitest and a build with `--mode test` run
+ * the working file, as does a build before the first release.
+ * @param file the module that defines the machine, relative to Vite's root
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function releases(file: string, options: ReleasesOptions = {}): ReleasesPlugin {
+  const { export: name = defaultSettings.export, folder = defaultSettings.folder } = validateOptions(options);
+  return createPlugin({ file: validatePath(file, 'file'), export: name, folder });
+}
