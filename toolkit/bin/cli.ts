@@ -3,8 +3,10 @@
 import { runProgram } from '../../src/cli/program.ts';
 import { addCheck } from './check-command.ts';
 import { addCreate } from './create-command.ts';
+import { addRelease } from './release-command.ts';
 
 await runProgram((program) => {
   addCreate(program);
+  addRelease(program);
   addCheck(program);
 });

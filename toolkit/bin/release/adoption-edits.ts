@@ -1,0 +1,94 @@
+/** The edits that `flotilla release --adopt` prints. It makes none of them, because they are in the developer's files. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { indexFiles } from '../../../src/vite/releases/index-file.ts';
+import { pathFrom, shown } from '../../../src/vite/releases/refusal.ts';
+import type { ReleaseRecord } from '../../../src/vite/releases/release.ts';
+import { defaultSettings } from '../../../src/vite/releases/settings.ts';
+import { quoted } from '../../../src/vite/releases/source-module.ts';
+import { isTypeScript, readText } from '../../../src/vite/releases/syntax.ts';
+import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
+import { uncheckedTypes } from './examination.ts';
+import type { ViteProject } from './vite-project.ts';
+
+/** Returns the first line that matches, as a diff; nothing if the file has none. */
+function changeLine(file: string | undefined, pattern: RegExp, change: (line: string) => string): string[] {
+  const lines = file !== undefined && existsSync(file) ? readText(file).split('\n') : [];
+  const line = lines.find((each) => pattern.test(each));
+  return line === undefined ? [] : [`-${line}`, `+${change(line)}`];
+}
+
+function pluginEdit({ config }: ViteProject, working: WorkingRules): string[] {
+  const options = working.export === defaultSettings.export ? '' : `, { export: ${quoted(working.export)} }`;
+  const plugin = `releases(${quoted(pathFrom(config.root, working.file))}${options})`;
+  const file = config.configFile;
+  const imported = changeLine(file, /^import \{.*\} from .flotilla\/vite/, (line) =>
+    line.replace(/ ?\}/, ', releases$&'),
+  );
+  const listed = changeLine(file, /\bplugins: \[/, (line) =>
+    line.replace(/plugins: \[/, (start) => `${start}${plugin},${line.trimEnd().endsWith('[') ? '' : ' '}`),
+  );
+  return [
+    `In ${file === undefined ? 'the configuration of Vite' : shown(file)}, add the plugin, which checks every build:`,
+    ...(imported.length > 0 ? imported : ["+import { releases } from 'flotilla/vite';"]),
+    ...(listed.length > 0 ? listed : [`+  plugins: [${plugin}],`]),
+  ];
+}
+
+function deployEdit(): string[] {
+  // The script of the starter of 0.7.0, which knows whether it is a dry run.
+  const step = "spawnSync('npx', ['--no', '--', 'flotilla', 'release'], options).status !== 0";
+  const [old, same] = changeLine('deploy.js', /^const .* = spawnSync\('npx', .*\.\.\.args\], options\);/, String);
+  const uses = (file: string): boolean => existsSync(file) && /flotilla(', '| )release/.test(readText(file));
+  if (uses('package.json') || uses('deploy.js')) return [];
+  if (old !== undefined && same !== undefined) {
+    const added = `+if (!args.includes('--dry-run') && ${step}) process.exit(1);`;
+    return ['In deploy.js, release before each deployment:', old, added, same];
+  }
+  const script = /"deploy"\s*:\s*"/;
+  const changed = changeLine('package.json', script, (line) => line.replace(script, '$&flotilla release && '));
+  if (changed.length === 0) return ['Run `npx flotilla release` before each deployment.'];
+  return ['In package.json, release before each deployment. A dry run of this script then releases too:', ...changed];
+}
+
+/** Returns the command that fixes the versions of packages, so that `npm update` leaves them. */
+function pinEdit({ packages }: ReleaseRecord): string[] {
+  const specs = Object.entries(packages).map(([as, { name, version }]) =>
+    as === name ? `${name}@${version}` : `${as}@npm:${name}@${version}`,
+  );
+  return specs.length === 0 ? [] : ['Pin the packages that the rules import:', `npm install -E ${specs.join(' ')}`];
+}
+
+function testEdit(): string[] {
+  const file = readdirSync('.').find((name) => /^playwright\.config\.m?[jt]s$/.test(name));
+  const flags = '--mode test --outDir test-results/site';
+  const changed = changeLine(file, /vite build(?!.*--mode test).*vite preview/, (line) =>
+    line.replace('vite build', `$& ${flags}`).replace(/vite preview( --mode test)?/, `vite preview ${flags}`),
+  );
+  if (changed.length > 0) return [`In ${file}, let the tests build the working file:`, ...changed];
+  return [`If your tests use a build, pass \`${flags}\` to \`vite build\` and \`vite preview\`.`];
+}
+
+export function adoptionEdits(project: ViteProject, working: WorkingRules, adopted: ReleaseRecord): string[] {
+  const index = shown(indexFiles(working.folder)[0] ?? join(working.folder, 'index.ts'));
+  const edits = [
+    project.hasPluginFor(working) ? [] : pluginEdit(project, working),
+    deployEdit(),
+    testEdit(),
+    pinEdit(adopted),
+    ['Unless your page already does, call `group.upgrade({ timeoutMs: Infinity })` after it opens a group.'],
+    [
+      `A backend that Vite does not build must import \`${working.export}\` from ${index}, and run`,
+      `\`npx flotilla release --check-folder ${shown(working.folder)}\` before it starts.`,
+    ],
+  ].filter((edit) => edit.length > 0);
+  return [
+    'Nothing can check that this source and its packages are the deployed ones. If they are not, delete that folder and',
+    'the index, check out the deployed commit, run `npm ci`, update only Flotilla, and adopt again.',
+    ...(isTypeScript(working.file) ? [] : [uncheckedTypes('the rules are JavaScript')]),
+    '',
+    'Now make these edits:',
+    ...edits.flatMap(([first, ...rest], i) => ['', `${i + 1}. ${first}`, ...rest.map((line) => `   ${line}`)]),
+    '',
+  ];
+}
