@@ -265,17 +265,11 @@ async function openOldLink(week: Week): Promise<BoardUser> {
   return eve;
 }
 
-/** Follows the README. Version 2 marks the title, and puts new cards first, so a replay with it would reorder them. */
-function writeSecondVersion(site: DeployedProject): void {
-  const first = site.read('src/board.ts');
-  const definition = /export const machine = developmentMode\(([\s\S]*?),?\s*\);\n$/;
-  const [, second = ''] = /```[jt]s\n([\s\S]*?)```/.exec(site.readmeSection(/reducer/)) ?? [];
-  expect(first).toMatch(definition);
-  site.write('src/board-v1.ts', first.replace(definition, 'export const boardV1 = $1;\n'));
-  site.edit('src/board-v1.ts', ', developmentMode }', ' }');
-  site.write('src/board.ts', first.replace(definition, second));
-  site.edit('src/board.ts', 'version: 2,', "version: 2, migrate: (old) => ({ ...old, title: old.title + ' II' }),");
+/** The second release marks the title, and puts new cards first, so a replay with it would reorder them. */
+async function writeSecondRelease(site: DeployedProject): Promise<void> {
   site.edit('src/board.ts', 'index < 0 ? cards.length : index', 'Math.max(index, 0)');
+  const draft = await site.draft();
+  site.edit(draft, 'return state;', "return { ...state, title: state.title + ' II' };");
 }
 
 async function isVoter({ member }: BoardUser): Promise<boolean> {
@@ -292,7 +286,7 @@ async function findVoter(users: readonly BoardUser[]): Promise<BoardUser> {
 async function upgradeWithout(old: BoardUser, updated: BoardUser): Promise<void> {
   const isUpgraded = async (): Promise<boolean> => {
     const digest = await updated.member.evaluate((group) => group.digest());
-    return digest?.version === 2;
+    return digest?.version === 1002;
   };
   await expect.poll(async () => (await isUpgraded()) || (await isVoter(old))).toBe(true);
   const outage = await old.member.offline();
@@ -302,7 +296,7 @@ async function upgradeWithout(old: BoardUser, updated: BoardUser): Promise<void>
 
 async function deployNewReducer(week: Week, eve: BoardUser): Promise<void> {
   const { ann, ben, saved } = week;
-  writeSecondVersion(week.site);
+  await writeSecondRelease(week.site);
   await week.site.deploy();
   await ben.add('Done', 'Check the car');
   saved.Done.push('Check the car');

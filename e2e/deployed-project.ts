@@ -28,6 +28,8 @@ export class DeployedProject {
     this.#project = project;
     this.#site = join(project.folder, '.wrangler/site');
     Object.assign(project.env, offlineWrangler, { XDG_CONFIG_HOME: join(project.folder, '.wrangler/home') });
+    // This stands for a developer's computer: in CI, no release is made.
+    project.env.CI = 'false';
   }
 
   read(name: string): string {
@@ -69,9 +71,19 @@ export class DeployedProject {
     }
   }
 
-  /** Builds the project while the previous deployment still runs, and then replaces that. */
+  /** Begins a handwritten migration, and returns its file, from which the mark of an unfinished one is removed. */
+  async draft(): Promise<string> {
+    const refusal = await this.#project.run('npx', '--no', '--', 'flotilla', 'release', '--draft').catch(String);
+    const [file = refusal] = /releases\/next\/from-\S+\.ts/.exec(refusal) ?? [];
+    this.write(file, this.read(file).replace(/.*TODO.*\n/, ''));
+    return file;
+  }
+
+  /** Releases and builds the project while the previous deployment still runs, and then replaces that. */
   async deploy(): Promise<void> {
     const { folder } = this.#project;
+    // A dry run makes no release.
+    await this.#project.run('npx', '--no', '--', 'flotilla', 'release');
     await this.#project.run('npm', 'run', 'deploy', '--', '--dry-run', '--outdir', '.wrangler/upload');
     await this.stop();
     const config = JSON.parse(this.read('wrangler.json')) as WranglerConfig;

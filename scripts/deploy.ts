@@ -43,9 +43,14 @@ const folder = fileURLToPath(new URL('../dist/deploy', import.meta.url));
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, 'wrangler.json'), `${JSON.stringify(config, null, 2)}\n`);
 
-// The starter's script downloads the Wrangler that suits this Node.
-const script = fileURLToPath(new URL('../examples/board/deploy.js', import.meta.url));
-const command = [script, ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
-const { status, error } = spawnSync(process.execPath, command, { cwd: folder, stdio: 'inherit' });
+// The starter knows which Wrangler suits this Node.
+const starter = new URL('../examples/board/deploy/wrangler-version.js', import.meta.url);
+const { chooseWrangler } = (await import(starter.href)) as { readonly chooseWrangler: (isDryRun: boolean) => string };
+const command = ['--yes', chooseWrangler(isDryRun), 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
+const { status, error } = spawnSync('npx', command, {
+  cwd: folder,
+  stdio: 'inherit',
+  shell: process.platform === 'win32',
+});
 if (error) throw error;
 process.exit(status ?? 1);

@@ -10,7 +10,7 @@ export default defineConfig({
   timeout: 120_000,
   expect: { timeout: 30_000 },
   webServer: {
-    command: 'vite build && vite preview --mode test --port 4273',
+    command: 'vite build --mode test && vite preview --mode test --port 4273',
     // Vite takes another port if that one is in use. Playwright stores the printed one in `PREVIEW_PORT`.
     wait: { stdout: /localhost:\S*?(?<preview_port>\d{4,5})/ },
     timeout: 120_000,

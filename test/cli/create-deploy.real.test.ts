@@ -3,7 +3,7 @@
  * its arguments.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -36,10 +36,12 @@ function projectWith(manager: keyof typeof managers, { npmrc = '', variables }: 
   const scripts = { deploy: 'node --import ./new-node.js deploy.js', outer: `node "${cli}" run deploy` };
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: 'module', scripts }));
   writeFileSync(join(cwd, 'new-node.js'), "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });");
-  copyFileSync('examples/board/deploy.js', join(cwd, 'deploy.js'));
+  for (const name of ['deploy.js', 'deploy']) cpSync(`examples/board/${name}`, join(cwd, name), { recursive: true });
   const bin = join(cwd, 'node_modules/.bin');
   mkdirSync(bin, { recursive: true });
-  writeFileSync(join(bin, 'npx'), '#!/bin/sh\nshift 2\necho "wrangler $*"\n', { mode: 0o755 });
+  writeFileSync(join(bin, 'npx'), '#!/bin/sh\nshift\necho "$*" | sed "s/^-- //; s/^wrangler@4/wrangler/"\n', {
+    mode: 0o755,
+  });
   const HOME = temporaryFolder();
   writeFileSync(join(HOME, '.npmrc'), `update-notifier=false\noffline=true\n${npmrc}`);
   const env = { HOME, PATH: `${bin}:${process.env.PATH}`, ...variables };

@@ -1,6 +1,6 @@
 /**
  * The shared state, and the reducer that every browser runs with the same commands in the same order. It must be
- * deterministic. Once you have deployed it, change it only in a new version: see the README.
+ * deterministic. Edit it freely: `npm run deploy` keeps each deployed version in releases/, as the README explains.
  */
 import { defineMachine, developmentMode } from 'flotilla';
 import { z } from 'zod';
