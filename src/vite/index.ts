@@ -6,6 +6,7 @@ import type { IceServer } from '../transport/network/connection.ts';
 import { iceServersRoute, type Middleware, validateIceServerList } from './ice-servers-route.ts';
 import { mountWhileListening } from './mount.ts';
 import { globOf, viteDenies } from './private-folders.ts';
+import { refuseIgnoredReleases } from './releases/missing-plugin.ts';
 import { type ChosenStore, developmentStore, previewStore, vitestStore } from './stores.ts';
 
 export { releases, type ReleasesOptions, type ReleasesPlugin } from './releases/plugin.ts';
@@ -55,7 +56,7 @@ export interface FlotillaPlugin {
 
 /**
  * Returns a plugin that runs a server while Vite's dev or preview server listens. Routes get it from `getServer` of
- * `flotilla/server`. Nothing runs in a build, or in middleware mode.
+ * `flotilla/server`. No server runs in a build, or in middleware mode.
  * @param options those of `createServer`, and `iceServers`. `keepVote` defaults to true, because Vite cuts its
  *   connections at once. Without `store`, the preview has a folder of its own, and Vitest a temporary one.
  * @throws RaftError INVALID_ARGUMENT
@@ -72,7 +73,7 @@ export function flotilla(options: FlotillaPluginOptions = {}): FlotillaPlugin {
     if (iceServers !== undefined) middlewares?.use(iceServersRoute(iceServers));
   }
 
-  return {
+  const plugin: FlotillaPlugin & { configResolved: typeof refuseIgnoredReleases } = {
     name: 'flotilla',
     config: ({ server }) => ({
       server: {
@@ -80,6 +81,7 @@ export function flotilla(options: FlotillaPluginOptions = {}): FlotillaPlugin {
         ...(server?.watch !== null && { watch: { ignored: globs } }),
       },
     }),
+    configResolved: refuseIgnoredReleases,
     configureServer(vite) {
       const choose = isVitest(vite) ? vitestStore : developmentStore;
       mount(vite, () => choose(settings));
@@ -89,4 +91,5 @@ export function flotilla(options: FlotillaPluginOptions = {}): FlotillaPlugin {
       mount(vite, () => previewStore(settings, warn));
     },
   };
+  return plugin;
 }

@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { digestOf, sortedEntries } from './digest.ts';
+import { type PackageManager, packageManagerOf } from './package-manager.ts';
 import { Refusal, releaseCommand } from './refusal.ts';
 import { readText } from './syntax.ts';
 
@@ -32,6 +33,12 @@ export const packageNameOf = (specifier: string): string | null =>
 
 export const aliasOf = (name: string, { version }: PackageRecord): string =>
   `${name}-${version.toLowerCase().replaceAll('+', '-')}`;
+
+const specOf = ({ name, version }: Pick<PackageRecord, 'name' | 'version'>): string => `${name}@${version}`;
+
+/** Returns the argument with which a package manager installs a package under a name. */
+export const installSpecOf = (as: string, record: PackageRecord): string =>
+  as === record.name ? specOf(record) : `${as}@npm:${specOf(record)}`;
 
 /** Returns the real folder of the package that a module in `from` would import; null if it is not installed. */
 export function findPackage(name: string, from: string): string | null {
@@ -95,17 +102,17 @@ export class InstalledPackages {
     const same = installed.findLast(({ found }) => found && digestOfPackage(found) === digestOfPackage(record));
     if (same !== undefined) return same.as;
 
-    const needed = `${record.name}@${record.version}`;
+    const manager = packageManagerOf(from);
     const near = installed.find(({ found }) => found?.name === record.name && found.version === record.version);
-    if (near?.found) throw explainDifference(user, near.as, record, near.found);
+    if (near?.found) throw explainDifference(manager, user, near.as, record, near.found);
+    const needed = specOf(record);
+    const install = `${manager.add} ${installSpecOf(name, record)}`;
     const other = this.find(name, from);
-    const original = name === record.name ? needed : `${name}@npm:${needed}`;
-    if (other === null)
-      throw new Refusal(`${user} needs ${needed}, which is not installed. Run: npm install -E ${original}`);
+    if (other === null) throw new Refusal(`${user} needs ${needed}, which is not installed. Run: ${install}`);
     throw new Refusal(
       `${user} needs ${needed}, but ${other.version} is installed. Groups replay their commands with that release.`,
-      `To go back, run: npm install -E ${original}`,
-      `To update, keep the old version beside the new one: npm install -E ${alias}@npm:${needed}`,
+      `To go back, run: ${install}`,
+      `To update, keep the old version beside the new one: ${manager.add} ${installSpecOf(alias, record)}`,
       `Then run ${releaseCommand}.`,
     );
   }
@@ -116,7 +123,7 @@ function readPackage(root: string): PackageRecord {
   const folders = new Set([root]);
   for (const folder of folders) {
     const manifest = manifestOf(folder);
-    code[`${manifest.name}@${manifest.version}`] ??= hashCode(folder, manifest);
+    code[specOf(manifest)] ??= hashCode(folder, manifest);
     for (const name of dependenciesOf(manifest).sort()) folders.add(findPackage(name, folder) ?? root);
   }
   const { name, version } = manifestOf(root);
@@ -124,21 +131,27 @@ function readPackage(root: string): PackageRecord {
 }
 
 /** Explains why a package of the right version is not the recorded code. */
-function explainDifference(user: string, installedAs: string, record: PackageRecord, found: PackageRecord): Refusal {
-  const needed = `${record.name}@${record.version}`;
+function explainDifference(
+  manager: PackageManager,
+  user: string,
+  as: string,
+  record: PackageRecord,
+  found: PackageRecord,
+): Refusal {
+  const spec = specOf(record);
   const lacking = Object.keys(record.code).filter((key) => !(key in found.code));
   if (lacking.length === 0) {
     const changed = Object.keys(found.code).filter((key) => record.code[key] !== found.code[key]);
     return new Refusal(
-      `${user} needs ${needed} as it was released, but the installed files of ${changed.join(', ')} differ.`,
-      `Undo the patch or edit, and run \`npm ci\`. Then run ${releaseCommand}.`,
+      `${user} needs ${spec} as it was released, but the installed files of ${changed.join(', ')} differ.`,
+      `Undo the patch or edit, and run \`${manager.reinstall}\`. Then run ${releaseCommand}.`,
     );
   }
-  const pins = Object.fromEntries(lacking.map((key) => key.split(/(?<=.)@/, 2) as [string, string]));
+  const pins = lacking.map((key) => key.split(/(?<=.)@/, 2) as [string, string]);
   return new Refusal(
-    `${user} needs ${needed} with ${lacking.join(', ')}, but other versions of these are installed.`,
-    'Restore the lock file and run `npm ci`, or pin them in package.json and run `npm install`:',
-    `  "overrides": ${JSON.stringify({ [installedAs]: pins })}`,
+    `${user} needs ${spec} with ${lacking.join(', ')}, but other versions of these are installed.`,
+    `Restore the lock file, and run \`${manager.reinstall}\`. Or add this to package.json, and install again:`,
+    `  ${JSON.stringify(manager.overrides({ as, spec }, pins)).slice(1, -1)}`,
     `Then run ${releaseCommand}.`,
   );
 }

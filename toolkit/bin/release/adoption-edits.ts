@@ -2,6 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { indexFiles } from '../../../src/vite/releases/index-file.ts';
+import { packageManagerOf } from '../../../src/vite/releases/package-manager.ts';
+import { installSpecOf } from '../../../src/vite/releases/packages.ts';
 import { pathFrom, shown } from '../../../src/vite/releases/refusal.ts';
 import type { ReleaseRecord } from '../../../src/vite/releases/release.ts';
 import { defaultSettings } from '../../../src/vite/releases/settings.ts';
@@ -53,10 +55,9 @@ function deployEdit(): string[] {
 
 /** Returns the command that fixes the versions of packages, so that `npm update` leaves them. */
 function pinEdit({ packages }: ReleaseRecord): string[] {
-  const specs = Object.entries(packages).map(([as, { name, version }]) =>
-    as === name ? `${name}@${version}` : `${as}@npm:${name}@${version}`,
-  );
-  return specs.length === 0 ? [] : ['Pin the packages that the rules import:', `npm install -E ${specs.join(' ')}`];
+  const specs = Object.entries(packages).map((entry) => installSpecOf(...entry));
+  if (specs.length === 0) return [];
+  return ['Pin the packages that the rules import:', `${packageManagerOf(process.cwd()).add} ${specs.join(' ')}`];
 }
 
 function testEdit(): string[] {

@@ -82,6 +82,9 @@ export class Releaser {
     const working = this.#working;
     const { folder } = working;
     const parents = [...this.#shortcut(releases, heads), ...heads];
+    if (this.#options.draft && parents.length === 0) {
+      throw new Refusal(`The first release needs no migration. Run ${releaseCommand} without --draft.`);
+    }
     const drafts = this.#finishedDrafts(parents);
     const conversions = new Map<string, ModuleGraph>();
     for (const [id, path] of drafts) conversions.set(id, await working.traceFrom(path));
@@ -112,7 +115,8 @@ export class Releaser {
     this.#say(`Released ${shown(working.file)} as ${path}.`, ...unchecked);
     if (parents.length === 0) {
       this.#say(
-        'This is the first release. If groups already run this machine, they halt until you add --adopt for it.',
+        'This is the first release. If you have deployed other rules before, their groups halt until you freeze that',
+        'source too: with --first if its build had the plugin `releases`, and otherwise with --adopt.',
       );
     }
   }
