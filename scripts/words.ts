@@ -14,6 +14,9 @@ const wideComment = /^(?=.{121})[ \t]*(?:\/\/|\/?\*).*/gmu;
 const projects: Readonly<Record<string, string>> = {
   'docs/full-stack.md': 'examples/auction',
   'docs/getting-started.md': 'examples/board',
+  'docs/guides/migrations.md': 'examples/board',
+  'docs/guides/vite.md': 'examples/board',
+  'docs/upgrading.md': 'examples/board',
 };
 
 const listed = (folder: string): string[] =>
