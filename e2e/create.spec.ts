@@ -1,6 +1,6 @@
 /** Follows the commands that `flotilla create` prints, in a starter that has been moved away from its creator. */
 import { createHash } from 'node:crypto';
-import { appendFileSync, cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CreatedProject, createProject, createUninstalledProject } from './created-project.ts';
 import { expect, test } from './fixtures.ts';
@@ -10,12 +10,23 @@ const read = ({ folder }: CreatedProject, path: string): Buffer => readFileSync(
 async function expectToBuildAndPass(project: CreatedProject, manager: readonly [string, ...string[]]): Promise<void> {
   await project.run(...manager, 'run', 'build');
   expect(existsSync(join(project.folder, 'dist/index.html'))).toBe(true);
+  const built = read(project, 'dist/index.html').toString();
+  expect(existsSync(join(project.folder, 'releases'))).toBe(false);
+
+  // After a release, the tests still run an edited reducer, which a build refuses.
+  project.env.CI = 'false';
+  await project.run('npx', '--no', '--', 'flotilla', 'release');
+  const rules = read(project, 'src/board.ts').toString();
+  writeFileSync(join(project.folder, 'src/board.ts'), rules.replace('Untitled board', 'Unnamed board'));
+  await expect(project.run(...manager, 'run', 'build')).rejects.toThrow('have changed since the release');
 
   // Both runners must have run something: Vitest first, then Playwright.
   const output = await project.run(...manager, 'test');
   expect(output).toMatch(/^\s*Tests\s+\d+ passed \(\d+\)$/m);
   expect(output).toMatch(/^\s*\d+ passed \([\d.]+m?s?\)$/m);
   expect(output).not.toMatch(/\d+ skipped/);
+  expect(read(project, 'dist/index.html').toString()).toBe(built);
+  writeFileSync(join(project.folder, 'src/board.ts'), rules);
 }
 
 /** Runs the README's commands for an update, from a changed copy of the installed package with the same version. */
@@ -31,6 +42,7 @@ async function expectToUpdate(project: CreatedProject, lockFile: string, install
   const [tarball = ''] = /vendor\/\S+\.tgz/.exec(commands) ?? [];
   const hash = createHash('sha512').update(read(project, tarball)).digest('base64');
   expect(read(project, lockFile).toString()).toContain(`sha512-${hash}`);
+  expect(await project.run('npx', '--no', '--', 'flotilla', 'release')).toContain('is released as 1001-');
 }
 
 test('the starter installs from its own copy of the package, builds, passes its tests, and updates the copy', async () => {

@@ -3,7 +3,7 @@
  * its arguments.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -23,6 +23,12 @@ beforeAll(() => {
 }, 300_000);
 afterAll(() => rmSync(tools, { recursive: true, force: true }));
 
+const newNode = "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });";
+
+function copyScript(to: string): void {
+  for (const name of ['deploy.js', 'deploy']) cpSync(`examples/board/${name}`, join(to, name), { recursive: true });
+}
+
 interface Setup {
   /** The content of the user's `.npmrc`. */
   readonly npmrc?: string;
@@ -35,8 +41,8 @@ function projectWith(manager: keyof typeof managers, { npmrc = '', variables }: 
   const cli = join(tools, 'node_modules', manager, managers[manager][1]);
   const scripts = { deploy: 'node --import ./new-node.js deploy.js', outer: `node "${cli}" run deploy` };
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: 'module', scripts }));
-  writeFileSync(join(cwd, 'new-node.js'), "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });");
-  for (const name of ['deploy.js', 'deploy']) cpSync(`examples/board/${name}`, join(cwd, name), { recursive: true });
+  writeFileSync(join(cwd, 'new-node.js'), newNode);
+  copyScript(cwd);
   const bin = join(cwd, 'node_modules/.bin');
   mkdirSync(bin, { recursive: true });
   writeFileSync(join(bin, 'npx'), '#!/bin/sh\nshift\necho "$*" | sed "s/^-- //; s/^wrangler@4/wrangler/"\n', {
@@ -108,4 +114,31 @@ test.each(['pnpm10', 'yarn1'] as const)('%s passes options on, with or without -
 
 test('refuses an option that Yarn 1 drops before the script', () => {
   expect(projectWith('yarn1')('run --dry-run deploy')).toBe('refused');
+});
+
+/** Runs the script itself, and returns the commands that it has started. */
+function stepsOf(args: readonly string[], { failing = 'nothing', hasReleases = true } = {}): string[] {
+  const cwd = temporaryFolder();
+  writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }');
+  writeFileSync(join(cwd, 'new-node.js'), newNode);
+  copyScript(cwd);
+  if (hasReleases) mkdirSync(join(cwd, 'releases'));
+  const npx = `#!/bin/sh\necho "$*" >> steps\ncase "$*" in *"${failing}") exit 1;; esac\n`;
+  writeFileSync(join(cwd, 'npx'), npx, { mode: 0o755 });
+  spawnSync(process.execPath, ['--import', './new-node.js', 'deploy.js', ...args], { cwd, env: { PATH: cwd } });
+  return readFileSync(join(cwd, 'steps'), 'utf8').match(/(?<=^--no -- |^--yes ).*/gm) ?? [];
+}
+
+test('a deployment compiles and releases first, and stops if either fails', () => {
+  expect(stepsOf([])).toEqual(['tsc', 'flotilla release', 'wrangler@4 deploy', 'flotilla release --check']);
+  expect(stepsOf([], { failing: 'tsc' })).toEqual(['tsc']);
+  expect(stepsOf([], { failing: 'release' })).toEqual(['tsc', 'flotilla release']);
+});
+
+test('a dry run and --help release nothing, and changed rules do not reach Wrangler', () => {
+  const dryRun = ['flotilla release --dry-run', 'flotilla release --check', 'wrangler@4 deploy --dry-run'];
+  expect(stepsOf(['--dry-run'])).toEqual(dryRun);
+  expect(stepsOf(['--dry-run'], { failing: '--check' })).toEqual(dryRun.slice(0, 2));
+  expect(stepsOf(['--dry-run'], { hasReleases: false })).toEqual([dryRun[0], dryRun[2]]);
+  expect(stepsOf(['--help'])).toEqual(['wrangler@4 deploy --help']);
 });

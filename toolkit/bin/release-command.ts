@@ -1,4 +1,4 @@
-/** `flotilla release`: freezes an application's rules, so that a deployment never changes what a stored command means. */
+/** `flotilla release`: freezes an application's rules, so that no deployment changes what a command means. */
 import { type Command, Option } from 'commander';
 import { finish } from '../../src/cli/command-line.ts';
 import type { CommandOptions } from './release/run-command.ts';

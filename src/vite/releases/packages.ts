@@ -104,7 +104,7 @@ export class InstalledPackages {
 
     const manager = packageManagerOf(from);
     const near = installed.find(({ found }) => found?.name === record.name && found.version === record.version);
-    if (near?.found) throw explainDifference(manager, user, near.as, record, near.found);
+    if (near?.found) throw explainDifference(manager, user, { as: near.as, alias }, record, near.found);
     const needed = specOf(record);
     const install = `${manager.add} ${installSpecOf(name, record)}`;
     const other = this.find(name, from);
@@ -134,7 +134,7 @@ function readPackage(root: string): PackageRecord {
 function explainDifference(
   manager: PackageManager,
   user: string,
-  as: string,
+  { as, alias }: { readonly as: string; readonly alias: string },
   record: PackageRecord,
   found: PackageRecord,
 ): Refusal {
@@ -144,7 +144,9 @@ function explainDifference(
     const changed = Object.keys(found.code).filter((key) => record.code[key] !== found.code[key]);
     return new Refusal(
       `${user} needs ${spec} as it was released, but the installed files of ${changed.join(', ')} differ.`,
-      `Undo the patch or edit, and run \`${manager.reinstall}\`. Then run ${releaseCommand}.`,
+      `Patch them exactly as they were then, if at all, and run \`${manager.reinstall}\`.`,
+      `To keep a new patch, install a copy without it: ${manager.add} ${installSpecOf(alias, record)}`,
+      `Then run ${releaseCommand}.`,
     );
   }
   const pins = lacking.map((key) => key.split(/(?<=.)@/, 2) as [string, string]);

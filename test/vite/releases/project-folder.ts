@@ -43,6 +43,17 @@ export class ProjectFolder {
     this.write({ [path]: this.read(path).replace(text, () => replacement) });
   }
 
+  /** Applies the diffs that `flotilla release --adopt` has printed. */
+  applyEdits(output: string): void {
+    for (const [, file = '', diff = ''] of output.matchAll(/^\d+\. In (\S+), .*\n((?: {3}[-+].*\n)+)/gm)) {
+      for (const hunk of diff.split(/^(?= {3}-)/m)) {
+        const linesOf = (sign: string): string =>
+          [...hunk.matchAll(/^ {3}([-+])(.*)/gm)].flatMap(([, first, line]) => (first === sign ? line : [])).join('\n');
+        this.edit(file, linesOf('-'), linesOf('+'));
+      }
+    }
+  }
+
   remove(path: string): void {
     rmSync(this.at(path), { recursive: true });
   }

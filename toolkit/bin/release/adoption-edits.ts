@@ -1,4 +1,4 @@
-/** The edits that `flotilla release --adopt` prints. It makes none of them, because they are in the developer's files. */
+/** The edits that `flotilla release --adopt` prints. It makes none of them, because the files are the developer's. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { indexFiles } from '../../../src/vite/releases/index-file.ts';

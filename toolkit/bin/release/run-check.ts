@@ -94,7 +94,7 @@ export function conversionProblems(previous: Machine, conversions: Conversions):
   }
 }
 
-/** Returns whether the developer has added a version with conversions to the machine itself, where nothing calls them. */
+/** Returns whether a version with conversions was added to the machine itself, where nothing calls them. */
 export function hasHandwrittenStep(previous: Machine, { version, definedBy = {} }: Machine): boolean {
   return version > previous.version && conversionNames.some((name) => name in definedBy);
 }
