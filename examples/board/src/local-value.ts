@@ -27,12 +27,33 @@ export function attempt<Value>(action: () => Value) {
   }
 }
 
+/** The values that `localStorage` has refused. They end with this page. */
+const unstored = new Map<string, unknown>();
+
 export const readLocal = <Value>(key: string) =>
-  attempt(() => JSON.parse(localStorage.getItem(key) ?? 'null') as Value | null);
-export const writeLocal = (key: string, value: unknown) =>
-  attempt(() => localStorage.setItem(key, JSON.stringify(value)));
-export const localKeys = (prefix: string) =>
-  attempt(() => Object.keys(localStorage).filter((key) => key.startsWith(prefix))) ?? [];
+  (unstored.get(key) ?? attempt(() => JSON.parse(localStorage.getItem(key) ?? 'null'))) as Value | null | undefined;
+
+export function writeLocal(key: string, value: unknown) {
+  unstored.set(key, value);
+  attempt(() => {
+    localStorage.setItem(key, JSON.stringify(value));
+    unstored.delete(key);
+  });
+}
+
+export function removeLocal(key: string) {
+  unstored.delete(key);
+  attempt(() => localStorage.removeItem(key));
+}
+
+export function localKeys(prefix: string) {
+  const keys = new Set([...(attempt(() => Object.keys(localStorage)) ?? []), ...unstored.keys()]);
+  return [...keys].filter((key) => key.startsWith(prefix));
+}
+
+/** Returns the `text` of each draft or change that a reload would lose. */
+export const unstoredTexts = () =>
+  [...unstored.values()].flat().flatMap((item) => (item as { text?: string }).text ?? []);
 
 export function localValue<Value>(key: string, initial: Value) {
   const load = () => readLocal<Value>(key) ?? initial;
@@ -57,7 +78,7 @@ export function localList<Item>(name: string) {
   function store(key: string, part: Item[]) {
     remember(key, part);
     if (part.length > 0) writeLocal(key, part);
-    else attempt(() => localStorage.removeItem(key));
+    else removeLocal(key);
   }
   function remove(matches: (item: Item) => boolean) {
     for (const [key, part] of parts) {

@@ -2,7 +2,7 @@
  * Keeps drafts in `localStorage`, each under a key of its own. The tab that shows a draft holds a Web Lock on it, so no
  * other tab takes or overwrites it. The browser releases that lock when the tab closes or crashes.
  */
-import { attempt, localKeys, readLocal, writeLocal } from './local-value.ts';
+import { attempt, localKeys, readLocal, removeLocal, writeLocal } from './local-value.ts';
 
 /** Text that is being typed into a field. `was` is what the field showed before. */
 export type Draft = { id: string; board: string; field: string; text: string; was: string };
@@ -36,7 +36,7 @@ function release(key: string) {
 }
 
 function remove(key: string) {
-  attempt(() => localStorage.removeItem(key));
+  removeLocal(key);
   attempt(() => sessionStorage.removeItem(key));
   release(key);
 }
