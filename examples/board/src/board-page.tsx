@@ -1,10 +1,11 @@
 /** The page of one board: opens its group, and says why if that waits or fails. */
 import { isGroupId, openInApp } from 'flotilla';
-import { useOpenGroup } from 'flotilla/react';
+import { useConnection, useOpenGroup } from 'flotilla/react';
 import { Link, useParams } from 'react-router';
 import { BoardView } from './board-view.tsx';
 import { Leave } from './dialogs.tsx';
-import { GroupProvider, options, sentenceOf } from './group.ts';
+import { GroupProvider, options, sentenceOf, useGroup } from './group.ts';
+import { ErrorBoundary, Halted, needsOtherVersion } from './updates.tsx';
 
 export function BoardPage() {
   const { id = '' } = useParams();
@@ -12,11 +13,13 @@ export function BoardPage() {
 
   function content() {
     if (opened.status === 'opening') return <Message text={opened.waiting?.reason ?? 'Opening…'} />;
-    if (opened.status === 'failed') return <Message text={sentenceOf(opened.error)} retry={opened.reopen} />;
-    if (opened.stopped) return <Message text={opened.stopped.userMessage} retry={opened.reopen} />;
+    if (opened.status === 'failed') return <Failure error={opened.error} reopen={opened.reopen} />;
+    if (opened.stopped) return <Failure error={opened.stopped} reopen={opened.reopen} />;
     return (
       <GroupProvider key={id} group={opened.group}>
-        <BoardView reopen={opened.reopen} />
+        <ErrorBoundary group={opened.group}>
+          <OpenBoard reopen={opened.reopen} />
+        </ErrorBoundary>
       </GroupProvider>
     );
   }
@@ -30,6 +33,17 @@ export function BoardPage() {
       {content()}
     </>
   );
+}
+
+/** A halted page has a stale state, so it shows no board. Its group stays open, because the others may need its vote. */
+function OpenBoard({ reopen }: { reopen: () => void }) {
+  const group = useGroup();
+  const halted = useConnection(({ member }) => member.halted);
+  return halted ? <Halted error={halted} group={group} /> : <BoardView reopen={reopen} />;
+}
+
+function Failure({ error, reopen }: { error: unknown; reopen: () => void }) {
+  return needsOtherVersion(error) ? <Halted error={error} /> : <Message text={sentenceOf(error)} retry={reopen} />;
 }
 
 function Message({ text, retry }: { text: string; retry?: () => void }) {

@@ -3,23 +3,18 @@ import { useEffect } from 'react';
 import { BoardColumns } from './columns.tsx';
 import { Share } from './dialogs.tsx';
 import { useStoredDrafts } from './drafts.ts';
-import { useGroup } from './group.ts';
 import { LostWork } from './lost-work.tsx';
 import { People } from './people.tsx';
 import { RefusedCards } from './refused-cards.tsx';
 import { StatusLine } from './status-line.tsx';
 import { Title } from './title.tsx';
+import { UpdateNotice } from './updates.tsx';
 import { useChanges } from './use-changes.ts';
+import { WaitingChanges } from './waiting-changes.tsx';
 
 export function BoardView({ reopen }: { reopen: () => void }) {
-  const group = useGroup();
   const { change, undo, redo, notice, setNotice } = useChanges();
   useStoredDrafts(change);
-
-  useEffect(() => {
-    // Switches the board to the version of the reducer that this page has. The status line explains a delay.
-    group.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
-  }, [group]);
 
   useEffect(() => {
     function onKeyDown({ ctrlKey, metaKey, shiftKey, key, target }: KeyboardEvent) {
@@ -46,6 +41,8 @@ export function BoardView({ reopen }: { reopen: () => void }) {
         </div>
       </header>
       <StatusLine reopen={reopen} />
+      <UpdateNotice />
+      <WaitingChanges change={change} />
       <LostWork change={change} />
       <RefusedCards change={change} />
       <BoardColumns change={change} />

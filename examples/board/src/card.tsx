@@ -37,12 +37,12 @@ type Caret = { hasFocus: boolean; selection: Parameters<HTMLTextAreaElement['set
 
 /** The caret that each card's editor gets when it is mounted, which happens again in another column after a move. */
 const carets = new Map<string | undefined, Caret>();
-const atEnd = (hasFocus: boolean): Caret => ({ hasFocus, selection: [maxTextLength, maxTextLength] });
+const atEnd = (hasFocus: boolean, { length }: string): Caret => ({ hasFocus, selection: [length, length] });
 
 function keepCaret(editor: HTMLTextAreaElement) {
   const { card } = editor.dataset;
   // A restored draft takes the focus only if no field has it.
-  const { hasFocus, selection } = carets.get(card) ?? atEnd(document.activeElement === document.body);
+  const { hasFocus, selection } = carets.get(card) ?? atEnd(document.activeElement === document.body, editor.value);
   editor.setSelectionRange(...selection);
   if (hasFocus) editor.focus();
   return () => {
@@ -60,7 +60,7 @@ export function CardView({ card, column, index, change }: Props) {
   const textButton = useRef<HTMLButtonElement>(null);
 
   function edit() {
-    carets.set(id, atEnd(true));
+    carets.set(id, atEnd(true, text));
     draft.type(text);
   }
 
@@ -85,7 +85,7 @@ export function CardView({ card, column, index, change }: Props) {
           data-card={id}
           aria-label="Card text"
           className="is-draft"
-          maxLength={maxTextLength}
+          maxLength={Math.max(maxTextLength, text.length)}
           value={draft.text}
           onChange={({ target }) => draft.type(target.value)}
           onBlur={draft.save}

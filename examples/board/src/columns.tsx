@@ -1,6 +1,7 @@
 /** The columns and their cards, which are edited in place and dragged with dnd-kit. */
 import { move } from '@dnd-kit/helpers';
 import { DragDropProvider, type DragMoveEvent, useDroppable } from '@dnd-kit/react';
+import { useVersions } from 'flotilla/react';
 import { type ReactNode, type SubmitEvent, useState } from 'react';
 import { type ColumnId, type Columns, columnIds, columnRules, findCard, maxTextLength } from './board.ts';
 import { CardView, dragSettings } from './card.tsx';
@@ -65,7 +66,9 @@ export function BoardColumns({ change }: { change: Change }) {
 }
 
 function Column({ id, count, change, children }: { id: ColumnId; count: number; change: Change; children: ReactNode }) {
-  const { name, limit } = columnRules[id];
+  const { name } = columnRules[id];
+  // Until the board is upgraded, this page's limit is not the one in force.
+  const limit = useVersions().pendingUpgrade ? undefined : columnRules[id].limit;
   const { ref } = useDroppable({ id, collisionPriority: 1 }); // lower than that of its cards
   const draft = useDraft(id, '', change);
 

@@ -6,6 +6,7 @@ import { type ReactNode, useRef, useState } from 'react';
 import { useNavigate } from 'react-router';
 import { sentenceOf, useGroup } from './group.ts';
 import { discardUnsaved } from './refused-cards.tsx';
+import { discardWaiting } from './waiting-changes.tsx';
 
 /** A button that opens a modal dialog. The content is mounted only while it is open, so its state starts afresh. */
 export function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
@@ -85,6 +86,7 @@ function ConfirmLeave({ id }: { id: GroupId }) {
     try {
       await signOut({ id, discard });
       discardUnsaved(id);
+      discardWaiting(id);
       await navigate('/');
     } catch (reason) {
       setError(reason);

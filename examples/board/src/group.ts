@@ -27,4 +27,6 @@ export const { GroupProvider, useGroup, usePending, usePredictions, usePresence,
   presence,
 );
 
+export type BoardGroup = ReturnType<typeof useGroup>;
+
 export const sentenceOf = (error: unknown) => (error instanceof RaftError ? error.userMessage : String(error));

@@ -5,17 +5,20 @@ import { BrowserRouter, Navigate, Route, Routes } from 'react-router';
 import { BoardList } from './board-list.tsx';
 import { BoardPage } from './board-page.tsx';
 import { prepareOfflineStart } from './offline.ts';
+import { ErrorBoundary } from './updates.tsx';
 import './style.css';
 
 createRoot(document.querySelector('#root')!).render(
   <StrictMode>
-    <BrowserRouter>
-      <Routes>
-        <Route path="/" element={<BoardList />} />
-        <Route path="/boards/:id" element={<BoardPage />} />
-        <Route path="*" element={<Navigate to="/" replace />} />
-      </Routes>
-    </BrowserRouter>
+    <ErrorBoundary>
+      <BrowserRouter>
+        <Routes>
+          <Route path="/" element={<BoardList />} />
+          <Route path="/boards/:id" element={<BoardPage />} />
+          <Route path="*" element={<Navigate to="/" replace />} />
+        </Routes>
+      </BrowserRouter>
+    </ErrorBoundary>
   </StrictMode>,
 );
 

@@ -1,9 +1,10 @@
 /** Says whether this user's changes are saved, and otherwise what they wait for. */
 import type { Cause, Split } from 'flotilla';
-import { useConnection, usePendingInOtherTabs } from 'flotilla/react';
+import { useConnection, usePendingInOtherTabs, useVersions } from 'flotilla/react';
 import { useHasUnsavedText } from './drafts.ts';
 import { useGroup, usePending } from './group.ts';
 import { ContinueWithout, JoinSharedBoard } from './recovery.tsx';
+import { useWaitingChanges } from './waiting-changes.tsx';
 
 const changes = (count: number) => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
 
@@ -21,14 +22,19 @@ function missingNames(cause: Cause | undefined) {
 export function StatusLine({ reopen }: { reopen: () => void }) {
   const group = useGroup();
   const split = useConnection(() => group.split);
-  const problem = useConnection((status) => [split && describe(split), status.problem].filter(Boolean).join('; '));
+  // `UpdateNotice` explains a `versionProblem`.
+  const own = useConnection((status) => status.problem !== status.versionProblem && status.problem);
+  const problem = [split && describe(split), own].filter(Boolean).join('; ');
   const missing = useConnection(({ cause }) => missingNames(cause));
   const pending = usePending().length;
-  const elsewhere = usePendingInOtherTabs();
+  const { strandedCommands } = useVersions();
+  const elsewhere = usePendingInOtherTabs() - strandedCommands;
+  const waiting = useWaitingChanges().length + strandedCommands;
   const hasText = useHasUnsavedText();
   const unsaved = [
     pending > 0 && changes(pending),
     elsewhere > 0 && `${changes(elsewhere)} in another tab`,
+    waiting > 0 && `${changes(waiting)} waiting for an update of the app`,
     hasText && 'unsaved text in a field',
   ]
     .filter(Boolean)

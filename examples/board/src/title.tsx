@@ -21,7 +21,7 @@ export function Title({ change }: { change: Change }) {
         aria-label="Board title"
         className={draft.text === undefined ? '' : 'is-draft'}
         value={draft.text ?? title}
-        maxLength={maxTitleLength}
+        maxLength={Math.max(maxTitleLength, title.length)}
         onChange={({ target }) => draft.type(target.value)}
         onBlur={draft.save}
         onKeyDown={(event) => {

@@ -1,17 +1,17 @@
 /** Sends this user's changes, undoes them, and reports those that fail. */
 import { type Proposed, RaftError } from 'flotilla';
 import { useEffect, useState } from 'react';
-import { type Command, findCard } from './board.ts';
-import { useGroup } from './group.ts';
+import { type Board, type Command, findCard } from './board.ts';
+import { type BoardGroup, useGroup } from './group.ts';
 import { keepRefused } from './refused-cards.tsx';
+import { keepUntilUpgrade } from './waiting-changes.tsx';
 
 /** A change in the undo history. Its result is its inverse, which `predict` knows before the change is saved. */
 type Step = Proposed<Command>;
-type BoardGroup = ReturnType<typeof useGroup>;
 
 /**
  * Returns false if the change is refused at once.
- * @param onDone called once the caller can forget the change: it is on disk, or its text is shown with its refusal
+ * @param onDone called once the caller can forget the change: it is on disk, or is shown as waiting or refused
  */
 export type Change = (command: Command, onDone?: () => void) => boolean;
 
@@ -38,6 +38,13 @@ function isHarmless(group: BoardGroup, command: Command, { code, outcome }: Raft
   return 'text' in command && findCard(group.state.columns, command.id)?.card.text === command.text;
 }
 
+/** Whether a command's text comes from a field that nobody else has changed or removed since. */
+function hasField({ title, columns }: Board, command: Command) {
+  if (command.op === 'rename') return title === command.was;
+  if (command.op === 'edit') return findCard(columns, command.id)?.card.text === command.was;
+  return command.op === 'add';
+}
+
 export function useChanges() {
   const group = useGroup();
   const [done, setDone] = useState<Step[]>([]);
@@ -45,7 +52,7 @@ export function useChanges() {
   const [notice, setNotice] = useState('');
 
   function report(command: Command, error: RaftError) {
-    if (isHarmless(group, command, error)) return;
+    if (isHarmless(group, command, error) || keepUntilUpgrade(group, command, error)) return;
     if (!keepRefused(group.id, command, error.userMessage)) setNotice(error.userMessage);
   }
 
@@ -74,8 +81,12 @@ export function useChanges() {
   function change(command: Command, onDone?: () => void): boolean {
     const step = send(command);
     if (step instanceof RaftError) {
-      // A new card stays in its field, as does any text that the user can still save, for example after a reload.
-      const isFinal = step.code === 'REJECTED' && command.op !== 'add';
+      if (keepUntilUpgrade(group, command, step)) {
+        onDone?.();
+        return true;
+      }
+      // A text stays in its field if the user can still save it, for example by shortening it, or after a reload.
+      const isFinal = step.code === 'REJECTED' && !hasField(group.optimistic, command);
       if (!isFinal || !keepRefused(group.id, command, step.userMessage)) setNotice(step.userMessage);
       if (isFinal) onDone?.();
       return false;
@@ -96,6 +107,8 @@ export function useChanges() {
     const step = send(inverse);
     setNotice(step instanceof RaftError ? step.userMessage : '');
     if (!(step instanceof RaftError)) setOpposite((others) => [...others, step]);
+    // A removed card's text is nowhere else, and its column may be full, or above a lowered limit.
+    else if (inverse.op === 'add') report(inverse, step);
   }
 
   return {
