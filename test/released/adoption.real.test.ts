@@ -49,9 +49,10 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
   const stored = temporaryFolder();
   const deployed = await build(project, 'deployed', pathToFileURL(join(unpackModules('fece9267'), 'index.js')).href);
   const oldDatabase = await old.LevelDatabase.open(stored);
-  const board = await old.createGroup({ machine: deployed, database: oldDatabase });
+  const oldHost = await old.openNodeHost({ database: oldDatabase });
+  const board = await oldHost.create(deployed);
   for (const id of ['pack', 'cook', 'read']) await board.propose(add(id));
-  board.close();
+  oldHost.close();
   await oldDatabase.close();
 
   const edits = await run(project, 'flotilla', 'release', '--adopt', 'src/board.ts');
