@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { assert, expect, test, vi } from 'vitest';
+import { assert, expect, onTestFinished, test, vi } from 'vitest';
+import { createSignalingServer } from '../../signaling-server/index.ts';
 import type * as NodeEntry from '../../src/node/index.ts';
 import type { BoardMachine } from '../cli/release/tool-project.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
@@ -45,12 +46,14 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
   unpackProject(project.root);
   await updateProject(project.root);
 
+  const signaling = await createSignalingServer({ port: 0, host: '127.0.0.1' });
+  onTestFinished(() => signaling.close());
   const old = await importPackage('fece9267');
   const stored = temporaryFolder();
   const deployed = await build(project, 'deployed', pathToFileURL(join(unpackModules('fece9267'), 'index.js')).href);
   const oldDatabase = await old.LevelDatabase.open(stored);
   const oldHost = await old.openNodeHost({ database: oldDatabase });
-  const board = await oldHost.create(deployed);
+  const board = await oldHost.create(deployed, signaling.url);
   for (const id of ['pack', 'cook', 'read']) await board.propose(add(id));
   oldHost.close();
   await oldDatabase.close();

@@ -102,6 +102,13 @@ test('each machine has its own folder', async () => {
   expect(project.ids('tally-releases')).toEqual([expect.not.stringContaining(idOf(machine))]);
 });
 
+test("a folder of the same name keeps the developer's own index", async () => {
+  const project = new ToolProject({ 'releases/index.ts': 'export const notes = [];' });
+  await project.build();
+  expect(await project.refusal()).toContain('releases/index.ts is not a generated file');
+  expect(project.snapshot('releases')).toEqual({ 'releases/index.ts': 'export const notes = [];' });
+});
+
 const listSource = `import { defineMachine, developmentMode } from 'flotilla';
 import { v1 } from './v1.js';
 export const board = developmentMode(defineMachine({

@@ -3,9 +3,11 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, writ
 import { dirname, join } from 'node:path';
 import { indexFiles, indexText, isIndexCurrent } from '../../../src/vite/releases/index-file.ts';
 import { packageNameOf } from '../../../src/vite/releases/packages.ts';
+import { Refusal, shown } from '../../../src/vite/releases/refusal.ts';
 import { readRelease, type Release } from '../../../src/vite/releases/release.ts';
+import { indexMark } from '../../../src/vite/releases/settings.ts';
 import { readModule, withSpecifiers } from '../../../src/vite/releases/source-module.ts';
-import { isScript, isTypeScript } from '../../../src/vite/releases/syntax.ts';
+import { isScript, isTypeScript, readText } from '../../../src/vite/releases/syntax.ts';
 import type { FrozenFiles } from './frozen-files.ts';
 
 const scratchPrefix = '.scratch-';
@@ -60,6 +62,16 @@ export function writeRelease(folder: string, { id, files }: FrozenFiles): Promis
       throw new Error(`The copy of ${id} reads as ${copy.id}. Nothing was released. Please report this.`);
     renameSync(scratch, join(folder, id));
   });
+}
+
+/** @throws Refusal if the index's name is taken by a file of the developer */
+export function refuseForeignIndex(folder: string): void {
+  const foreign = indexFiles(folder).find((path) => !readText(path).includes(indexMark));
+  if (foreign === undefined) return;
+  throw new Refusal(
+    `${shown(foreign)} is not a generated file, and would be replaced.`,
+    'Move it away, or give the plugin `releases` another `folder`, and try again.',
+  );
 }
 
 /** Generates the index, unless it already has that code. */

@@ -17,7 +17,14 @@ import type { Release, ReleaseRecord } from '../../../src/vite/releases/release.
 import { hasRules, type WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import { isUnfinished } from './draft.ts';
 import { examine } from './examination.ts';
-import { removeIfEmpty, removeScratch, renameImports, writeIndex, writeRelease } from './folder-writes.ts';
+import {
+  refuseForeignIndex,
+  removeIfEmpty,
+  removeScratch,
+  renameImports,
+  writeIndex,
+  writeRelease,
+} from './folder-writes.ts';
 import { freezeFiles } from './frozen-files.ts';
 import { evaluate } from './run-check.ts';
 import type { ViteProject } from './vite-project.ts';
@@ -152,6 +159,7 @@ export class Releaser {
   /** Reads the releases, after restoring those that a commit such as a revert has deleted. */
   #restoredHistory(): Promise<History> {
     const { folder } = this.#working;
+    refuseForeignIndex(folder);
     removeScratch(folder);
     for (const [id, commit] of this.#options.dryRun ? [] : deletedReleases(folder)) {
       if (commit === null) continue;
