@@ -24,6 +24,12 @@ function pluginEdit({ config }: ViteProject, working: WorkingRules): string[] {
   const options = working.export === defaultSettings.export ? '' : `, { export: ${quoted(working.export)} }`;
   const plugin = `releases(${quoted(pathFrom(config.root, working.file))}${options})`;
   const file = config.configFile;
+  const importLine = "+import { releases } from 'flotilla/vite';";
+  if (file === undefined) {
+    const heading =
+      "In a new vite.config.js, or among your framework's plugins for Vite, add the check of every build:";
+    return [heading, importLine, `+export default { plugins: [${plugin}] };`];
+  }
   const imported = changeLine(file, /^import \{.*\} from .flotilla\/vite/, (line) =>
     line.replace(/ ?\}/, ', releases$&'),
   );
@@ -31,8 +37,8 @@ function pluginEdit({ config }: ViteProject, working: WorkingRules): string[] {
     line.replace(/plugins: \[/, (start) => `${start}${plugin},${line.trimEnd().endsWith('[') ? '' : ' '}`),
   );
   return [
-    `In ${file === undefined ? 'the configuration of Vite' : shown(file)}, add the plugin, which checks every build:`,
-    ...(imported.length > 0 ? imported : ["+import { releases } from 'flotilla/vite';"]),
+    `In ${shown(file)}, add the plugin, which checks every build:`,
+    ...(imported.length > 0 ? imported : [importLine]),
     ...(listed.length > 0 ? listed : [`+  plugins: [${plugin}],`]),
   ];
 }
